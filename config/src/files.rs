@@ -62,9 +62,9 @@ pub(crate) fn read_text(path: &Path, limit: usize) -> Result<String, ConfigError
     String::from_utf8(as_utf_8(&bytes).into_owned()).map_err(|_| ConfigError::file(path, Problem::NotText))
 }
 
-/// Parses YAML. `serde_yaml` refuses repeated keys, and its errors name the key or the line.
+/// Parses YAML. `yaml_serde` refuses repeated keys, and its errors name the key or the line.
 pub(crate) fn parse_yaml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, ConfigError> {
-    serde_yaml::from_str(text).map_err(|error| match dotted_key(text) {
+    yaml_serde::from_str(text).map_err(|error| match dotted_key(text) {
         Some(key) => ConfigError::dotted(&key, Origin::File(path.to_owned())),
         None => ConfigError::file(path, Problem::Syntax(one_line(&error.to_string()))),
     })
@@ -72,7 +72,7 @@ pub(crate) fn parse_yaml<T: DeserializeOwned>(path: &Path, text: &str) -> Result
 
 /// A key with a dot at the top level, where no file has one.
 fn dotted_key(text: &str) -> Option<String> {
-    let keys = serde_yaml::from_str::<serde_yaml::Mapping>(text).ok()?.into_iter();
+    let keys = yaml_serde::from_str::<yaml_serde::Mapping>(text).ok()?.into_iter();
     keys.filter_map(|(key, _)| Some(key.as_str()?.to_owned())).find(|key| key.contains('.'))
 }
 

@@ -181,7 +181,7 @@ impl Fixture {
     }
 
     pub fn write_genesis(&self, genesis: &Genesis) {
-        self.write("genesis.yaml", serde_yaml::to_string(genesis).unwrap());
+        self.write("genesis.yaml", yaml_serde::to_string(genesis).unwrap());
     }
 
     /// Issues a new certificate and key for the member in directory `at`.

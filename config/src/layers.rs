@@ -138,7 +138,7 @@ fn variable(key: &str) -> String {
 }
 
 fn file_values(file: &Path, text: &str) -> Result<Dict, ConfigError> {
-    let values: serde_yaml::Mapping = parse_yaml(file, text)?;
+    let values: yaml_serde::Mapping = parse_yaml(file, text)?;
     let values = Value::serialize(&values)
         .map_err(|error| ConfigError::file(file, Problem::Syntax(one_line(&error.to_string()))))?;
     Ok(values.into_dict().unwrap_or_default())

@@ -32,7 +32,7 @@ impl Author {
     pub fn of(cluster: &Cluster, name: &str) -> Self {
         let directory = cluster.user(name);
         let text = fs::read_to_string(directory.join("user.yaml")).expect("a user's file");
-        let settings: Value = serde_yaml::from_str(&text).expect("YAML");
+        let settings: Value = yaml_serde::from_str(&text).expect("YAML");
         let identity = serde_json::from_value(settings["identity"].clone()).expect("an identity");
         Self { identity, network: cluster.genesis().id(), key: secret_key(&directory.join("user.key")) }
     }

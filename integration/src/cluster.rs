@@ -172,7 +172,7 @@ impl Cluster {
 
     pub fn genesis(&self) -> Genesis {
         let text = fs::read_to_string(self.network().join("genesis.yaml")).expect("the genesis file");
-        serde_yaml::from_str(&text).expect("a genesis")
+        yaml_serde::from_str(&text).expect("a genesis")
     }
 
     /// Links between the nodes. Panics if the nodes have no network of their own.

@@ -30,7 +30,7 @@ fn of_four(cluster: &Cluster) -> String {
         user.gateways.retain(|gateway| gateway.organisation != fifth.name);
     }
     genesis::check(&genesis).expect("a genesis of four");
-    let text = serde_yaml::to_string(&genesis).expect("it is YAML");
+    let text = yaml_serde::to_string(&genesis).expect("it is YAML");
     fs::write(cluster.network().join("genesis.yaml"), text).expect("written");
     let ca = cluster.network().join("org05.crt");
     fs::write(&ca, fifth.ca).expect("written");

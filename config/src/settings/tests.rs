@@ -557,7 +557,7 @@ fn genesis_errors_name_the_file() {
     twice.nodes.push(twice.nodes[0].clone());
     let mut nowhere = fixture.genesis.clone();
     nowhere.nodes[0].address = "nowhere".to_owned();
-    let yaml = |genesis: &Genesis| serde_yaml::to_string(genesis).unwrap();
+    let yaml = |genesis: &Genesis| yaml_serde::to_string(genesis).unwrap();
     let table = [
         (yaml(&twice), "D/genesis.yaml: nodes: node0@Org01 stands twice; correct the genesis, the same on every node"),
         (

@@ -11,7 +11,7 @@ use super::memory::bounded;
 
 pub fn run(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
-    let Ok(genesis) = bounded(text.len(), || serde_yaml::from_str::<Genesis>(text)) else { return };
+    let Ok(genesis) = bounded(text.len(), || yaml_serde::from_str::<Genesis>(text)) else { return };
     if let Err(error) = genesis::check(&genesis) {
         assert!(!error.to_string().contains('\n'), "an error is one line: {error}");
         return;
@@ -23,6 +23,6 @@ pub fn run(bytes: &[u8]) {
     assert_eq!(head.hash, id);
     let encoded = codec::encode(&genesis);
     assert_eq!(codec::decode_canonical::<Genesis>(&encoded, MAX_GENESIS_BYTES).as_ref(), Ok(&genesis));
-    let text = serde_yaml::to_string(&genesis).expect("a genesis is YAML");
-    assert_eq!(serde_yaml::from_str::<Genesis>(&text).expect("as it was written"), genesis);
+    let text = yaml_serde::to_string(&genesis).expect("a genesis is YAML");
+    assert_eq!(yaml_serde::from_str::<Genesis>(&text).expect("as it was written"), genesis);
 }

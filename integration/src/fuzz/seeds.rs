@@ -106,7 +106,7 @@ pub fn genesis() -> Vec<Vec<u8>> {
     small.users.retain(|user| user.organisation == own);
     small.users.iter_mut().for_each(|user| user.gateways.clear());
     small.policies.clear();
-    let yaml = |genesis| serde_yaml::to_string(genesis).expect("a genesis is YAML").into_bytes();
+    let yaml = |genesis| yaml_serde::to_string(genesis).expect("a genesis is YAML").into_bytes();
     let chain = NETWORK.chain(&[vec![NETWORK.transaction(TRADER, 1)]]);
     let successor = make_recovery_genesis(genesis, NETWORK.snapshot(&chain), [node(3)].into(), NOW);
     let mut successor = successor.expect("it can be carried on");

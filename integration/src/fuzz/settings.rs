@@ -47,7 +47,7 @@ fn directory() -> TempDir {
 /// Writes a valid genesis file, so that loading gets past it. Keys and certificates are not fuzzed, since other
 /// libraries parse them.
 fn genesis(directory: &Path) {
-    let genesis = serde_yaml::to_string(&NETWORK.genesis).expect("a genesis is YAML");
+    let genesis = yaml_serde::to_string(&NETWORK.genesis).expect("a genesis is YAML");
     written(directory, "genesis.yaml", genesis.as_bytes());
 }
 

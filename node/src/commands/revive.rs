@@ -116,7 +116,7 @@ enum ReviveError {
     #[error("the successor takes {0} bytes, at most {MAX_GENESIS_BYTES} are accepted")]
     TooLarge(usize),
     #[error("cannot be written as YAML: {0}")]
-    Yaml(#[from] serde_yaml::Error),
+    Yaml(#[from] yaml_serde::Error),
     #[error("{}: a genesis that is no successor, and needs no signatures", .0.display())]
     NoSuccessor(PathBuf),
     #[error("{user} is of network {found}, the successor carries on {expected}")]
@@ -309,7 +309,7 @@ fn copy(path: &Path, error: VerifyError) -> ReviveError {
 
 fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     let head = "# Block 0 of a network that carries on another: all but the signatures is hashed to its id.\n";
-    let text = [head, &serde_yaml::to_string(successor).map_err(ReviveError::from)?].concat();
+    let text = [head, &yaml_serde::to_string(successor).map_err(ReviveError::from)?].concat();
     if text.len() > MAX_GENESIS_BYTES {
         return Err(ReviveError::TooLarge(text.len()).into());
     }

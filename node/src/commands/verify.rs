@@ -12,8 +12,8 @@ use minidlt_actors::store::{
 use minidlt_config::{NODE_FILE, load_genesis, raw::Defaults};
 use minidlt_protocol::{genesis::Genesis, receipt::CertifiedHeader};
 use serde::Deserialize;
-use serde_yaml::{Mapping, Value};
 use thiserror::Error;
+use yaml_serde::{Mapping, Value};
 
 use super::Failure;
 use crate::client::{ClientError, files::read_text};
@@ -143,12 +143,12 @@ impl NodePlaces {
 }
 
 /// Settings that the file leaves out have the same defaults as in a node that starts.
-fn node_keys(text: &str) -> Result<NodeKeys, serde_yaml::Error> {
-    let mut keys: Mapping = serde_yaml::from_value(serde_yaml::to_value(Defaults::default())?)?;
+fn node_keys(text: &str) -> Result<NodeKeys, yaml_serde::Error> {
+    let mut keys: Mapping = yaml_serde::from_value(yaml_serde::to_value(Defaults::default())?)?;
     if !text.trim().is_empty() {
-        keys.extend(serde_yaml::from_str::<Mapping>(text)?);
+        keys.extend(yaml_serde::from_str::<Mapping>(text)?);
     }
-    serde_yaml::from_value(Value::Mapping(keys))
+    yaml_serde::from_value(Value::Mapping(keys))
 }
 
 #[cfg(test)]

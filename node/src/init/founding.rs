@@ -37,7 +37,7 @@ pub fn lay_out_own(network: &Network, organisation: &Name, dir: &Path, stop: &St
         users: users.zip(keys.users).collect(),
     };
     let head = "# For those with whom the network is founded: nothing in here is secret.\n";
-    let text = [head, &serde_yaml::to_string(&founder)?].concat();
+    let text = [head, &yaml_serde::to_string(&founder)?].concat();
     staging.public(&format!("{organisation}.yaml"), text.as_bytes())?;
     staging.publish()
 }

@@ -75,9 +75,9 @@ administrators: own
 ";
 
 /// A user's file, as text.
-pub fn user_file(file: &UserFile) -> Result<Vec<u8>, serde_yaml::Error> {
+pub fn user_file(file: &UserFile) -> Result<Vec<u8>, yaml_serde::Error> {
     let head = "# Paths are relative to this file. The password of tls.p12 is: minidlt\n";
-    Ok([head, &serde_yaml::to_string(file)?].concat().into_bytes())
+    Ok([head, &yaml_serde::to_string(file)?].concat().into_bytes())
 }
 
 impl Members<'_> {
@@ -104,7 +104,7 @@ impl Members<'_> {
         }
         let head = "# Paths are relative to this file. All keys, defaults and bounds: config/README.md.\n";
         let end = if self.network.administrators == Administrators::Own { OWN_ADMINISTRATORS } else { "" };
-        let text = [head, &serde_yaml::to_string(&config)?, end].concat();
+        let text = [head, &yaml_serde::to_string(&config)?, end].concat();
         self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;
         let purpose = Purpose::Node { host: &node.host };
         self.write_member(at, config.key, &config.identity, &purpose)

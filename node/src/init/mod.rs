@@ -70,7 +70,7 @@ pub enum InitError {
     #[error("OpenSSL failed: {0}")]
     Openssl(#[from] openssl::error::ErrorStack),
     #[error("cannot be written as YAML: {0}")]
-    Yaml(#[from] serde_yaml::Error),
+    Yaml(#[from] yaml_serde::Error),
     #[error("this network cannot be: {0}")]
     Genesis(#[from] GenesisError),
     #[error("this network cannot be: {0}")]
@@ -124,7 +124,7 @@ pub fn lay_out_joining(network: &Network, genesis: &Genesis, dir: &Path, stop: &
 
 fn genesis_file(genesis: &Genesis) -> Result<Vec<u8>, InitError> {
     let head = "# Block 0, the same on every node: its content's hash is the network's id.\n";
-    Ok([head, &serde_yaml::to_string(genesis)?].concat().into_bytes())
+    Ok([head, &yaml_serde::to_string(genesis)?].concat().into_bytes())
 }
 
 /// All CA certificates in one file, for tools such as `curl`.

@@ -47,7 +47,7 @@ pub fn text(error: impl ToString) -> String {
 }
 
 fn read(genesis: &str) -> Result<Genesis, String> {
-    let genesis: Genesis = serde_yaml::from_str(genesis).map_err(|error| format!("not a genesis file: {error}"))?;
+    let genesis: Genesis = yaml_serde::from_str(genesis).map_err(|error| format!("not a genesis file: {error}"))?;
     genesis.check_members().map_err(text)?;
     Ok(genesis)
 }

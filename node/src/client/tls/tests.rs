@@ -52,8 +52,8 @@ impl World {
         let file = UserFile { genesis: "genesis.yaml".into(), ..file };
         let directory = tempfile::tempdir().unwrap();
         let files = [
-            ("genesis.yaml", serde_yaml::to_string(&genesis).unwrap().into_bytes()),
-            (USER_FILE, serde_yaml::to_string(&file).unwrap().into_bytes()),
+            ("genesis.yaml", yaml_serde::to_string(&genesis).unwrap().into_bytes()),
+            (USER_FILE, yaml_serde::to_string(&file).unwrap().into_bytes()),
             ("user.key", key.pem),
             ("tls.crt", certificate.certificate_pem().unwrap()),
             ("tls.key", certificate.key_pem().unwrap()),

@@ -76,7 +76,7 @@ pub struct Network {
     pub synchronise: Synchronise,
     /// The kind of the members' signing keys.
     pub keys: KeyKind,
-    /// The version of the rules with which it begins, or the first one that allows the kind of keys, if that is later.
+    /// The version of the rules with which it begins.
     pub rules: RulesVersion,
     /// Whose administrators may administer the nodes. On one machine, one person runs them all.
     pub administrators: Administrators,
@@ -260,7 +260,7 @@ impl NetworkFile {
             consensus: self.consensus.unwrap_or(ConsensusMode::Bft),
             synchronise: self.synchronise,
             keys: KeyKind::default(),
-            rules: RulesVersion::FIRST,
+            rules: RulesVersion::LATEST,
             administrators: Administrators::Own,
             organisations: self.organisations,
             nodes,

@@ -136,6 +136,13 @@ impl Cluster {
         cluster
     }
 
+    /// Like [`Self::start`], with the rules of the first release.
+    pub fn start_with_first_rules(nodes: usize, mode: Mode) -> Self {
+        let mut cluster = Self::init_with(nodes, mode, &["--rules", "1"]);
+        cluster.start_all();
+        cluster
+    }
+
     /// Starts every node and waits until all are ready.
     pub fn start_all(&mut self) {
         (0..self.size()).for_each(|i| self.start_node(i));

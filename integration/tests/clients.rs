@@ -8,11 +8,8 @@ use std::{
 };
 
 use minidlt_integration::{
-    Cluster, Load, Mode, Plan,
-    commands::{agree, done},
-    free_base_port, heights_of,
-    released::unpack,
-    root, run, secret_key, until,
+    Cluster, Load, Mode, Plan, commands::done, free_base_port, heights_of, released::unpack, root, run, secret_key,
+    until,
 };
 use minidlt_protocol::{
     receipt::Receipt,
@@ -94,18 +91,6 @@ fn commits_each_record_once_while_nodes_are_killed(client: fn(&Cluster) -> Comma
     assert!(!heights.is_empty());
 }
 
-/// A network whose rules have private records.
-fn with_private_records() -> Cluster {
-    let cluster = Cluster::start(4, Mode::Bft);
-    turn_on_private_records(&cluster);
-    cluster
-}
-
-pub fn turn_on_private_records(cluster: &Cluster) {
-    agree(cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || (0..4).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 2));
-}
-
 #[test]
 fn typescript_client_passes_its_own_tests_with_a_network() {
     let mut cluster = Cluster::init(4, Mode::Bft);
@@ -113,7 +98,6 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
     let origin = format!("http://127.0.0.1:{}", free_base_port(1));
     (0..4).for_each(|node| cluster.configure(node, &format!("api_origins: ['{origin}']\n")));
     cluster.start_all();
-    turn_on_private_records(&cluster);
     let tests = root().join("node/clients/typescript/test");
     let mut command = node(&cluster);
     command.args(["--test", "--test-concurrency=1"]);
@@ -123,7 +107,7 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
 
 #[test]
 fn python_client_sends_a_private_record_with_a_file() {
-    let cluster = with_private_records();
+    let cluster = Cluster::start(4, Mode::Bft);
     let said = run(in_python(&cluster).arg("private").arg(cluster.user("trader")).arg(cluster.user("admin-Org03")));
     let transaction = cluster.get(1, &format!("/v1/transactions/{}", said.trim()))["transaction"].clone();
     assert!(transaction["operation"]["private"]["root"].is_string(), "{transaction}");

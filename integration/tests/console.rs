@@ -4,7 +4,7 @@ use std::process::Command;
 
 use minidlt_integration::{Cluster, Mode, root, run};
 
-use crate::clients::{node, turn_on_private_records};
+use crate::clients::node;
 
 /// Runs some of the console's test files as a user, one after the other.
 fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
@@ -16,9 +16,7 @@ fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
 }
 
 fn network() -> Cluster {
-    let cluster = Cluster::start(4, Mode::Bft);
-    turn_on_private_records(&cluster);
-    cluster
+    Cluster::start(4, Mode::Bft)
 }
 
 #[test]

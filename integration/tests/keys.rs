@@ -34,7 +34,6 @@ fn trades(cluster: &Cluster, name: &str) {
 fn network_with(kind: &str) {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--keys", kind]);
     cluster.start_all();
-    assert_eq!(cluster.get(0, "/v1/status")["rules"]["version"], 2, "it began with them");
     trades(&cluster, "receipts");
     members_change(&cluster, kind);
     peers_endorse(&cluster);
@@ -148,7 +147,7 @@ fn network_of_p256_keys_commits_endorses_and_proves() {
 
 #[test]
 fn members_change_to_keys_of_other_kinds_when_the_rules_allow_them() {
-    let cluster = Cluster::start(NODES, Mode::Bft);
+    let cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let next = make_key(&cluster, "ed25519", "next.key");
     let change = ["user", "rotate-key", "trader@Org01", "--key", next.to_str().expect("a path")];
     let said = refused(&cluster, "admin", &change);

@@ -26,8 +26,6 @@ const TYPESCRIPT: &str = "<!-- run by integration/tests/manual.rs: typescript --
 const TYPES: &str = "<!-- run by integration/tests/manual.rs: types -->";
 /// Marks the block about contracts.
 const CONTRACT: &str = "<!-- run by integration/tests/manual.rs: contract -->";
-/// Marks the block that brings newer rules in force.
-const RULES: &str = "<!-- run by integration/tests/manual.rs: rules -->";
 /// Marks the blocks about a private record.
 const PRIVATE: &str = "<!-- run by integration/tests/manual.rs: private -->";
 /// Marks the blocks about the settlement of a trade.
@@ -129,10 +127,7 @@ fn manual_contract_is_deployed_called_and_queried() {
 #[test]
 fn manual_private_record_is_shown_disclosed_shared_and_purged() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let page = "node/docs/private-records.md";
-    type_in(&cluster, &marked(page, RULES, &[]));
-    until("the rules are in force", || (0..4).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 2));
-    let printed = type_in(&cluster, &marked(page, PRIVATE, &[]));
+    let printed = type_in(&cluster, &marked("node/docs/private-records.md", PRIVATE, &[]));
     let record = r#"{"ISIN":"US0378331005","date":"2026-12-21","price":27.18,"volume":100}"#;
     let expected = [
         "1 committed, 0 rejected, 0 dumped",

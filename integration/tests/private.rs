@@ -35,12 +35,9 @@ fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
     })
 }
 
-/// The network's nodes, one for each organisation, under rules with private records.
+/// The network's nodes, one for each organisation.
 fn network() -> Cluster {
-    let cluster = Cluster::start(NODES, Mode::Bft);
-    agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || (0..NODES).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 2));
-    cluster
+    Cluster::start(NODES, Mode::Bft)
 }
 
 /// The size of the file with the keys of all private contents that a node has. It is empty if the node never had one.
@@ -299,7 +296,7 @@ fn fields_of_a_private_record_are_disclosed_one_by_one() {
 
 #[test]
 fn private_record_that_cannot_be_held_is_refused_by_name() {
-    let cluster = Cluster::start(NODES, Mode::Bft);
+    let cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let submit = |to: &str| {
         let record = file(&cluster, &format!("to-{to}.json"), &json!({"price": SECRET}));
         minidlt(&cluster, "trader", &["submit", "--wait", "--private-to", to, &record])

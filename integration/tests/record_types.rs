@@ -62,10 +62,6 @@ fn record_type_enforces_schema_and_consent_of_both_parties() {
     let odd = file(&cluster, "odd.json", &json!({"properties": {"day": {"format": "date"}}}));
     let said = refused(&cluster, "admin", &["record-type", "set", "odd", "--schema", &odd]);
     assert!(said.contains("policy 'policies' is not met") || said.contains("the keyword \"format\""), "{said}");
-    let wide = file(&cluster, "wide.json", &json!({"properties": {"account": {"maximum": 1_u64 << 53}}}));
-    let (code, said) = minidlt(&cluster, "admin", &["record-type", "set", "wide", "--schema", &wide]);
-    assert_eq!(code, 2, "{said}");
-    assert!(said.contains("wide.json: /properties/account/maximum is 9007199254740992: from "), "{said}");
     let alone = ["record-type", "set", "trade", "--schema", &path, "--policy", &policy];
     let said = refused(&cluster, "admin", &alone);
     assert!(said.contains("policy 'policies' is not met; missing: "), "{said}");

@@ -1,4 +1,5 @@
-//! A newer version of the rules: members agree on it, it comes in force on all nodes, and blocks are judged by it.
+//! Versions of the rules. A new network begins with the newest. In an older one, members agree on it, it comes in force
+//! on all nodes, and blocks are judged by it.
 
 use std::{fs, io::Write as _, time::Instant};
 
@@ -6,9 +7,9 @@ use minidlt_integration::{
     Cluster, Mode,
     commands::{agree, done, minidlt},
     peer::{Credentials, Voice, closed, tls},
-    until,
+    program, run, until,
 };
-use minidlt_protocol::types::RulesVersion;
+use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
 use serde_json::{Value, json};
 
 const NODES: usize = 4;
@@ -18,8 +19,71 @@ fn rules(cluster: &Cluster, node: usize) -> Value {
 }
 
 #[test]
+fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let command = |line: &str| {
+        let mut command = program(&[]);
+        command.args(line.split(' ')).current_dir(directory.path());
+        command
+    };
+    let file = "organisations: [Alpha]\nnodes: [{organisation: Alpha}]\n";
+    fs::write(directory.path().join("network.yaml"), file).expect("written");
+    let founding = "init --network network.yaml --organisation Alpha";
+    let genesis = "genesis --network network.yaml network/Alpha.yaml";
+    let network = directory.path().join("network");
+    let rules_of = |lines: &[&str]| {
+        lines.iter().for_each(|line| drop(run(&mut command(&format!("{line} --dir network")))));
+        let text = fs::read_to_string(network.join("genesis.yaml")).expect("a genesis");
+        fs::remove_dir_all(&network).expect("removed");
+        yaml_serde::from_str::<Genesis>(&text).expect("a genesis").rules
+    };
+    for line in ["init --nodes 1", "init --network network.yaml"] {
+        assert_eq!(rules_of(&[line]), RulesVersion::LATEST, "{line}");
+        assert_eq!(rules_of(&[&format!("{line} --keys p256")]), RulesVersion::LATEST, "{line}");
+        assert_eq!(rules_of(&[&format!("{line} --rules 1")]), RulesVersion::FIRST, "{line}");
+    }
+    assert_eq!(rules_of(&[founding, genesis]), RulesVersion::LATEST);
+    assert_eq!(rules_of(&[founding, &format!("{genesis} --rules 1")]), RulesVersion::FIRST);
+
+    let refusals = [
+        ("init --keys ed25519 --rules 1", "version 1 of the rules does not know keys of ed25519; give --rules 2"),
+        ("init --rules 0", "this program knows the versions from 1 to "),
+        ("init --rules 99", "this program knows the versions from 1 to "),
+        (&format!("{founding} --rules 1"), "each gives it to minidlt genesis"),
+    ];
+    for (line, cause) in refusals {
+        let refused = command(&format!("{line} --dir network")).output().expect("it runs");
+        let said = String::from_utf8_lossy(&refused.stderr);
+        assert!(refused.status.code() == Some(2) && said.contains(cause) && !network.exists(), "{line}: {said}");
+    }
+}
+
+/// Scripts that were written when new networks began with version 1.
+#[test]
+fn rules_in_force_can_be_adopted_in_every_way() {
+    let cluster = Cluster::start(NODES, Mode::Bft);
+    let (adopt, endorsers) = (["rules", "adopt", "2"], ["admin-Org02", "admin-Org03"]);
+    let said = done(&cluster, "admin", &adopt);
+    assert!(said.ends_with("of the rules is in force already: this changes nothing\n"), "{said}");
+    // The second time, the ledger has a consent already.
+    for _ in 0..2 {
+        agree(&cluster, 0, &adopt, "admin", &endorsers);
+    }
+    let height = cluster.wait_agreed();
+    done(&cluster, "admin", &[&adopt[..], &["--propose"]].concat());
+    for (node, endorser) in (1..).zip(endorsers) {
+        let id = || cluster.get(node, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
+        until("the proposal has come", || id().is_some());
+        done(&cluster, endorser, &["proposals", "sign", &id().expect("it waits")]);
+    }
+    until("it is committed", || cluster.height(0) > height);
+    let rules = rules(&cluster, 0);
+    assert_eq!((&rules["version"], &rules["agreed"]), (&json!(RulesVersion::LATEST), &json!([])));
+}
+
+#[test]
 fn members_agree_on_newer_rules_and_blocks_follow_them() {
-    let mut cluster = Cluster::start(NODES, Mode::Bft);
+    let mut cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let all_know = |node| {
         rules(&cluster, node) == json!({"version": 1, "known": 2, "agreed": [], "waits_for": [], "left_behind": []})
     };
@@ -39,6 +103,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     let set = ["record-type", "set", "account", "--schema", &schema];
     let (code, said) = minidlt(&cluster, "admin", &set);
     assert_eq!((code, said.contains("numbers are not compared exactly")), (2, true), "{said}");
+    assert!(said.contains("account.json: /properties/account/maximum is 9007199254740993: from "), "{said}");
 
     let endorsers = ["admin-Org02", "admin-Org03"];
     let agreed = agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &endorsers);
@@ -71,7 +136,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
 
 #[test]
 fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
-    let mut cluster = Cluster::init(NODES, Mode::Bft);
+    let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--rules", "1"]);
     (0..3).for_each(|node| cluster.start_node(node));
     (0..3).for_each(|node| cluster.wait_ready(node));
     agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);

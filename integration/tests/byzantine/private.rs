@@ -7,7 +7,7 @@ use std::{
 
 use minidlt_integration::{
     Author, Cluster, Mode, binary,
-    commands::{agree, done, minidlt},
+    commands::{done, minidlt},
     counted, secret_key, until,
 };
 use minidlt_protocol::{
@@ -34,13 +34,9 @@ fn content(seed: u8) -> PrivateContent {
     PrivateContent::new("trader@Org01".parse().expect("an identity"), [seed; 32], record)
 }
 
-/// The three honest nodes, and sessions of the Byzantine one, under rules with private records.
+/// The three honest nodes, and sessions of the Byzantine one.
 fn network() -> (Cluster, ByzantineNode) {
     let mut cluster = Cluster::start(HONEST.len() + 1, Mode::Bft);
-    agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || {
-        HONEST.iter().all(|node| cluster.get(*node, "/v1/status")["rules"]["version"] == 2)
-    });
     cluster.kill_node(BYZANTINE);
     let byzantine = ByzantineNode::among(&cluster);
     (cluster, byzantine)

@@ -1,6 +1,5 @@
-// Takes the pictures of the manual, and fails if it shows one that is not taken here. TEST_USER is the trader of a new network
-// with version 2 of the rules, such as that of `minidlt demo`. TEST_PICTURES is the directory to write to, such as
-// node/docs/pictures.
+// Takes the pictures of the manual, and fails if it shows one that is not taken here. TEST_USER is the trader of a new
+// network. TEST_PICTURES is the directory to write to, such as node/docs/pictures.
 
 import assert from "node:assert/strict";
 import { readFile, readdir } from "node:fs/promises";

@@ -62,12 +62,20 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
 
     /// Makes a transaction. `act` builds what it does from what the asked node knows.
     pub fn make<A: Act>(self, act: impl AsyncFnOnce(&NodeClient) -> Result<A, ClientError>) -> Result<(), Failure> {
+        self.make_if_needed(async |node| act(node).await.map(Some))
+    }
+
+    /// The same, where `act` may find that nothing is left to do.
+    pub fn make_if_needed<A: Act>(
+        self,
+        act: impl AsyncFnOnce(&NodeClient) -> Result<Option<A>, ClientError>,
+    ) -> Result<(), Failure> {
         let (connect, how): (ConnectNode, How) = (self.connect.into(), self.how);
         block_on(async {
             let session = connect.session()?;
             let (node, _) = session.first_to_sign_for().await?;
-            let operation = act(&node).await?.operation();
-            how.carry_out(session, &node, operation).await
+            let Some(act) = act(&node).await? else { return Ok(()) };
+            how.carry_out(session, &node, act.operation()).await
         })
     }
 

@@ -12,11 +12,7 @@ use minidlt_config::{
     network::{DEFAULT_BASE_PORT, Local, Network},
     typed,
 };
-use minidlt_protocol::{
-    limits::MAX_VALIDATORS,
-    types::{Hash, RulesVersion},
-    vote::ConsensusMode,
-};
+use minidlt_protocol::{limits::MAX_VALIDATORS, types::Hash, vote::ConsensusMode};
 use thiserror::Error;
 
 use super::{
@@ -179,8 +175,6 @@ impl Demo {
             consensus: consensus.unwrap_or(ConsensusMode::Bft),
             base_port: base_port.unwrap_or(DEFAULT_BASE_PORT),
         })?;
-        // All nodes are of this release, so whoever tries it can try everything.
-        let network = Network { rules: RulesVersion::LATEST, ..network };
         check_free_for(&network)?;
         warn_of_leftovers(&self.dir);
         match lay_out_new(network, &self.dir, interrupts).await {

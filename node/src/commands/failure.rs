@@ -207,6 +207,7 @@ impl From<InitError> for Failure {
             | InitError::Genesis(_)
             | InitError::Ca(_)
             | InitError::OtherBeginning(_)
+            | InitError::OldRules { .. }
             | InitError::NoOrganisation(_)
             | InitError::Founder(_)
             | InitError::NoKey(_)

@@ -11,8 +11,9 @@ use minidlt_config::{
     network::{DEFAULT_BASE_PORT, Network},
     typed,
 };
+use minidlt_protocol::types::RulesVersion;
 
-use super::Failure;
+use super::{Failure, init::known_rules};
 use crate::{client::ClientError, init::founding::found};
 
 /// Write the genesis of a network that organisations found together, from the files that they exchanged
@@ -24,6 +25,9 @@ pub struct GenesisCommand {
     /// Use this directory of your organisation, which `minidlt init --network FILE --organisation NAME` wrote
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
+    /// Begin with this version of the rules, as all others do [default: the newest]
+    #[arg(long, value_name = "VERSION", value_parser = known_rules)]
+    rules: Option<RulesVersion>,
     /// Include these files, which `minidlt init` wrote: one of each organisation, your own too
     #[arg(value_name = "ORGANISATION.yaml", required = true)]
     founders: Vec<PathBuf>,
@@ -32,6 +36,7 @@ pub struct GenesisCommand {
 impl GenesisCommand {
     pub fn run(self) -> Result<(), Failure> {
         let network = Network::load(&self.network, None, DEFAULT_BASE_PORT)?;
+        let network = Network { rules: self.rules.unwrap_or(network.rules), ..network };
         let founders = self.founders.iter().map(|file| Founder::load(file)).collect::<Result<Vec<_>, _>>()?;
         for founder in &founders {
             let own = self.dir.join(format!("{}.yaml", founder.organisation));

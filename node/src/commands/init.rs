@@ -12,7 +12,12 @@ use minidlt_config::{
     network::{DEFAULT_BASE_PORT, Joining, Local, Network},
     typed,
 };
-use minidlt_protocol::{crypto::KeyKind, genesis::Genesis, types::Name, vote::ConsensusMode};
+use minidlt_protocol::{
+    crypto::KeyKind,
+    genesis::Genesis,
+    types::{Name, RulesVersion},
+    vote::ConsensusMode,
+};
 
 use super::Failure;
 use crate::{
@@ -56,10 +61,19 @@ pub struct Init {
     /// begins 10 higher
     #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT)]
     base_port: u16,
-    /// Give the members signing keys of this kind: secp256k1, ed25519 or p256; with the last two, the network begins with
-    /// version 2 of the rules
+    /// Give the members signing keys of this kind: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
+    /// Begin with this version of the rules, so that nodes of earlier releases can take part [default: the newest]
+    #[arg(long, value_name = "VERSION", value_parser = known_rules, conflicts_with = "join")]
+    rules: Option<RulesVersion>,
+}
+
+/// Parses a version of the rules that this program knows.
+pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
+    let (first, latest) = (RulesVersion::FIRST, RulesVersion::LATEST);
+    let version = text.parse().ok().map(RulesVersion::new).filter(|version| (first..=latest).contains(version));
+    version.ok_or_else(|| format!("this program knows the versions from {first} to {latest}"))
 }
 
 /// The consensus mode, as an argument.
@@ -98,13 +112,17 @@ impl Init {
                 base_port: self.base_port,
             })?,
         };
-        Ok(Network { keys: self.keys, ..network })
+        Ok(Network { keys: self.keys, rules: self.rules.unwrap_or(network.rules), ..network })
     }
 
     fn own_members(&self, organisation: &Name) -> Result<(), Failure> {
         if self.consensus.is_some() || self.base_port != DEFAULT_BASE_PORT {
             let shared = "--consensus and --base-port are for all organisations: write them into the network file";
             return Err(ClientError::Usage(shared.to_owned()).into());
+        }
+        if self.rules.is_some() {
+            let later = "--rules is for all organisations: each gives it to minidlt genesis";
+            return Err(ClientError::Usage(later.to_owned()).into());
         }
         let (network, name, at) = (self.network()?, organisation.clone(), self.dir.clone());
         if let Some(node) = network.nodes.iter().find(|node| node.is_local()) {

@@ -11,7 +11,10 @@ use super::{
     change::{Author, revision_if_there},
 };
 use crate::{
-    client::{ClientError, NodeClient, answers::Rules},
+    client::{
+        ClientError, NodeClient,
+        answers::{Rules, Status},
+    },
     say,
 };
 
@@ -31,7 +34,7 @@ enum Action {
 /// Agree on a version of the rules
 ///
 /// It comes in force when the programs of all validators know it, and stays: earlier releases cannot follow the ledger
-/// from then on. `minidlt status` names those who do not know it yet.
+/// from then on. `minidlt status` names those who do not know it yet. A version that is in force already is no error.
 #[derive(Debug, clap::Args)]
 struct Adopt {
     #[command(flatten)]
@@ -66,8 +69,15 @@ impl RulesCommand {
 impl Adopt {
     fn run(self) -> Result<(), Failure> {
         let agreed = Agreement { version: RulesVersion::new(self.version), from: Height::new(self.from) };
-        self.author.make(async |node| {
-            let Rules { version, known, agreed: before, waits_for, left_behind } = node.status().await?.rules;
+        let asks_others = self.author.asks_others();
+        self.author.make_if_needed(async |node| {
+            let Status { height, rules, .. } = node.status().await?;
+            let Rules { version, known, agreed: before, waits_for, left_behind } = rules;
+            if (RulesVersion::FIRST..=version).contains(&agreed.version) {
+                say::note(format_args!("version {version} of the rules is in force already: this changes nothing"));
+                // A script goes on to have the file or the proposal signed, so there must be one.
+                return if asks_others { confirm(node, agreed, height).await.map(Some) } else { Ok(None) };
+            }
             if agreed.version <= version || agreed.version > known {
                 return Err(ClientError::Usage(format!(
                     "version {version} of the rules is in force, and this node knows them up to version {known}"
@@ -80,7 +90,7 @@ impl Adopt {
             }
             note("it waits until these validators are connected and know it", &waits_for);
             note("these nodes cannot follow the ledger any more without a newer program", &left_behind);
-            set(node, agreed, agreed.policy().1).await
+            set(node, agreed, agreed.policy().1).await.map(Some)
         })
     }
 }
@@ -108,6 +118,15 @@ async fn set(node: &NodeClient, agreed: Agreement, policy: Policy) -> Result<Cha
     let name: Name = agreed.policy().0.parse().map_err(|error| ClientError::Usage(format!("{error}")))?;
     let revision = revision_if_there(node, &EntryKey::Policy(name.clone())).await?;
     Ok(Change::SetPolicy(SetPolicy { name, revision, policy }))
+}
+
+/// The consent to a version that is in force. The ledger refuses to set a policy to what it is, so a consent that was
+/// given before is given anew, from this height on.
+async fn confirm(node: &NodeClient, agreed: Agreement, height: Height) -> Result<Change, ClientError> {
+    match set(node, agreed, agreed.policy().1).await? {
+        first @ Change::SetPolicy(SetPolicy { revision: None, .. }) => Ok(first),
+        _ => set(node, Agreement { from: height, ..agreed }, agreed.policy().1).await,
+    }
 }
 
 fn note(what: &str, who: &[Identity]) {

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     crypto::PublicKey,
     genesis::{Genesis, Timeouts},
     registry::{Node, Organisation, Policy, User, default_policy, policies},
-    types::{Identity, InvalidName, Name, RulesVersion, Timestamp},
+    types::{Identity, InvalidName, Name, Timestamp},
 };
 use openssl::error::ErrorStack;
 
@@ -21,6 +21,10 @@ pub fn assemble(
     user_keys: &[PublicKey],
     created: Timestamp,
 ) -> Result<Genesis, InitError> {
+    let rules = network.rules;
+    if let Some(kind) = node_keys.iter().chain(user_keys).map(PublicKey::kind).find(|kind| kind.since() > rules) {
+        return Err(InitError::OldRules { rules, kind });
+    }
     let nodes: Vec<Node> = network
         .nodes
         .iter()
@@ -30,8 +34,6 @@ pub fn assemble(
             Node::new(identity, *key, node.roles.clone(), node.at(node.peers_port()))
         })
         .collect();
-    let of_keys = node_keys.iter().chain(user_keys).map(|key| key.kind().since());
-    let rules = of_keys.fold(network.rules, RulesVersion::max);
     let users = network
         .users
         .iter()

@@ -25,11 +25,11 @@ use std::{
 
 use minidlt_config::{ConfigError, authority::BadCa, network::Network};
 use minidlt_protocol::{
-    crypto::PublicKey,
+    crypto::{KeyKind, PublicKey},
     genesis::{Genesis, GenesisError},
     limits::CLOCK_WINDOW_MILLIS,
     registry::Organisation,
-    types::{Identity, InvalidName, Name},
+    types::{Identity, InvalidName, Name, RulesVersion},
 };
 use thiserror::Error;
 
@@ -77,6 +77,11 @@ pub enum InitError {
     Ca(#[from] BadCa),
     #[error("{} is there already and came of other files; where no node has begun by it, remove genesis.yaml and ca.crt, and run this again", .0.display())]
     OtherBeginning(PathBuf),
+    #[error(
+        "version {rules} of the rules does not know keys of {kind}; give --rules {} or later, or make keys of another kind",
+        kind.since()
+    )]
+    OldRules { rules: RulesVersion, kind: KeyKind },
     #[error("{0} is no organisation of the network file")]
     NoOrganisation(Name),
     #[error("one file an organisation is needed, and that of {0} is missing or given twice")]

@@ -53,7 +53,7 @@ impl fmt::Display for Height {
 pub struct RulesVersion(u32);
 
 impl RulesVersion {
-    /// The rules of each network until its members agree on others.
+    /// The rules of the first release.
     pub const FIRST: Self = Self(1);
     /// CAs are checked, and bounds in schemas are exact.
     pub const SECOND: Self = Self(2);

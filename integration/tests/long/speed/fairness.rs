@@ -14,9 +14,7 @@ use std::{
 };
 
 use minidlt_integration::{
-    Author, CBOR, Cluster, Mode, binary,
-    commands::agree,
-    counted,
+    Author, CBOR, Cluster, Mode, binary, counted,
     peer::{Credentials, Voice, tls},
     until,
 };
@@ -131,8 +129,6 @@ fn flood_while(cluster: &Cluster, author: &Author, time: u64, doing: impl FnOnce
 #[test]
 fn large_attachment_does_not_delay_users() {
     let cluster = Cluster::start(4, Mode::Bft);
-    agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == 2);
     let admin = Author::of(&cluster, "admin");
     let [record, attached] = ["delivery.json", "plans.zip"].map(|name| cluster.directory.path().join(name));
     fs::write(&record, r#"{"delivery": 17}"#).expect("written");

@@ -142,6 +142,30 @@ fn detached_nodes_run_on_until_they_are_stopped(desk: &Desk) {
 }
 
 #[test]
+fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
+    let desk = Desk::new(1);
+    let users = "[{name: chief, organisation: A, roles: [admin]}, {name: clerk, organisation: A, roles: [submitter]}]";
+    let nodes = format!("[{{organisation: A, port: {}}}]", desk.base_port);
+    let file = format!("organisations: [A]\nnodes: {nodes}\nusers: {users}\n");
+    fs::write(desk.directory.path().join("network.yaml"), file).expect("written");
+    run(&mut desk.minidlt(&["init", "--network", "network.yaml", "--dir", "minidlt-demo"]));
+    let said = run(&mut desk.demo(&["--detach"]));
+    assert!(said.contains(" of clerk@A in block "), "{said}");
+    let hint = |begin: &str| said.lines().find_map(|line| line.strip_prefix(begin)).expect("a hint");
+    let curl = run(Command::new("sh").args(["-c", &format!("{} --fail", hint("try:  "))]));
+    assert!(curl.contains("node0"), "{curl}");
+    run(&mut desk.minidlt(&hint("or:   minidlt ").split(' ').collect::<Vec<_>>()));
+    assert!(said.contains(&desk.network().join("users/clerk/tls.p12").display().to_string()), "{said}");
+    run(&mut desk.minidlt(&["demo", "stop"]));
+
+    fs::remove_dir_all(desk.network().join("users/clerk")).expect("removed");
+    let without = output_within(&mut desk.demo(&["--detach"]), PATIENCE);
+    run(&mut desk.minidlt(&["demo", "stop"]));
+    let errors = String::from_utf8_lossy(&without.stderr);
+    assert!(!without.status.success() && errors.contains("has no user with the role submitter"), "{errors}");
+}
+
+#[test]
 fn demo_refuses_a_second_start_of_the_same_network() {
     let desk = Desk::new(1);
     let mut both = [(); 2].map(|()| Foreground::start(desk.demo(&["1", "--no-data", "--detach"])));

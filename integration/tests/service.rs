@@ -3,7 +3,13 @@
 
 use std::{
     fs::{self, File},
-    os::unix::{fs::MetadataExt, net::UnixDatagram},
+    os::{
+        linux::net::SocketAddrExt as _,
+        unix::{
+            fs::MetadataExt,
+            net::{SocketAddr, UnixDatagram},
+        },
+    },
     path::{Path, PathBuf},
     process::Command,
 };
@@ -19,9 +25,19 @@ struct Manager {
 impl Manager {
     fn new(directory: &Path) -> Self {
         let path = directory.join("notify");
-        let socket = UnixDatagram::bind(&path).expect("a socket");
+        Self::at(&SocketAddr::from_pathname(&path).expect("an address"), &path.display().to_string())
+    }
+
+    /// One whose socket has no file. The directory only makes its name unique.
+    fn without_a_file(directory: &Path) -> Self {
+        let name = directory.display().to_string();
+        Self::at(&SocketAddr::from_abstract_name(&name).expect("an address"), &format!("@{name}"))
+    }
+
+    fn at(address: &SocketAddr, name: &str) -> Self {
+        let socket = UnixDatagram::bind_addr(address).expect("a socket");
         socket.set_read_timeout(Some(PATIENCE)).expect("a limit");
-        Self { socket, variable: format!("NOTIFY_SOCKET={}", path.display()) }
+        Self { socket, variable: format!("NOTIFY_SOCKET={name}") }
     }
 
     /// Returns the next notification.
@@ -65,6 +81,23 @@ fn service_reports_readiness_and_stop_to_its_manager() {
     cluster.start_node_by(0, &["env", &manager.variable]);
     manager.hear_of("READY=1\nSTATUS=abstaining: there was no record of its votes in ");
     assert!(!cluster.is_ready(0));
+}
+
+#[test]
+fn service_reports_to_an_abstract_socket() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let manager = Manager::without_a_file(cluster.directory.path());
+    cluster.start_node_by(0, &["env", &manager.variable]);
+    manager.hear_of("READY=1\nSTATUS=\n");
+}
+
+/// With `runAsNonRoot`, Kubernetes starts no container whose user is a name.
+#[test]
+fn service_in_a_container_has_a_user_by_number() {
+    let file = fs::read_to_string(root().join("node/Containerfile")).expect("the file");
+    let user = file.lines().rev().find_map(|line| line.strip_prefix("USER ")).expect("a user");
+    assert!(user.parse::<u32>().is_ok_and(|id| id > 0), "{user}");
+    assert!(file.contains(&format!("--uid {user} minidlt")), "it is the package's user: {file}");
 }
 
 #[test]

@@ -1,6 +1,17 @@
 //! A node as a service of systemd, or of another manager with the same protocol (sd_notify(3)): it reports when the
 //! node is ready and when it ends. Without a manager, it does nothing.
 
+use std::{
+    env, io,
+    os::{
+        linux::net::SocketAddrExt as _,
+        unix::{
+            ffi::OsStrExt as _,
+            net::{SocketAddr, UnixDatagram},
+        },
+    },
+};
+
 use log::warn;
 use minidlt_actors::{readiness::Unready, wiring::Running};
 use sd_notify::NotifyState;
@@ -22,8 +33,19 @@ pub fn tell_stopping() {
     tell(&[NotifyState::Stopping]);
 }
 
-fn tell(state: &[NotifyState<'_>]) {
-    if let Err(error) = sd_notify::notify(state) {
+fn tell(states: &[NotifyState<'_>]) {
+    let Some(socket) = env::var_os("NOTIFY_SOCKET") else { return };
+    let told = match socket.as_bytes().strip_prefix(b"@") {
+        Some(name) => tell_abstract(name, states),
+        None => sd_notify::notify(states),
+    };
+    if let Err(error) = told {
         warn!("the socket that NOTIFY_SOCKET names cannot be told how this node is: {error}");
     }
+}
+
+/// Tells a socket that has no file, which the library would look for.
+fn tell_abstract(name: &[u8], states: &[NotifyState<'_>]) -> io::Result<()> {
+    let lines: String = states.iter().map(|state| format!("{state}\n")).collect();
+    UnixDatagram::unbound()?.send_to_addr(lines.as_bytes(), &SocketAddr::from_abstract_name(name)?).map(drop)
 }

@@ -3,7 +3,7 @@
 use std::{io::Write as _, sync::Arc};
 
 use actix_web::{
-    HttpMessage as _, ResponseError as _,
+    HttpMessage as _, HttpRequest, ResponseError as _,
     body::{BoxBody, MessageBody as _},
     dev::{ServiceRequest, ServiceResponse},
     http::{
@@ -39,9 +39,7 @@ impl Form {
     pub fn asked(request: &mut ServiceRequest) -> Result<Self, Problem> {
         let integers = take_integers(request)?;
         request.extensions_mut().insert(integers);
-        let accepted = AcceptEncoding::parse(request).ok();
-        let chosen = accepted.and_then(|accepted| accepted.negotiate([Encoding::gzip(), Encoding::identity()].iter()));
-        Ok(Self { integers, is_compressed: chosen == Some(Encoding::gzip()) })
+        Ok(Self { integers, is_compressed: takes_gzip(request.request()) })
     }
 
     /// Gives a JSON answer this form. Others stay as they are, and so do files, which must be saved unchanged. `room` is
@@ -92,6 +90,13 @@ impl Form {
         }
         Ok(text)
     }
+}
+
+/// Whether the caller prefers a compressed answer.
+pub fn takes_gzip(request: &HttpRequest) -> bool {
+    let accepted = AcceptEncoding::parse(request).ok();
+    let chosen = accepted.and_then(|accepted| accepted.negotiate([Encoding::gzip(), Encoding::identity()].iter()));
+    chosen == Some(Encoding::gzip())
 }
 
 fn with_integers_as_text(text: &[u8]) -> Result<Bytes, Problem> {

@@ -86,3 +86,34 @@ async fn large_answers_are_compressed_for_those_who_ask() {
     let small = get(&node, "/v1/users", &[("accept-encoding", "gzip")]).await;
     assert_eq!(small.header("content-encoding"), "", "a small answer gains nothing");
 }
+
+#[actix_web::test]
+async fn packed_files_of_the_console_are_compressed_only_for_those_who_ask() {
+    let node = Node::start();
+    for path in ["/console/verifier.wasm", "/console/reader.wasm"] {
+        let fetch = async |headers: &[(&str, &str)]| {
+            let request = node.client(TRADER).get(node.url(path));
+            let request = headers.iter().fold(request, |request, header| request.insert_header(*header));
+            let mut answer = request.send().await.unwrap();
+            let header = |name| answer.headers().get(name).map_or("", |value| value.to_str().unwrap()).to_owned();
+            assert!(header("vary").starts_with("accept-encoding"), "{path} {headers:?}");
+            let (encoding, tag) = (header("content-encoding"), header("etag"));
+            (answer.status(), encoding, tag, answer.body().limit(64 << 20).await.unwrap())
+        };
+        let (_, encoding, packed_tag, packed) = fetch(&[("accept-encoding", "gzip, br")]).await;
+        assert_eq!(encoding, "gzip", "{path}");
+        let mut module = Vec::new();
+        GzDecoder::new(&packed[..]).read_to_end(&mut module).unwrap();
+        assert!(module.starts_with(b"\0asm"), "{path}");
+        // The tag of the packed form does not stand for the other.
+        for asked in
+            [("if-none-match", packed_tag.as_str()), ("accept-encoding", "br"), ("accept-encoding", "gzip;q=0")]
+        {
+            let (status, encoding, tag, plain) = fetch(&[asked]).await;
+            assert!(status == StatusCode::OK && encoding.is_empty() && plain == module, "{path} {asked:?}");
+            assert_eq!(fetch(&[("if-none-match", &tag)]).await.0, StatusCode::NOT_MODIFIED, "{path}");
+        }
+        let again = fetch(&[("accept-encoding", "gzip"), ("if-none-match", &packed_tag)]).await;
+        assert_eq!(again.0, StatusCode::NOT_MODIFIED, "{path}");
+    }
+}

@@ -35,7 +35,7 @@ use crate::{
     },
     demo::{
         Cluster, DemoError, Site, Wish,
-        network::{GENESIS_FILE, check_free_for},
+        network::{GENESIS_FILE, Users, check_free_for},
         trades,
     },
     init::{InitError, P12_PASSWORD},
@@ -85,8 +85,6 @@ enum What {
 struct StopAlone;
 
 const DEFAULT_NODES: usize = 4;
-/// The directory of the user who submits, in a new network.
-const TRADER: &str = "users/trader";
 /// How long a transaction may wait for its commit.
 const LIFETIME_MILLIS: u64 = 3_600_000;
 /// In the network's directory.
@@ -195,7 +193,7 @@ impl Demo {
     ) -> Result<(), Failure> {
         interrupts.unless_told(cluster.ready()).await??;
         note(format_args!("{} nodes are ready", cluster.places.len()));
-        let printed = self.print_places(cluster);
+        let printed = self.print_places(cluster, &Users::of(&cluster.site)?);
         // Detached nodes run on, even if nobody reads where they are.
         if !self.detach {
             printed?;
@@ -225,27 +223,24 @@ impl Demo {
     }
 
     /// Prints where each node is, and how to ask one.
-    fn print_places(&self, cluster: &Cluster) -> io::Result<()> {
+    fn print_places(&self, cluster: &Cluster, users: &Users) -> io::Result<()> {
         let (site, mut out) = (&cluster.site, io::stdout().lock());
         for place in &cluster.places {
             let (name, log) = (name_of(&place.directory), log_of(&place.directory));
             writeln!(out, "{name}  {}  log {}", place.url(), log.display())?;
         }
-        if let Some(first) = cluster.places.first() {
-            let file = |name: &str| typed(&site.directory.join(name));
-            let (ca, certificate, key) = (file("ca.crt"), file("users/admin/tls.crt"), file("users/admin/tls.key"));
-            let curl = format!("curl --cacert {ca} --cert {certificate} --key {key}");
+        let Some(first) = cluster.places.first() else { return Ok(()) };
+        let (admin, submitter) = (users.admin.as_ref(), users.submitter.as_ref());
+        if let Some(user) = admin.or(submitter) {
+            let ca = typed(&site.directory.join("ca.crt"));
+            let [certificate, key] = ["tls.crt", "tls.key"].map(|name| typed(&user.join(name)));
             let url = typed(Path::new(&format!("{}/v1/status", first.url())));
-            writeln!(out, "try:  {curl} {url}")?;
+            writeln!(out, "try:  curl --cacert {ca} --cert {certificate} --key {key} {url}")?;
         }
-        if self.run_by.is_none() {
-            let trader = site.directory.join(TRADER);
-            writeln!(out, "or:   minidlt status --as {}", typed(&trader))?;
-            if let Some(first) = cluster.places.first() {
-                let bundle = trader.join("tls.p12");
-                let how = format!("import {} (its password is {P12_PASSWORD})", bundle.display());
-                writeln!(out, "or:   in a browser, {how}, and open {}", first.url())?;
-            }
+        if let Some(user) = submitter.or(admin).filter(|_| self.run_by.is_none()) {
+            writeln!(out, "or:   minidlt status --as {}", typed(user))?;
+            let how = format!("import {} (its password is {P12_PASSWORD})", user.join("tls.p12").display());
+            writeln!(out, "or:   in a browser, {how}, and open {}", first.url())?;
         }
         Ok(())
     }
@@ -269,13 +264,14 @@ impl Demo {
     }
 }
 
-fn trader(site: &Site) -> Result<Session, ClientError> {
-    connect::open(&site.directory.join(TRADER), None, &[])
+fn submitter(site: &Site) -> Result<Session, Failure> {
+    let directory = Users::of(site)?.submitter.ok_or_else(|| DemoError::NoSubmitter(site.clone()))?;
+    Ok(connect::open(&directory, None, &[])?)
 }
 
 /// Commits all records, and shows each block. Returns the id of one of their transactions.
 async fn commit(site: &Site, (file, records): Input, interrupts: &mut Interrupts) -> Result<Option<Hash>, Failure> {
-    let session = trader(site)?;
+    let session = submitter(site)?;
     let (_, status) = interrupts.unless_told(session.first_alive()).await??;
     let signer = Signer::new(&session.user, LIFETIME_MILLIS)?;
     let source = Source {
@@ -301,7 +297,7 @@ async fn commit(site: &Site, (file, records): Input, interrupts: &mut Interrupts
 
 /// Fetches a receipt, and verifies it with only the genesis file, as anybody can who has both files.
 async fn prove(site: &Site, id: &Hash) -> Result<(), Failure> {
-    let session = trader(site)?;
+    let session = submitter(site)?;
     let (node, _) = session.first_alive().await?;
     let text = fetch(&node, id, &session.user.genesis, Known::Committed, RECEIPT_PATIENCE).await?;
     let [receipt, genesis] = [RECEIPT_FILE, GENESIS_FILE].map(|file| site.directory.join(file));

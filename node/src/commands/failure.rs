@@ -247,6 +247,7 @@ impl From<DemoError> for Failure {
             | DemoError::Partial { .. }
             | DemoError::OtherConsensus(_) => Self::usage(error),
             DemoError::Port { .. }
+            | DemoError::NoSubmitter(_)
             | DemoError::File { .. }
             | DemoError::BeingStarted(_)
             | DemoError::Runs { .. }

@@ -26,6 +26,8 @@ pub enum DemoError {
         "{node} cannot listen at {address}: {reason}; end what listens there, or give a new network another --base-port"
     )]
     Port { node: String, address: SocketAddr, reason: io::Error },
+    #[error("{0} has no user with the role submitter, so nothing is submitted; enrol one, and use minidlt submit")]
+    NoSubmitter(Site),
 
     #[error("{}: {reason}", path.display())]
     File { path: PathBuf, reason: io::Error },

@@ -3,7 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | [`site`] | where the network is, and what to type to start and to stop it |
-//! | [`network`] | the nodes and ports of the network that exists, compared with what was asked for |
+//! | [`network`] | the nodes, ports and users of the network that exists, compared with what was asked for |
 //! | [`cluster`] | the nodes that this run has started: waits for them, watches them, ends them |
 //! | [`process`] | the process of a node that any run has started, found by its `node.pid` |
 //! | [`trades`] | the sample data |

@@ -7,7 +7,7 @@ use std::{
 
 use minidlt_actors::listen::listen;
 use minidlt_config::{Flags, load_genesis, network};
-use minidlt_protocol::vote::ConsensusMode;
+use minidlt_protocol::{registry::Role, vote::ConsensusMode};
 
 use super::{error::DemoError, site::Site};
 use crate::{nodes::name_of, say::note};
@@ -58,6 +58,28 @@ pub fn read(site: &Site, wish: &Wish) -> Result<Vec<Place>, DemoError> {
         note(format_args!("the network in {site} keeps its own ports, from {own} on; --base-port is for a new one"));
     }
     Ok(places)
+}
+
+/// The directories of the users as whom the demo acts, and whom its hints name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Users {
+    pub admin: Option<PathBuf>,
+    pub submitter: Option<PathBuf>,
+}
+
+impl Users {
+    /// Those that `init` makes by default, or else the first in the genesis who have the role and are on this machine.
+    pub fn of(site: &Site) -> Result<Self, DemoError> {
+        let genesis = load_genesis(&site.directory.join(GENESIS_FILE))?;
+        let find = |usual: &str, role: Role| {
+            let mut names: Vec<&str> =
+                genesis.users.iter().filter(|user| user.roles.contains(&role)).map(|user| user.name.as_str()).collect();
+            names.sort_by_key(|name| *name != usual);
+            let mut directories = names.into_iter().map(|name| site.directory.join("users").join(name));
+            directories.find(|directory| directory.is_dir())
+        };
+        Ok(Self { admin: find("admin", Role::Admin), submitter: find("trader", Role::Submitter) })
+    }
 }
 
 impl Place {

@@ -3,10 +3,12 @@
 usage: python_client.py submit USER COUNT      submits records while nodes come and go, and follows the blocks
        python_client.py private USER HOLDER    sends a private record with a file to another organisation
        python_client.py call ADMIN USER WAT    deploys a contract that returns what it is given, and calls it
+       python_client.py values USER            gives values of many types to nodes, and reads them back
        python_client.py verify GENESIS FILE…   says of each proof whether it holds
 """
 
 import json
+import runpy
 import sys
 import threading
 from pathlib import Path
@@ -73,6 +75,28 @@ def call(admin, user, module):
         print(caller.call("keeper", "keep", {"to": "x", "price": 27.18}))
 
 
+def values(user):
+    """Check that records, private records, disclosures and searches have each value exactly."""
+    samples = runpy.run_path(str(Path(__file__).parents[2] / "node/clients/python/tests/samples.py"))
+    pairs = [*samples["KEPT"], (samples["nested"](30),) * 2]
+    given, kept = ({f"f{at}": value for at, value in enumerate(side)} for side in zip(*pairs))
+
+    def same(found):
+        # So 1 is neither 1.0 nor True.
+        assert json.dumps(found, sort_keys=True) == json.dumps(kept, sort_keys=True), found
+
+    with Ledger.open(user) as ledger:
+        public = ledger.submit(given).committed()
+        private = ledger.submit(given, private_to=[]).committed()
+        same(*ledger.transaction(public.id).records)
+        same(ledger.private(private.id).record)
+        same(ledger.disclose(private.id, list(kept)).verify().details["fields"])
+        for name, value in given.items():
+            if not isinstance(kept[name], list | dict):
+                found = [one.transaction.id for one in ledger.transactions((name, "eq", value))]
+                assert found == [public.id, private.id], (kept[name], found)
+
+
 def check(genesis, files):
     """Print a line for each file."""
     text = Path(genesis).read_text()
@@ -89,5 +113,7 @@ elif sys.argv[1] == "private":
     private(sys.argv[2], sys.argv[3])
 elif sys.argv[1] == "call":
     call(*sys.argv[2:])
+elif sys.argv[1] == "values":
+    values(sys.argv[2])
 else:
     check(sys.argv[2], sys.argv[3:])

@@ -114,6 +114,12 @@ fn python_client_sends_a_private_record_with_a_file() {
 }
 
 #[test]
+fn python_client_keeps_values_exactly() {
+    let cluster = with_private_records();
+    run(in_python(&cluster).arg("values").arg(cluster.user("trader")));
+}
+
+#[test]
 fn python_client_calls_a_contract_with_an_object() {
     let cluster = Cluster::start(4, Mode::Bft);
     let keeper = root().join("actors/tests/shared/keeper.wat");

@@ -193,6 +193,9 @@ fn manual_token_signs_records_changes_and_proposals() {
     }
     assert!(cluster.directory.path().join("receipt.json").exists());
     assert!(cluster.user("admin-Org02").join("user.key").exists(), "later pages sign with it");
+    let mut python = python_client(&cluster);
+    python.env("SOFTHSM2_CONF", cluster.directory.path().join("softhsm2.conf")).env("PIN", "1234");
+    assert!(run(python.arg("-c").arg(blocks("node/docs/tokens.md", PYTHON, "python\n"))).starts_with("block "));
 }
 
 #[test]

@@ -27,10 +27,12 @@ GENESIS = VECTORS["genesis bft, as JSON"]
 # Removed when the tests end.
 _TEMPORARY = TemporaryDirectory(prefix="minidlt-python-")
 DIRECTORY = Path(_TEMPORARY.name)
+# A name of all nodes that no resolver knows.
+HOST = "node.ledger.test"
 NETWORK = bytes.fromhex(network_of(GENESIS))
 
 
-def _certificate(organisation, name, issuer=None, lasts=timedelta(days=1)):
+def _certificate(organisation, name, issuer=None, lasts=timedelta(days=1), is_ca=False):
     """Return the path of a new certificate with its key, and both."""
     key = ec.generate_private_key(ec.SECP256R1())
     organisation_name = x509.NameAttribute(NameOID.ORGANIZATION_NAME, organisation)
@@ -41,8 +43,10 @@ def _certificate(organisation, name, issuer=None, lasts=timedelta(days=1)):
         x509.CertificateBuilder(issuer_name, subject, key.public_key(), x509.random_serial_number())
         .not_valid_before(now - timedelta(days=1))
         .not_valid_after(now + lasts)
-        .add_extension(x509.BasicConstraints(issuer is None, None), critical=True)
-        .add_extension(x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))]), critical=False)
+        .add_extension(x509.BasicConstraints(is_ca or issuer is None, None), critical=True)
+        .add_extension(
+            x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1")), x509.DNSName(HOST)]), critical=False
+        )
         .sign(issuer_key, hashes.SHA256())
     )
     secret = key.private_bytes(
@@ -142,6 +146,19 @@ def user(*nodes, **certificate):
     authorities = {name: [ca.read_text()] for name, (ca, _) in AUTHORITIES.items()}
     urls = [f"https://127.0.0.1:{port}" for port in ports]
     return User(Identity("trader", "Org01"), read_key(path), urls, GENESIS, path, path, authorities)
+
+
+def home(test, trader, **settings):
+    """Return a directory of this user, without a signing key. Its ``ca.crt`` has the CAs of all organisations."""
+    folder = TemporaryDirectory()
+    test.addCleanup(folder.cleanup)
+    path = Path(folder.name)
+    (path / "genesis.yaml").write_text(GENESIS)
+    (path / "ca.crt").write_text("".join(ca for [ca] in trader.authorities.values()))
+    tls = {"certificate": str(trader.certificate), "key": str(trader.certificate_key)}
+    given = {"identity": trader.identity._asdict(), "nodes": trader.nodes, "genesis": "genesis.yaml", "ca": "ca.crt"}
+    (path / "user.yaml").write_text(json.dumps({**given, "tls": tls, **settings}))
+    return path
 
 
 def transactions(body):

@@ -69,7 +69,7 @@ class Bulk(unittest.TestCase):
         chain = Chain(refuse=lambda record: problem("unknown-author", 403) if record == "b" else None)
         committed = []
         with self.open(chain) as ledger, self.assertRaises(refusals.UnknownAuthor) as raised:
-            committed.extend(done.record for done in ledger.submit_all("abc"))
+            committed.extend(done.record for done in ledger.submit_all(["a", "b", "c"]))
         self.assertEqual(len(committed), len(chain.seen) - 1)
         self.assertEqual((raised.exception.record, str(raised.exception)), ("b", "records[1]: refused"))
 

@@ -1,14 +1,15 @@
 """Private records go to nodes of their holders, and to nobody else."""
 
+import json
 import time
 import unittest
 from datetime import timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from fake_node import FakeNode, committed, pending, problem, transactions, user
+from fake_node import AUTHORITIES, FakeNode, _certificate, committed, home, pending, problem, transactions, user
 
-from minidlt import Ledger, LedgerError, Unreachable, Untrusted, refusals
+from minidlt import Ledger, LedgerError, Unreachable, Untrusted, User, refusals
 
 
 def well(method, _path, body):
@@ -63,6 +64,41 @@ class Private(unittest.TestCase):
                 ledger.submit({"price": 27.18}, private_to=["Org01"])
             self.assertEqual(other.requests, [])
             other.stop()
+
+    def test_certificate_under_the_ca_of_another_member_makes_no_holder(self):
+        node = FakeNode(self, well, "Org01", authority="Org02")
+        trader = user(node)
+        # The CAs of all members: in the genesis, and in the file `ca`.
+        for ledger in Ledger(trader), Ledger.open(home(self, trader), key=trader.key):
+            with ledger:
+                for ask in (
+                    lambda one: one.submit({"price": 27.18}, private_to=["Org02"]),
+                    lambda one: one.private("ab"),
+                ):
+                    self.assertRaisesRegex(Untrusted, "is not from the CA of Org01$", ask, ledger)
+        self.assertEqual(node.requests, [])
+
+    def test_ca_of_one_member_does_not_become_that_of_another(self):
+        path = home(self, user(1))
+        # Org02 founded the network with a CA that names Org01. The genesis has it with other ends of lines.
+        ca = _certificate("Org01", "of Org02")[0].read_text().partition("END PRIVATE KEY-----\n")[2]
+        (path / "genesis.yaml").write_text(
+            json.dumps({"organisations": [{"name": "Org02", "ca": ca.replace("\n", "\r\n")}]})
+        )
+        (path / "ca.crt").write_text(ca)
+        self.assertEqual(list(User.read(path).authorities), ["Org02"])
+        issued, _ = _certificate("Org01", "below Org02", AUTHORITIES["Org02"][1], is_ca=True)
+        (path / "ca.crt").write_text(issued.read_text())
+        self.assertRaisesRegex(ValueError, "is not self-signed", User.read, path)
+
+    def test_node_of_another_organisation_is_not_believed_about_a_record(self):
+        author = {"name": "trader", "organisation": "Org02"}
+        made_up = {"id": "ab", "author": author, "operation": {"private": {"holders": ["Org02"]}}, "content": {"a": 1}}
+        page = {"transactions": [], "partial": False, "to": 7, "next": None}
+        for status in "committed", "pending":
+            found = {"status": status, "transaction": made_up}
+            node = FakeNode(self, lambda _, path, __, found=found: (200, page if "?" in path else found), "Org02")
+            self.assertEqual(self.open(node).transaction("ab").records, [])
 
     def test_record_whose_attachments_take_long_can_be_waited_for(self):
         node = FakeNode(

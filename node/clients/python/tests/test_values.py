@@ -1,31 +1,122 @@
 """What may be in a record, and what errors keep when they go to another process."""
 
+import json
 import pickle
 import unittest
-from datetime import date
+from collections import deque
+from datetime import date, datetime, timezone
 from decimal import Decimal
+from urllib.parse import parse_qsl, urlsplit
 
-from fake_node import user
+import cbor2
+from fake_node import FakeNode, committed, status, transactions, user
+from samples import KEPT, REFUSED, Word
 
-from minidlt import Expired, Failed, Ledger, Refused, Unreachable
-from minidlt.encoding import content
+from minidlt import Draft, Expired, Failed, Ledger, Refused, Unreachable, hide, verify_opening
+from minidlt.lists import in_lists
+
+PAGE = {"transactions": [], "partial": False, "to": 7, "next": None}
+EVENT = {"height": 1, "events": [{"transaction": "ab", "name": "price", "data": None}]}
+
+
+def answer(_method, path, body):
+    if path.startswith("/v1/events"):
+        return iter([EVENT])
+    if path == "/v1/status":
+        return status()
+    return committed(body) if body and path.startswith("/v1/transactions") else (200, {**PAGE, "result": ""})
+
+
+def exact(value):
+    """Tell 1 from 1.0 and from True, and 0.0 from -0.0."""
+    return json.dumps(value, sort_keys=True)
 
 
 class Values(unittest.TestCase):
-    def test_what_json_cannot_express_is_refused(self):
-        for value, what in [
-            (b"abc", "value.hex()"),
-            (Decimal("27.18"), "str(value)"),
-            (date(2026, 12, 21), "value.isoformat()"),
-            ({1, 2}, "a list"),
-            ({True: 1}, "the name of a field"),
-            (float("nan"), "nan"),
-            (1 << 64, "the number"),
-        ]:
-            with self.subTest(value), self.assertRaises((TypeError, ValueError)) as raised:
-                content({"trades": [{"price": value}]})
-            self.assertIn(what, str(raised.exception))
-            self.assertIn("trades[0].price", str(raised.exception))
+    def setUp(self):
+        self.node = FakeNode(self, answer)
+        self.ledger = Ledger(user(self.node))
+        self.addCleanup(self.ledger.close)
+
+    def ways(self):
+        """Return each way to give a value, and how to find it in the body that is sent."""
+        ledger = self.ledger
+
+        def operation(body):
+            [[what]] = (one.values() for one in transactions(body).values())
+            return what
+
+        def record(body):
+            return cbor2.loads(operation(body)["contents"][0])
+
+        return {
+            "submit": (ledger.submit, record),
+            "send": (lambda given: ledger.send({"record": {"contents": [given]}}), record),
+            "draft": (lambda given: ledger.send(Draft.sign(ledger.user, {"record": {"contents": [given]}})), record),
+            "private": (
+                lambda given: ledger.submit(given, private_to=[]),
+                lambda body: cbor2.loads(cbor2.loads(body)["content"]["record"]),
+            ),
+            "call": (
+                lambda given: ledger.call("a", "b", given),
+                lambda body: cbor2.loads(operation(body)["arguments"]),
+            ),
+            "query": (lambda given: ledger.query("a", "b", given), json.loads),
+        }
+
+    def asked(self):
+        return dict(parse_qsl(urlsplit(self.node.requests[-1][1]).query))
+
+    def test_values_are_kept_exactly(self):
+        given, kept = ({"values": list(values)} for values in zip(*KEPT, strict=True))
+        for name, (give, find) in self.ways().items():
+            with self.subTest(name):
+                give(given)
+                self.assertEqual(exact(find(self.node.bodies()[-1])), exact(kept))
+        hidden = hide(given, ["values"], len)
+        self.assertEqual(exact(verify_opening(hidden.openings[0], hidden.record).value), exact(kept["values"]))
+
+    def test_what_json_cannot_express_is_refused_before_anything_is_sent(self):
+        ways = [give for give, _ in self.ways().values()]
+        ways += [lambda given: hide(given, ["trades"], self.fail), lambda given: verify_opening("", given)]
+        # In an operation, bytes are at home.
+        cases = [(give, b"abc", "value.hex()") for give in ways]
+        ways += [lambda given: self.ledger.send({"change": given})]
+        for give, value, what in cases + [(give, *one) for give in ways for one in REFUSED]:
+            with self.subTest(what, kind=type(value)):
+                with self.assertRaises((TypeError, ValueError)) as raised:
+                    give({"trades": [{"price": value}]})
+                self.assertIn(what, str(raised.exception))
+                self.assertIn("trades[0].price", str(raised.exception))
+        self.assertEqual(self.node.requests, [])
+
+    def test_conditions_are_kept_exactly_or_refused(self):
+        for given, kept in KEPT:
+            found = self.ledger.transactions((Word.PRICE, Word.EQUAL, given))
+            if isinstance(kept, list | dict):
+                self.assertRaisesRegex(TypeError, "a single value", list, found)
+            else:
+                list(found)
+                self.assertEqual(exact(json.loads(self.asked()["where"].removeprefix("price:eq:"))), exact(kept))
+        self.node.requests.clear()
+        for given, _ in REFUSED:
+            self.assertRaises((TypeError, ValueError), list, self.ledger.transactions(("price", "eq", given)))
+        self.assertEqual(self.node.requests, [])
+
+    def test_names_may_be_enums_and_times_are_exact(self):
+        # As a float, this time is a little earlier.
+        until = datetime(2039, 1, 1, 0, 0, 0, 2000, timezone.utc)
+        list(self.ledger.transactions(record_type=Word.PRICE, author=self.ledger.user.identity, until=until))
+        expected = {"type": "price", "author": "trader@Org01", "until": "2177452800002", "limit": "100"}
+        self.assertEqual(self.asked(), expected)
+        next(self.ledger.events(Word.PRICE, Word.EQUAL, start=1))
+        self.assertIn("/v1/events?from=1&contract=price&event=eq", [path for _, path, _ in self.node.requests])
+
+    def test_one_record_is_not_taken_for_many(self):
+        for records in {"price": 27.18}, "text", type("DataFrame", (list,), {"iterrows": None})(["price"]):
+            self.assertRaisesRegex(TypeError, "several records", self.ledger.submit_all, records)
+            self.assertRaisesRegex(TypeError, "several records", self.ledger.send, {"record": {"contents": records}})
+        self.assertEqual(list(in_lists(deque("abc"), 2)), [["a", "b"], ["c"]])
 
     def test_questions_are_refused_as_records_are(self):
         with Ledger(user(1)) as ledger:

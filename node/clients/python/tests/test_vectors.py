@@ -35,6 +35,8 @@ class Vectors(unittest.TestCase):
     def test_numbers_have_their_shortest_form(self):
         for value, encoded in [(1.5, "f93e00"), (100000.0, "fa47c35000"), (27.18, "fb403b2e147ae147ae"), (23, "17")]:
             self.assertEqual(content(value).hex(), encoded)
+        for value, encoded in [(40000.0, "f978e2"), (65520.0, "fa477ff000"), (-0.0, "f98000"), (2.0**-24, "f90001")]:
+            self.assertEqual(content(value).hex(), encoded)
         self.assertEqual(content({"b": [None], "a": {"é": True}}).hex(), "a26161a162c3a9f5616281f6")
 
     def test_id_of_a_transaction(self):

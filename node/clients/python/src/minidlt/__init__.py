@@ -26,7 +26,7 @@ from .errors import (
     Untrusted,
 )
 from .hiding import Hidden, Opening, hide, keep_in, verify_opening
-from .keys import read_key
+from .keys import TokenKey, read_key
 from .model import Block, Event, Found, PrivateRecord, Transaction
 from .proofs import Proof, Proven, verify
 from .user import Identity, User
@@ -56,6 +56,7 @@ __all__ = [
     "Refused",
     "Rejected",
     "Submission",
+    "TokenKey",
     "Transaction",
     "Unreachable",
     "Untrusted",

@@ -6,21 +6,21 @@ The formats are those of ``protocol/docs/formats.md`` and ``ledger.md``.
 from __future__ import annotations
 
 import json
-import random
+import secrets
+import struct
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from decimal import Decimal
 from hashlib import sha256
-from math import isfinite
 from typing import Any
 
 import cbor2
 
 from .user import Identity, User
-
-Json = Any
-"""What JSON can express."""
+from .values import Json as Json  # noqa: PLC0414 (others import it from here)
+from .values import plain
 
 _LEAST_LEAVES = 16
 
@@ -45,44 +45,35 @@ class Attachment:
     sha256: str
 
 
-_INSTEAD = {
-    "bytes": "a text, such as value.hex()",
-    "date": "a text, such as value.isoformat()",
-    "datetime": "a text, such as value.isoformat()",
-    "Decimal": "a text, such as str(value)",
-    "set": "a list",
-}
-_INTEGERS = range(-(1 << 63), 1 << 64)
-
-
 def content(value: Json, path: str = "") -> bytes:
     """Encode a value as the ledger does: the shortest numbers, and the keys of maps in order.
 
-    Raise `TypeError` or `ValueError` for what JSON cannot express, so that no record is changed on its way.
+    Raise the errors of `plain` for what JSON cannot express.
     """
-    if isinstance(value, str) or value is None:
-        return cbor2.dumps(value)
-    if isinstance(value, int | float):
-        if value in _INTEGERS if isinstance(value, int) else isfinite(value):
-            return cbor2.dumps(value, canonical=True)
-        raise ValueError(f"{path or 'the record'}: the ledger cannot hold the number {value}")
-    if isinstance(value, Mapping):
-        for key in value:
-            if not isinstance(key, str):
-                raise TypeError(f"{path or 'the record'}: the name of a field must be a text, not {key!r}")
-        pairs = [cbor2.dumps(key) + content(value[key], f"{path}.{key}" if path else key) for key in sorted(value)]
+    return _encoded(plain(value, path))
+
+
+def _encoded(value: Json) -> bytes:
+    if isinstance(value, dict):
+        pairs = [cbor2.dumps(name) + _encoded(value[name]) for name in sorted(value)]
         return _head(0xA0, len(pairs)) + b"".join(pairs)
-    if isinstance(value, list | tuple):
-        return _head(0x80, len(value)) + b"".join([content(one, f"{path}[{at}]") for at, one in enumerate(value)])
-    kind = type(value).__name__
-    instead = _INSTEAD.get(kind, "what JSON can express")
-    raise TypeError(f"{path or 'the record'}: the ledger has no values of type {kind}; write {instead}")
+    if isinstance(value, list):
+        return _head(0x80, len(value)) + b"".join([_encoded(one) for one in value])
+    return _fraction(value) if isinstance(value, float) else cbor2.dumps(value)
+
+
+def _fraction(value: float) -> bytes:
+    """Return the shortest form that keeps the value. Versions of cbor2 differ in this, as for 40000.0."""
+    for head, form in (b"\xf9", ">e"), (b"\xfa", ">f"):
+        with suppress(OverflowError):
+            if struct.unpack(form, short := struct.pack(form, value))[0] == value:
+                return head + short
+    return b"\xfb" + struct.pack(">d", value)
 
 
 def to_json(value: Json, name: str) -> str:
     """Write a value as JSON. Raise the errors of `content` for what JSON cannot express."""
-    content(value, name)
-    return json.dumps(value, ensure_ascii=False)
+    return json.dumps(plain(value, name), ensure_ascii=False)
 
 
 def sought(value: Json, name: str) -> str:
@@ -93,6 +84,9 @@ def sought(value: Json, name: str) -> str:
             f"{name}: the ledger has no values of type Decimal; "
             "write float(value) to find numbers, or str(value) to find texts"
         )
+    if isinstance(value, Mapping | list | tuple):
+        # Nodes would take it for a text.
+        raise TypeError(f"{name}: a condition compares with a single value, not with a list or a map")
     return to_json(value, name)
 
 
@@ -116,8 +110,8 @@ def sign(
             "author": user.identity._asdict(),
             "created": now,
             "expires": expires,
-            # It need not be secret, only another one each time.
-            "nonce": random.getrandbits(64),
+            # Equal records differ by it. Programs seed `random`, so that it repeats itself.
+            "nonce": secrets.randbits(64),
             "operation": operation,
         }
     )

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from .encoding import Json, content
+from .values import plain
 from .verifier import ask
 
 _SALT_BYTES = 16
@@ -101,4 +102,4 @@ def verify_opening(opening: str, record: Any) -> Opening:
 
     The opening is a line of the file, exactly as it stands there. The record is the one on the ledger, with the hash.
     """
-    return Opening(**ask({"open": {"opening": opening, "record": record}}))
+    return Opening(**ask({"open": {"opening": opening, "record": plain(record)}}))

@@ -5,12 +5,16 @@ from __future__ import annotations
 import os
 import shlex
 import warnings
+from collections.abc import Callable
+from contextlib import suppress
+from errno import ENOENT
 from hashlib import sha256
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Protocol
 
+from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, utils
 
@@ -56,6 +60,56 @@ class _Secp256k1:
     def sign(self, message: bytes) -> bytes:
         # R, S, which is the lower one always, and a byte from which one could recover the public key.
         return bytes(self._key.sign_recoverable(sha256(message).digest(), hasher=None)[:64])
+
+
+class TokenKey:
+    """A key that signs elsewhere: in a token, or at a service."""
+
+    def __init__(self, public_key: str | Path, sign: Callable[[bytes], bytes]) -> None:
+        """Sign with a function. `public_key` is the PEM file with which the user was enrolled.
+
+        `sign` gets a message, and returns 64 bytes or DER. For ECDSA, it signs the SHA-256 of the message.
+        """
+        key = serialization.load_pem_public_key(Path(public_key).read_bytes())
+        if not isinstance(key, ed25519.Ed25519PublicKey | ec.EllipticCurvePublicKey) or (
+            isinstance(key, ec.EllipticCurvePublicKey) and key.curve.name not in _ORDERS
+        ):
+            raise ValueError(f"{public_key}: a key of secp256k1, Ed25519 or P-256 is expected")
+        self._path, self._key, self._sign = public_key, key, sign
+
+    def sign(self, message: bytes) -> bytes:
+        """Return the signature as nodes take it. Raise `ValueError` if it does not hold."""
+        signature = self._sign(message)
+        if not isinstance(signature, bytes | bytearray):
+            raise TypeError(f"the function that signs must return bytes, not {type(signature).__name__}")
+        with suppress(InvalidSignature):
+            return self._verified(bytes(signature), message)
+        raise ValueError(
+            f"the signature is not one by the key in {self._path}: "
+            "sign with this key, by ECDSA the SHA-256 of the message, by Ed25519 the message itself"
+        )
+
+    def _verified(self, signature: bytes, message: bytes) -> bytes:
+        if isinstance(self._key, ed25519.Ed25519PublicKey):
+            self._key.verify(signature, message)
+            return signature
+        if len(signature) == 64:
+            r, s = int.from_bytes(signature[:32], "big"), int.from_bytes(signature[32:], "big")
+            signature = utils.encode_dss_signature(r, s)
+        self._key.verify(signature, message, ec.ECDSA(hashes.SHA256()))
+        return _low(signature, _ORDERS[self._key.curve.name])
+
+
+class MissingKey:
+    """The key of a user whose directory has none. Reading needs none."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+
+    def sign(self, message: bytes) -> bytes:
+        """Raise `FileNotFoundError`."""
+        why = "there is no key to sign with; if it is in a token, open the ledger with key=TokenKey(…)"
+        raise FileNotFoundError(ENOENT, why, str(self._path))
 
 
 def _low(der: bytes, order: int) -> bytes:

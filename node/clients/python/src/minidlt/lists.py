@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import count
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice
 from typing import TypeVar
 
 T = TypeVar("T")
+
+
+def check_records(records: object, path: str) -> None:
+    """Refuse what a loop takes apart into names or letters, which would each become a record."""
+    is_table = hasattr(records, "iterrows")
+    if is_table or isinstance(records, Mapping | str | bytes | bytearray):
+        instead = 'table.to_dict("records")' if is_table else "[record]"
+        raise TypeError(f"{path}: several records are expected, not one {type(records).__name__}; write {instead}")
 
 
 def in_lists(source: Iterable[T], size: int) -> Iterator[list[T]]:
@@ -15,7 +23,6 @@ def in_lists(source: Iterable[T], size: int) -> Iterator[list[T]]:
         for one in source:
             yield [one]
         return
-    for at in count(step=size):
-        if not (some := list(source[at : at + size])):
-            return
+    rest = iter(source)
+    while some := list(islice(rest, size)):
         yield some

@@ -7,43 +7,59 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .encoding import content
+from .lists import check_records
 from .user import Identity
+from .values import elements, fields, plain, text
 
 
-def signed_form(value: Any) -> Any:
+def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
     """Return what is signed of an operation: hashes and keys as bytes, members as maps, without what is `None`."""
     if isinstance(value, Mapping):
         return {
-            name: _READERS.get(name, signed_form)(member)
-            for name, member in value.items()
+            name: _member(name, member, place, depth + 1)
+            for name, member, place in fields(value, path, depth)
             if member is not None or name in _NULLABLE
         }
-    return [signed_form(one) for one in value] if isinstance(value, list | tuple) else value
+    if isinstance(value, list | tuple):
+        return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]
+    return bytes(value) if isinstance(value, bytes | bytearray) else plain(value, path or "the operation")
 
 
-def _bytes(read: Callable[[str], bytes]) -> Callable[[Any], Any]:
-    return lambda value: read(value) if isinstance(value, str) else signed_form(value)
+def _member(name: str, value: Any, path: str, depth: int) -> Any:
+    if name in _READERS:
+        return _READERS[name](value, path)
+    if name in _BYTES and isinstance(value, str):
+        return _BYTES[name](value)
+    return signed_form(value, path, depth)
 
 
-def _identity(value: Any) -> dict[str, str]:
-    one = Identity.of(value) if isinstance(value, dict) else Identity.parse(str(value))
-    return {"name": one.name, "organisation": one.organisation}
+def _contents(records: Any, path: str) -> list[bytes]:
+    check_records(records, path)
+    return [content(record, f"{path}[{at}]") for at, record in enumerate(records)]
 
 
-def _gateways(value: Any) -> list[dict[str, str]]:
-    return sorted((_identity(one) for one in value), key=lambda one: (one["name"], one["organisation"]))
+def _identity(value: Any, path: str) -> dict[str, str]:
+    if isinstance(value, Mapping):
+        return Identity.of(plain(value, path))._asdict()
+    return Identity.parse(text(value, path) if isinstance(value, str) else str(value))._asdict()
+
+
+def _gateways(value: Any, path: str) -> list[dict[str, str]]:
+    return sorted((_identity(one, path) for one in value), key=lambda one: (one["name"], one["organisation"]))
 
 
 # In evidence, these tell something also when they are null.
 _NULLABLE = {"block", "polka_round"}
 
 # How members are encoded that JSON shows in another form.
-_READERS: dict[str, Callable[[Any], Any]] = {
+_READERS: dict[str, Callable[[Any, str], Any]] = {
     "arguments": content,
-    "contents": lambda records: [content(record) for record in records],
+    "contents": _contents,
     "schema": content,
-    "module": _bytes(b64decode),
-    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "signature"), _bytes(bytes.fromhex)),
     "gateways": _gateways,
     **dict.fromkeys(("node", "proposer", "user", "voter"), _identity),
+}
+_BYTES: dict[str, Callable[[str], bytes]] = {
+    "module": b64decode,
+    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "signature"), bytes.fromhex),
 }

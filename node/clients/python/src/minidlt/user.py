@@ -6,6 +6,7 @@ import re
 import shlex
 import ssl
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from errno import ENOENT
 from pathlib import Path
@@ -17,7 +18,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
-from .keys import Key, read_key
+from .keys import Key, MissingKey, read_key
 
 
 class Identity(NamedTuple):
@@ -58,24 +59,25 @@ class User:
     """The CA certificates of each organisation, PEM. Each is trusted for this organisation's nodes alone."""
 
     @classmethod
-    def read(cls, directory: str | Path) -> User:
-        """Read a user's directory, such as ``network/users/trader``."""
+    def read(cls, directory: str | Path, *, key: Key | None = None) -> User:
+        """Read a user's directory, such as ``network/users/trader``. A `key` signs in place of its ``user.key``."""
         directory = Path(directory)
-        settings = _texts((directory / "user.yaml").read_text())
+        settings = _texts((directory / "user.yaml").read_text(encoding="utf-8"))
         tls = settings.get("tls", {})
-        genesis = (directory / settings.get("genesis", "../../genesis.yaml")).read_text()
+        genesis = (directory / settings.get("genesis", "../../genesis.yaml")).read_text(encoding="utf-8")
+        organisations = _texts(_organisations_in(genesis))["organisations"]
+        cas = {one["name"]: [one[which] for which in ("ca", "former_ca") if which in one] for one in organisations}
         # The genesis of a recovered network also has the organisations that were removed before. They have a standing.
-        authorities = {
-            one["name"]: [one[which] for which in ("ca", "former_ca") if which in one]
-            for one in _texts(_organisations_in(genesis))["organisations"]
-            if "standing" not in one
-        }
+        authorities = {one["name"]: list(cas[one["name"]]) for one in organisations if "standing" not in one}
         identity = Identity.of(settings["identity"])
         if "ca" in settings:
-            _trust_also(authorities, directory / settings["ca"], identity.organisation)
+            _trust_also(authorities, directory / settings["ca"], identity.organisation, cas)
+        if key is None:
+            path = directory / settings.get("key", "user.key")
+            key = read_key(path) if path.exists() else MissingKey(path)
         return cls(
             identity=identity,
-            key=read_key(directory / settings.get("key", "user.key")),
+            key=key,
             nodes=[url.rstrip("/") for url in settings["nodes"]],
             genesis=genesis,
             certificate=directory / tls.get("certificate", "tls.crt"),
@@ -133,8 +135,8 @@ class User:
         return owner
 
 
-def _trust_also(authorities: dict[str, list[str]], file: Path, own: str) -> None:
-    """Add the CAs in a file, each for the organisation in its subject.
+def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founders: dict[str, list[str]]) -> None:
+    """Add the CAs in a file, each for the organisation that has its key in the genesis, or else that in its subject.
 
     A single one is that of the user's organisation if its subject names none, or if the genesis does not have the
     user's organisation.
@@ -146,12 +148,22 @@ def _trust_also(authorities: dict[str, list[str]], file: Path, own: str) -> None
         pem = ca.public_bytes(Encoding.PEM).decode()
         if any(pem.strip() in known for all_of in authorities.values() for known in all_of):
             continue
+        if not _issued(ca, pem):
+            # Any organisation's CA could issue one that names another.
+            raise ValueError(f"{file}: {ca.subject.rfc4514_string()} is not self-signed, as an organisation's CA is")
+        founder = next((name for name, cas in founders.items() if any(_has_key_of(ca, one) for one in cas)), None)
         names = [str(name.value) for name in ca.subject.get_attributes_for_oid(NameOID.ORGANIZATION_NAME)]
         is_named = len(names) == 1 and re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]*", names[0])
-        owner = joined or (names[0] if is_named else own_if_single)
+        owner = founder or joined or (names[0] if is_named else own_if_single)
         if owner is None:
             raise ValueError(f"{file}: the CA {ca.subject.rfc4514_string()} does not name its organisation (O)")
         authorities.setdefault(owner, []).append(pem)
+
+
+def _has_key_of(certificate: x509.Certificate, ca: str) -> bool:
+    with suppress(ValueError):
+        return certificate.public_key() == x509.load_pem_x509_certificate(ca.encode()).public_key()
+    return False
 
 
 def _issued(certificate: x509.Certificate, ca: str) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from contextlib import suppress
 from functools import cache
 from importlib.resources import files
@@ -14,16 +15,26 @@ import wasmtime
 from .errors import BadProof
 
 _LOCK = Lock()
+if hasattr(os, "register_at_fork"):
+    # Else a child could begin with half an answer, and with a lock that none of its threads will release.
+    os.register_at_fork(before=_LOCK.acquire, after_in_parent=_LOCK.release, after_in_child=_LOCK.release)
+
+
+@cache
+def _compiled() -> tuple[wasmtime.Engine, wasmtime.Module]:
+    """Compile it only once: that needs threads which the child of a fork does not have."""
+    config = wasmtime.Config()
+    # Compiling takes two seconds, once for each user of a machine.
+    with suppress(wasmtime.WasmtimeError):
+        config.cache = True
+    engine = wasmtime.Engine(config)
+    return engine, wasmtime.Module(engine, files(__package__).joinpath("verifier.wasm").read_bytes())
 
 
 class _Verifier:
     def __init__(self) -> None:
-        config = wasmtime.Config()
-        # Compiling takes two seconds, once for each user of a machine.
-        with suppress(wasmtime.WasmtimeError):
-            config.cache = True
-        store = wasmtime.Store(wasmtime.Engine(config))
-        module = wasmtime.Module(store.engine, files(__package__).joinpath("verifier.wasm").read_bytes())
+        engine, module = _compiled()
+        store = wasmtime.Store(engine)
         # What a dependency would need for random numbers in browsers. Nothing calls it.
         imports = [_never(store, one.type) for one in module.imports]
         exports = wasmtime.Instance(store, module, imports).exports(store)
@@ -34,11 +45,10 @@ class _Verifier:
 
     def ask(self, question: dict[str, Any]) -> dict[str, Any]:
         text = json.dumps(question).encode()
-        with _LOCK:
-            self._memory.write(self._store, text, self._question(self._store, len(text)))
-            at = self._answer(self._store)
-            size = int.from_bytes(self._memory.read(self._store, at, at + 4), "little")
-            answer: dict[str, Any] = json.loads(bytes(self._memory.read(self._store, at + 4, at + 4 + size)))
+        self._memory.write(self._store, text, self._question(self._store, len(text)))
+        at = self._answer(self._store)
+        size = int.from_bytes(self._memory.read(self._store, at, at + 4), "little")
+        answer: dict[str, Any] = json.loads(bytes(self._memory.read(self._store, at + 4, at + 4 + size)))
         return answer
 
 
@@ -56,12 +66,13 @@ def _verifier() -> _Verifier:
 
 def ask(question: dict[str, Any], wrong: type[Exception] = BadProof) -> Any:
     """Return the answer to a question of `node/clients/proofs`. Raise the given error if there is none."""
-    try:
-        answer = _verifier().ask(question)
-    except wasmtime.Trap as error:
-        # It cannot be used any more: the next question gets a new one.
-        _verifier.cache_clear()
-        raise wrong(f"the verifier broke off: {str(error).splitlines()[0]}") from error
+    with _LOCK:
+        try:
+            answer = _verifier().ask(question)
+        except wasmtime.Trap as error:
+            # It cannot be used any more: the next question gets a new one.
+            _verifier.cache_clear()
+            raise wrong(f"the verifier broke off: {str(error).splitlines()[0]}") from error
     if "error" in answer:
         raise wrong(answer["error"])
     return answer["ok"]

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import ssl
-from collections.abc import AsyncIterable, AsyncIterator, Callable, Coroutine, Iterable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from inspect import isawaitable
 from typing import Any, TypeVar
 
@@ -13,6 +14,7 @@ import websockets.asyncio.client
 
 from ..lists import in_lists
 from ..model import MAX_FRAME_BYTES
+from ..proxy import Proxy
 
 T = TypeVar("T")
 
@@ -22,12 +24,38 @@ Records = Iterable[Any] | AsyncIterable[Any]
 Queue = asyncio.Queue
 Lock = asyncio.Lock
 Empty = asyncio.QueueEmpty
+Scope = tuple[int, asyncio.AbstractEventLoop]
 
 # So many records are signed before others have a turn.
 _TURN = 50
 
 begin = asyncio.ensure_future
 """Begin now what is awaited later."""
+
+
+def scope() -> Scope:
+    """Return what a connection that is opened now belongs to: the process and the event loop."""
+    return os.getpid(), asyncio.get_running_loop()
+
+
+def is_over(scope: Scope) -> bool:
+    """Whether its connections can never be used again."""
+    process, loop = scope
+    return process != os.getpid() or loop.is_closed()
+
+
+async def at_end(close: Callable[[], Awaitable[None]]) -> object:
+    """Have this called in the event loop, when the loop ends or the result is dropped."""
+
+    # A loop ends the generators that are left. A task would hold up programs that wait for all tasks.
+    async def guard() -> AsyncIterator[None]:
+        try:
+            yield
+        finally:
+            await close()
+
+    await anext(waiting := guard())
+    return waiting
 
 
 async def sleep(seconds: float) -> None:
@@ -46,10 +74,11 @@ async def finish(done: object) -> None:
         await done
 
 
-async def connect(url: str, tls: ssl.SSLContext, timeout: float) -> WebSocket:
+async def connect(url: str, tls: ssl.SSLContext, proxy: Proxy | None, timeout: float) -> WebSocket:
     """Open a websocket. What is not read yet waits at the node, but for one frame."""
+    way: dict[str, Any] = {"proxy": None} if proxy is None else {"sock": await aside(proxy.tunnel, url, timeout)}
     return await websockets.asyncio.client.connect(
-        url, ssl=tls, proxy=None, open_timeout=timeout, max_size=MAX_FRAME_BYTES, max_queue=1, compression=None
+        url, ssl=tls, open_timeout=timeout, max_size=MAX_FRAME_BYTES, max_queue=1, compression=None, **way
     )
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import AsyncIterator, Awaitable, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from hashlib import sha256
+from operator import index
 from pathlib import Path
 from types import TracebackType
 from typing import Any
@@ -17,11 +18,14 @@ import cbor2
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
 from ..errors import LedgerError, Refused
-from ..model import Block, Event, Found, PrivateRecord, Transaction
+from ..keys import Key
+from ..lists import check_records
+from ..model import Block, Event, Found, PrivateRecord, Transaction, moment
 from ..operations import signed_form
 from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
 from ..user import User
+from ..values import plain, text
 from .bulk import AsyncBulk, AsyncResults, OnRefused
 from .connection import AsyncConnection
 from .io import Records, aside, begin, sleep
@@ -65,9 +69,12 @@ class AsyncLedger:
         self._network: bytes | None = None
 
     @classmethod
-    def open(cls, directory: str | Path, **settings: Any) -> AsyncLedger:
-        """Use the ledger as the user of this directory, such as ``network/users/trader``."""
-        return cls(User.read(directory), **settings)
+    def open(cls, directory: str | Path, *, key: Key | None = None, **settings: Any) -> AsyncLedger:
+        """Use the ledger as the user of this directory, such as ``network/users/trader``.
+
+        A `key`, such as a `TokenKey`, signs in place of its ``user.key``. Reading needs neither.
+        """
+        return cls(User.read(directory, key=key), **settings)
 
     async def close(self) -> None:
         """Close all connections. What still waits ends with an error."""
@@ -131,6 +138,7 @@ class AsyncLedger:
         list, and else one by one. Store the `kept` of each, and `resume` goes on with it if you leave the loop or your
         program ends. What it did not get was never sent.
         """
+        check_records(records, "submit_all")
         network: list[bytes] = []
 
         def signed(record: Json, place: str) -> Signed:
@@ -231,11 +239,11 @@ class AsyncLedger:
             raise ValueError("a private record must be kept for some time, or for ever without keep_for")
         files = tuple(Path(path) for path in attachments)
         attached = tuple(_attachment(path) for path in files)
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), record, attached)
-        holders = sorted({self.user.identity.organisation, *private_to})
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        holders = sorted({self.user.identity.organisation, *(text(one, "private_to") for one in private_to)})
         what: dict[str, Any] = {"root": held.root(), "holders": holders}
         if record_type is not None:
-            what["type"] = record_type
+            what["type"] = text(record_type, "record_type")
         lifetime = self._lifetime
         if keep_for is not None:
             what["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
@@ -331,7 +339,7 @@ class AsyncLedger:
         Raise an error if this takes private records of the user's organisation, and its nodes cannot show all in time.
         Warn if a node lacks records on which to test the conditions, and leave these out.
         """
-        asked = [("where", f"{name}:{test}:{sought(value, name)}") for name, test, value in where]
+        asked = [("where", _condition(*one)) for one in where]
         given: dict[str, Any] = {
             "author": author,
             "organisation": organisation,
@@ -340,7 +348,7 @@ class AsyncLedger:
         }
         given |= {"contract": contract, "from": start, "to": end, "since": _millis(since), "until": _millis(until)}
         given |= {"order": "desc" if newest else None, "limit": "100"}
-        asked += [(name, value) for name, value in given.items() if value is not None]
+        asked += [(name, _parameter(value, name)) for name, value in given.items() if value is not None]
         async for one in self._reader.search(asked):
             yield Found.of(one)
 
@@ -376,7 +384,7 @@ class AsyncLedger:
     async def prove(self, kind: str, name: str) -> Proof:
         """Return the proof of an entry, or that there is none."""
         answer = await self.connection.send("GET", _path(kind, name), params={"proof": "true"})
-        return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{name}")
+        return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{text(name, 'name')}")
 
     async def history(self, kind: str, name: str) -> AsyncIterator[dict[str, Any]]:
         """Yield who changed an entry, the first change first."""
@@ -415,7 +423,7 @@ class AsyncLedger:
 
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> AsyncIterator[Event]:
         """Yield the events of a contract, each once, from this height on, and then new ones as they come."""
-        parameters = {"contract": contract, **({} if name is None else {"event": name})}
+        parameters = {"contract": text(contract, "contract"), **({} if name is None else {"event": text(name, "name")})}
         return self._events(parameters, begin(self._start(start)))
 
     async def _events(self, parameters: dict[str, str], start: Awaitable[int]) -> AsyncIterator[Event]:
@@ -425,7 +433,7 @@ class AsyncLedger:
                 yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
 
     async def _start(self, start: int | None) -> int:
-        return await self._next_height() if start is None else start
+        return await self._next_height() if start is None else index(start)
 
     async def _next_height(self) -> int:
         return int((await self.status())["height"]) + 1
@@ -436,8 +444,18 @@ def _path(*parts: str) -> str:
     return "/v1/" + "/".join(quote(part, safe="") for part in parts)
 
 
+def _condition(name: str, test: str, value: Json) -> str:
+    name = text(name, "the field of a condition")
+    return f"{name}:{text(test, name)}:{sought(value, name)}"
+
+
+def _parameter(value: object, name: str) -> str:
+    """Write a value in a query. Of an enum's member, `str` alone may give the name."""
+    return str(plain(value, name) if isinstance(value, str | int) else value)
+
+
 def _record(record: Json, record_type: str | None, place: str = "") -> dict[str, Any]:
-    typed = {} if record_type is None else {"type": record_type}
+    typed = {} if record_type is None else {"type": text(record_type, "record_type")}
     return {"record": {**typed, "contents": [content(record, place)]}}
 
 
@@ -446,8 +464,9 @@ def _attachment(path: Path) -> Attachment:
     with path.open("rb") as file:
         while chunk := file.read(1 << 20):
             hasher.update(chunk)
-        return Attachment(path.name, file.tell(), hasher.hexdigest())
+        return Attachment(text(path.name, "attachments"), file.tell(), hasher.hexdigest())
 
 
 def _millis(time: datetime | None) -> str | None:
-    return None if time is None else str(int(time.timestamp() * 1000))
+    # Without floats, which would miss a block by a millisecond.
+    return None if time is None else str((time.astimezone(timezone.utc) - moment(0)) // timedelta(milliseconds=1))

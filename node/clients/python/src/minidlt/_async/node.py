@@ -9,14 +9,15 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
-from weakref import WeakSet
 
 import httpx
 from websockets.exceptions import InvalidStatus, WebSocketException
 
 from ..errors import LedgerError, Refused, Unanswered, Unreachable, Untrusted
+from ..proxy import Proxy
 from ..user import User
-from .io import HttpClient, WebSocket, connect, hang_up
+from .io import Scope, WebSocket, at_end, connect, is_over, scope
+from .pool import AsyncPool
 
 BROKEN = (OSError, WebSocketException)
 
@@ -28,7 +29,7 @@ _ANSWER = 35.0
 _LEAST = 8.0
 _TRANSFER = 3600.0
 _CHUNK = 256 << 10
-_NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
+_NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout, httpx.ProxyError)
 
 
 class AsyncNode:
@@ -40,8 +41,9 @@ class AsyncNode:
         self._patience = max(_LEAST, patience)
         self._owner: str | None = None
         self._known = b""
-        self._clients: list[HttpClient] = []
-        self._sockets: WeakSet[WebSocket] = WeakSet()
+        self._proxy = Proxy.of(url)
+        # Each with what closes it when its event loop ends.
+        self._pools: dict[Scope, tuple[AsyncPool, object]] = {}
         self._closed = False
         self._read_certificate()
 
@@ -64,12 +66,13 @@ class AsyncNode:
         usual, most = (_TRANSFER, _TRANSFER) if "/attachments/" in path else (self._patience, _ANSWER)
         timeout = min(usual if timeout is None else timeout, most)
         limits = httpx.Timeout(timeout, connect=min(timeout, _CONNECT))
-        self._check_open()
+        pool, tls = await self._pool(), self._tls
+        client = pool.client(tls)
         try:
-            answer = await self._clients[-1].request(
-                method, path, params=params, content=body, headers=headers, timeout=limits
-            )
+            answer = await client.request(method, path, params=params, content=body, headers=headers, timeout=limits)
         except (httpx.RequestError, ssl.SSLError) as error:
+            if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | ssl.SSLError):
+                pool.after_failed_handshake(tls)
             raise self._lost(error, Unreachable if isinstance(error, _NOT_SENT) else Unanswered) from error
         if answer.is_success:
             return answer
@@ -91,30 +94,38 @@ class AsyncNode:
 
     async def websocket(self, path: str) -> WebSocket:
         """Open a websocket."""
-        self._check_open()
+        pool = await self._pool()
         try:
-            socket = await connect(self.url.replace("http", "ws", 1) + path, self._tls, _CONNECT)
+            socket = await connect(self.url.replace("http", "ws", 1) + path, self._tls, self._proxy, _CONNECT)
         except InvalidStatus as error:
             raise _refusal(error.response.status_code, error.response.body or b"", None) from error
         except BROKEN as error:
             raise self._lost(error, Unreachable) from error
-        self._sockets.add(socket)
+        pool.sockets.add(socket)
         return socket
 
     async def close(self) -> None:
         """Close all connections, also those in use."""
         self._closed = True
-        for socket in list(self._sockets):
-            await hang_up(socket)
-        for client in self._clients:
-            await client.aclose()
+        # Those of other event loops are closed there. Those of a parent process stay open for it.
+        pools, self._pools = self._pools, {}
+        if own := pools.get(scope()):
+            await own[0].close()
+
+    async def _pool(self) -> AsyncPool:
+        self._check_open()
+        pools, here = self._pools, scope()
+        if here not in pools:
+            for over in filter(is_over, list(pools)):
+                pools.pop(over, None)
+            pool = AsyncPool(self.url, self._proxy)
+            pools.setdefault(here, (pool, await at_end(pool.close)))
+        return pools[here][0]
 
     def _read_certificate(self) -> None:
         """Show the certificate that the user's files have now on all new connections."""
         self._tls = self._user.tls(self._check)
         self._certificate = self._user.read_certificate()
-        # Requests that are under way go on with the one before.
-        self._clients.append(HttpClient(base_url=self.url, verify=self._tls, trust_env=False))
 
     def _check_open(self) -> None:
         if self._closed:
@@ -138,7 +149,8 @@ class AsyncNode:
                 why = getattr(cause, "verify_message", "") or cause.strerror
                 return Untrusted(f"{self.url}: the node's certificate is refused: {why}")
             cause = cause.__cause__ or cause.__context__
-        return kind(self._outdated() or str(error) or type(error).__name__)
+        way = f" (through the proxy {self._proxy.address} of HTTPS_PROXY)" if self._proxy else ""
+        return kind(self._outdated() or f"{str(error) or type(error).__name__}{way}")
 
     def _outdated(self) -> str:
         """Say so if nodes may refuse the user's certificate as outdated. If it was renewed, use the new one.

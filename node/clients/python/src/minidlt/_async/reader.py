@@ -39,6 +39,8 @@ class AsyncReader:
         found, teller, _ = await self._ask(f"{_PATH}/{quote(ident, safe='')}")
         if found["status"] == "committed":
             await self.complete([found["transaction"]], teller)
+        elif teller != self._own:
+            _drop_contents([found.get("transaction", {})])
         return found
 
     async def search(self, question: Question) -> AsyncIterator[dict[str, Any]]:
@@ -61,6 +63,7 @@ class AsyncReader:
             # Null is what this node cannot show now. What is missing is not for this user, or was destroyed.
             missing = [one for one in private if one.get("content", one) is None]
         else:
+            _drop_contents(transactions)
             missing = await self._held(private)
         for one in missing:
             shown = await self._from_own_node(one["id"], committed)
@@ -186,3 +189,10 @@ class AsyncReader:
             return await node.json("GET", path, params=params), await node.owner(), node
 
         return await self._connection.first(ask, only=only)
+
+
+def _drop_contents(transactions: Sequence[dict[str, Any]]) -> None:
+    """Forget what a node of another organisation says about private records: it may have made it up."""
+    for one in transactions:
+        one.pop("content", None)
+        one.pop("attachments", None)

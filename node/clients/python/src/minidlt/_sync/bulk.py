@@ -111,7 +111,7 @@ class Bulk:
             place, self._count = f"records[{self._count}]", self._count + 1
             try:
                 signed.append(_Open(Submission(self._ledger, self._sign(record, place), record), place))
-            except (TypeError, ValueError) as error:
+            except Exception as error:  # also what a token raises
                 self._refuse_for_itself(record, error)
             if self._error is not None:
                 break

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import queue
 import socket
 import ssl
@@ -21,6 +22,7 @@ from websockets.uri import parse_uri
 
 from ..lists import in_lists
 from ..model import MAX_FRAME_BYTES
+from ..proxy import Proxy
 
 T = TypeVar("T")
 
@@ -36,11 +38,27 @@ Records = Iterable[Any]
 Queue = queue.Queue
 Lock = threading.Lock
 Empty = queue.Empty
+Scope = int
 
 
 def begin(done: T) -> T:
     """Return what was done already."""
     return done
+
+
+def scope() -> Scope:
+    """Return what a connection that is opened now belongs to: the process."""
+    return os.getpid()
+
+
+def is_over(scope: Scope) -> bool:
+    """Whether its connections can never be used again."""
+    return scope != os.getpid()
+
+
+def at_end(_close: Callable[[], None]) -> object:
+    """Do nothing: connections end with their process."""
+    return None
 
 
 def sleep(seconds: float) -> None:
@@ -64,13 +82,13 @@ def finish(done: object) -> None:
 class WebSocket:
     """A websocket that is read only when somebody wants a frame. So it needs no thread, and nothing piles up."""
 
-    def __init__(self, url: str, tls: ssl.SSLContext, timeout: float) -> None:
+    def __init__(self, url: str, tls: ssl.SSLContext, proxy: Proxy | None, timeout: float) -> None:
         address = parse_uri(url)
         self._protocol = ClientProtocol(address, max_size=MAX_FRAME_BYTES)
         self._events: deque[Event] = deque()
         self._message = b""
         self._heard = time.monotonic()
-        plain = socket.create_connection((address.host, address.port), timeout)
+        plain = proxy.tunnel(url, timeout) if proxy else socket.create_connection((address.host, address.port), timeout)
         with plain:
             self._socket = tls.wrap_socket(plain, server_hostname=address.host)
         self._protocol.send_request(self._protocol.connect())

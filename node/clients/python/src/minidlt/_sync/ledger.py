@@ -6,8 +6,9 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from hashlib import sha256
+from operator import index
 from pathlib import Path
 from types import TracebackType
 from typing import Any
@@ -18,11 +19,14 @@ import cbor2
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
 from ..errors import LedgerError, Refused
-from ..model import Block, Event, Found, PrivateRecord, Transaction
+from ..keys import Key
+from ..lists import check_records
+from ..model import Block, Event, Found, PrivateRecord, Transaction, moment
 from ..operations import signed_form
 from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
 from ..user import User
+from ..values import plain, text
 from .bulk import Bulk, Results, OnRefused
 from .connection import Connection
 from .io import Records, aside, begin, sleep
@@ -66,9 +70,12 @@ class Ledger:
         self._network: bytes | None = None
 
     @classmethod
-    def open(cls, directory: str | Path, **settings: Any) -> Ledger:
-        """Use the ledger as the user of this directory, such as ``network/users/trader``."""
-        return cls(User.read(directory), **settings)
+    def open(cls, directory: str | Path, *, key: Key | None = None, **settings: Any) -> Ledger:
+        """Use the ledger as the user of this directory, such as ``network/users/trader``.
+
+        A `key`, such as a `TokenKey`, signs in place of its ``user.key``. Reading needs neither.
+        """
+        return cls(User.read(directory, key=key), **settings)
 
     def close(self) -> None:
         """Close all connections. What still waits ends with an error."""
@@ -132,6 +139,7 @@ class Ledger:
         list, and else one by one. Store the `kept` of each, and `resume` goes on with it if you leave the loop or your
         program ends. What it did not get was never sent.
         """
+        check_records(records, "submit_all")
         network: list[bytes] = []
 
         def signed(record: Json, place: str) -> Signed:
@@ -232,11 +240,11 @@ class Ledger:
             raise ValueError("a private record must be kept for some time, or for ever without keep_for")
         files = tuple(Path(path) for path in attachments)
         attached = tuple(_attachment(path) for path in files)
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), record, attached)
-        holders = sorted({self.user.identity.organisation, *private_to})
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        holders = sorted({self.user.identity.organisation, *(text(one, "private_to") for one in private_to)})
         what: dict[str, Any] = {"root": held.root(), "holders": holders}
         if record_type is not None:
-            what["type"] = record_type
+            what["type"] = text(record_type, "record_type")
         lifetime = self._lifetime
         if keep_for is not None:
             what["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
@@ -332,7 +340,7 @@ class Ledger:
         Raise an error if this takes private records of the user's organisation, and its nodes cannot show all in time.
         Warn if a node lacks records on which to test the conditions, and leave these out.
         """
-        asked = [("where", f"{name}:{test}:{sought(value, name)}") for name, test, value in where]
+        asked = [("where", _condition(*one)) for one in where]
         given: dict[str, Any] = {
             "author": author,
             "organisation": organisation,
@@ -341,7 +349,7 @@ class Ledger:
         }
         given |= {"contract": contract, "from": start, "to": end, "since": _millis(since), "until": _millis(until)}
         given |= {"order": "desc" if newest else None, "limit": "100"}
-        asked += [(name, value) for name, value in given.items() if value is not None]
+        asked += [(name, _parameter(value, name)) for name, value in given.items() if value is not None]
         for one in self._reader.search(asked):
             yield Found.of(one)
 
@@ -377,7 +385,7 @@ class Ledger:
     def prove(self, kind: str, name: str) -> Proof:
         """Return the proof of an entry, or that there is none."""
         answer = self.connection.send("GET", _path(kind, name), params={"proof": "true"})
-        return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{name}")
+        return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{text(name, 'name')}")
 
     def history(self, kind: str, name: str) -> Iterator[dict[str, Any]]:
         """Yield who changed an entry, the first change first."""
@@ -416,7 +424,7 @@ class Ledger:
 
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> Iterator[Event]:
         """Yield the events of a contract, each once, from this height on, and then new ones as they come."""
-        parameters = {"contract": contract, **({} if name is None else {"event": name})}
+        parameters = {"contract": text(contract, "contract"), **({} if name is None else {"event": text(name, "name")})}
         return self._events(parameters, begin(self._start(start)))
 
     def _events(self, parameters: dict[str, str], start: int) -> Iterator[Event]:
@@ -426,7 +434,7 @@ class Ledger:
                 yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
 
     def _start(self, start: int | None) -> int:
-        return self._next_height() if start is None else start
+        return self._next_height() if start is None else index(start)
 
     def _next_height(self) -> int:
         return int((self.status())["height"]) + 1
@@ -437,8 +445,18 @@ def _path(*parts: str) -> str:
     return "/v1/" + "/".join(quote(part, safe="") for part in parts)
 
 
+def _condition(name: str, test: str, value: Json) -> str:
+    name = text(name, "the field of a condition")
+    return f"{name}:{text(test, name)}:{sought(value, name)}"
+
+
+def _parameter(value: object, name: str) -> str:
+    """Write a value in a query. Of an enum's member, `str` alone may give the name."""
+    return str(plain(value, name) if isinstance(value, str | int) else value)
+
+
 def _record(record: Json, record_type: str | None, place: str = "") -> dict[str, Any]:
-    typed = {} if record_type is None else {"type": record_type}
+    typed = {} if record_type is None else {"type": text(record_type, "record_type")}
     return {"record": {**typed, "contents": [content(record, place)]}}
 
 
@@ -447,8 +465,9 @@ def _attachment(path: Path) -> Attachment:
     with path.open("rb") as file:
         while chunk := file.read(1 << 20):
             hasher.update(chunk)
-        return Attachment(path.name, file.tell(), hasher.hexdigest())
+        return Attachment(text(path.name, "attachments"), file.tell(), hasher.hexdigest())
 
 
 def _millis(time: datetime | None) -> str | None:
-    return None if time is None else str(int(time.timestamp() * 1000))
+    # Without floats, which would miss a block by a millisecond.
+    return None if time is None else str((time.astimezone(timezone.utc) - moment(0)) // timedelta(milliseconds=1))

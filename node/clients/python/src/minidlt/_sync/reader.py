@@ -40,6 +40,8 @@ class Reader:
         found, teller, _ = self._ask(f"{_PATH}/{quote(ident, safe='')}")
         if found["status"] == "committed":
             self.complete([found["transaction"]], teller)
+        elif teller != self._own:
+            _drop_contents([found.get("transaction", {})])
         return found
 
     def search(self, question: Question) -> Iterator[dict[str, Any]]:
@@ -62,6 +64,7 @@ class Reader:
             # Null is what this node cannot show now. What is missing is not for this user, or was destroyed.
             missing = [one for one in private if one.get("content", one) is None]
         else:
+            _drop_contents(transactions)
             missing = self._held(private)
         for one in missing:
             shown = self._from_own_node(one["id"], committed)
@@ -187,3 +190,10 @@ class Reader:
             return node.json("GET", path, params=params), node.owner(), node
 
         return self._connection.first(ask, only=only)
+
+
+def _drop_contents(transactions: Sequence[dict[str, Any]]) -> None:
+    """Forget what a node of another organisation says about private records: it may have made it up."""
+    for one in transactions:
+        one.pop("content", None)
+        one.pop("attachments", None)

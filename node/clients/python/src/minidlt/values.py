@@ -1,0 +1,113 @@
+"""The values that programs give: each is kept exactly, or refused before anything is sent.
+
+An error names the place and the type, and not the value, which may be private.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import is_dataclass
+from datetime import date, time
+from decimal import Decimal
+from enum import Enum
+from math import isfinite
+from pathlib import PurePath
+from typing import Any
+from uuid import UUID
+
+Json = Any
+"""What JSON can express."""
+
+_INTEGERS = range(-(1 << 63), 1 << 64)
+# Of the 32 levels in `protocol/docs/bounds.md`, the innermost has no lists or maps.
+_MAX_DEPTH = 31
+_SURROGATE = re.compile("[\ud800-\udfff]")
+_INSTEAD: list[tuple[tuple[type, ...], str]] = [
+    ((bytes, bytearray, memoryview), "a text, such as value.hex()"),
+    ((date, time), "a text, such as value.isoformat()"),
+    ((Decimal, UUID, PurePath), "a text, such as str(value)"),
+    ((Enum,), "value.value or value.name"),
+    ((set, frozenset), "a list"),
+]
+
+
+def plain(value: Json, path: str = "", depth: int = 0) -> Json:
+    """Return a copy that has only the built-in types of JSON. Of a subclass, such as `IntEnum`, it has the value.
+
+    Raise `TypeError` or `ValueError` for what JSON cannot express, so that no record is changed on its way.
+    """
+    # Not `str(value)` and the like: subclasses answer with what they please.
+    if isinstance(value, str):
+        return text(value, path)
+    if value is None or value is True or value is False:
+        return value
+    if isinstance(value, int):
+        if (integer := int.__int__(value)) in _INTEGERS:
+            return integer
+        raise ValueError(f"{_at(path)}: the number has more than 64 bits; write a text, such as str(value)")
+    if isinstance(value, float):
+        if isfinite(fraction := float.__float__(value)):
+            return fraction
+        raise ValueError(f"{_at(path)}: the ledger cannot hold the number {fraction}; write None or a text")
+    if isinstance(value, Mapping):
+        return {name: plain(one, place, depth + 1) for name, one, place in fields(value, path, depth)}
+    if isinstance(value, list | tuple):
+        return [plain(one, place, depth + 1) for one, place in elements(value, path, depth)]
+    raise TypeError(f"{_at(path)}: the ledger has no values of type {_kind(value)}; write {_instead(value)}")
+
+
+def text(value: object, path: str) -> str:
+    """Return a text as a built-in one: of a member of an enum its value, whatever `str` makes of it."""
+    if not isinstance(value, str):
+        raise TypeError(f"{_at(path)}: a text is expected, not a value of type {_kind(value)}")
+    exact = str.__str__(value)
+    if not exact.isascii() and _SURROGATE.search(exact):
+        raise ValueError(f"{_at(path)}: a text has a lone surrogate; decode its source with the right encoding")
+    return exact
+
+
+def fields(value: Mapping[Any, Any], path: str, depth: int) -> list[tuple[str, Any, str]]:
+    """Return the name, the value and the path of each field of a map that lies within `depth` others."""
+    _check_depth(path, depth)
+    found: dict[str, tuple[str, Any, str]] = {}
+    for key, one in value.items():
+        if not isinstance(key, str):
+            raise TypeError(f"{_at(path)}: the name of a field must be a text, not a value of type {_kind(key)}")
+        name = text(key, path)
+        place = f"{path}.{name}" if path else name
+        if name in found:
+            raise ValueError(f"{place}: the field occurs twice; write its values as a list")
+        found[name] = name, one, place
+    return list(found.values())
+
+
+def elements(value: list[Any] | tuple[Any, ...], path: str, depth: int) -> list[tuple[Any, str]]:
+    """Return each element of a list that lies within `depth` others, and its path."""
+    _check_depth(path, depth)
+    return [(one, f"{path}[{at}]") for at, one in enumerate(value)]
+
+
+def _check_depth(path: str, depth: int) -> None:
+    if depth >= _MAX_DEPTH:
+        raise ValueError(f"{path}: lists and maps are nested more than {_MAX_DEPTH} deep, or one contains itself")
+
+
+def _at(path: str) -> str:
+    return path or "the record"
+
+
+def _kind(value: object) -> str:
+    kind = type(value)
+    # Its names are like those of the built-in types.
+    return f"numpy.{kind.__name__}" if kind.__module__ == "numpy" else kind.__name__
+
+
+def _instead(value: object) -> str:
+    if is_dataclass(value):
+        return "dataclasses.asdict(value)"
+    if type(value).__module__ == "numpy":
+        # Of these, `tolist` may give a number of nanoseconds.
+        is_time = getattr(getattr(value, "dtype", None), "kind", "") in {"m", "M"}
+        return "a text, such as value.astype(str).tolist()" if is_time else "value.tolist()"
+    return next((instead for kinds, instead in _INSTEAD if isinstance(value, kinds)), "what JSON can express")

@@ -269,6 +269,12 @@ long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation
 
 long_package() { integration/package.sh; }
 
+long_python_versions() {
+    local pythons python
+    pythons="$(node/clients/python/versions.sh)"
+    for python in $pythons; do TEST_PYTHON="$python" tests --test everyday clients::python_client; done
+}
+
 # As many seeds as two cores can do in half an hour. integration/faults.sh takes more.
 long_simulation() { TEST_SIMULATED_SEEDS="${TEST_SIMULATED_SEEDS:-6000}" integration/faults.sh simulation; }
 

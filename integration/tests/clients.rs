@@ -115,7 +115,7 @@ fn python_client_sends_a_private_record_with_a_file() {
 
 #[test]
 fn python_client_keeps_values_exactly() {
-    let cluster = with_private_records();
+    let cluster = Cluster::start(4, Mode::Bft);
     run(in_python(&cluster).arg("values").arg(cluster.user("trader")));
 }
 

@@ -246,6 +246,9 @@ quick() {
 # The parts of the long run. Each is a function, `long_` and the part's name, and should take less than an hour on two
 # cores.
 
+# What could not be looked up does not stop the other parts. The script has said NOT RUN then.
+long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
+
 # These tests measure how fast a network recovers, so no more of them run at once than there are cores.
 long_faults() {
     RUST_TEST_THREADS="$(nproc)" TEST_SIGKILLS=60 TEST_PARTITIONS=2 TEST_CUT_SECONDS=60 TEST_PAUSE_SECONDS=60 \

@@ -2,17 +2,36 @@
 
 use std::{fs, path::PathBuf};
 
-use crate::{Cluster, program, root, run};
+use serde_json::Value;
+
+use crate::{
+    Cluster,
+    commands::{done, minidlt},
+    program, root, run, until,
+};
 
 /// All have four nodes, one for each organisation.
 pub const NODES: usize = 4;
 /// The genesis contains the nodes' ports, so they cannot be changed.
 const BASE_PORT: u16 = 7401;
 
+pub fn directory() -> PathBuf {
+    root().join("integration/data/released")
+}
+
+/// The commits of all releases.
+pub fn commits() -> Vec<String> {
+    let names = fs::read_dir(directory()).expect("the releases").map(|entry| entry.expect("an entry").file_name());
+    let mut commits: Vec<String> =
+        names.filter_map(|name| Some(name.to_str()?.strip_suffix(".tar.gz")?.to_owned())).collect();
+    commits.sort();
+    assert!(!commits.is_empty());
+    commits
+}
+
 /// Unpacks the network of a release, without starting it. Its ports must be free: see [`crate::alone`].
 pub fn unpack(commit: &str) -> Cluster {
-    let archive = root().join(format!("integration/data/released/{commit}.tar.gz"));
-    Cluster::unpack(&archive, NODES, BASE_PORT)
+    Cluster::unpack(&directory().join(format!("{commit}.tar.gz")), NODES, BASE_PORT)
 }
 
 /// Returns a saved output of the release.
@@ -22,10 +41,59 @@ pub fn expected(cluster: &Cluster, what: &str) -> String {
 
 /// Certificates expire after 825 days. The archive contains the CAs, which can issue new ones.
 pub fn renew_certificates(cluster: &Cluster) {
-    let nodes = (0..NODES).map(|i| (cluster.node(i), i + 1));
-    let users = ["admin", "trader"].map(|name| (cluster.user(name), 1));
+    let nodes = cluster
+        .genesis()
+        .nodes
+        .into_iter()
+        .enumerate()
+        .map(|(i, node)| (cluster.node(i), node.organisation.to_string()));
+    let users =
+        fs::read_dir(cluster.network().join("users")).expect("users").map(|entry| entry.expect("a user").path());
+    let users = users.map(|user| {
+        let file = fs::read_to_string(user.join("user.yaml")).expect("a user's file");
+        let file: Value = yaml_serde::from_str(&file).expect("YAML");
+        (user, file["identity"]["organisation"].as_str().expect("an organisation").to_owned())
+    });
     for (member, organisation) in nodes.chain(users) {
-        let authority: PathBuf = cluster.network().join(format!("organisations/Org0{organisation}"));
+        let authority: PathBuf = cluster.network().join(format!("organisations/{organisation}"));
         run(program(&[]).arg("renew").arg(member).arg("--ca").arg(authority));
+    }
+}
+
+/// Whether the release had private records.
+pub fn has_private_records(cluster: &Cluster) -> bool {
+    cluster.network().join("held.id").exists()
+}
+
+/// Checks that each private record of the release is shown to its holders as it was submitted, and to nobody else.
+pub fn check_private_records(cluster: &Cluster) {
+    let read = |file: &str| fs::read_to_string(cluster.network().join(file)).expect("the archive has it");
+    let id = |name: &str| read(&format!("{name}.id")).trim().to_owned();
+    let (first, second, third) = ("admin", "admin-Org02", "admin-Org03");
+    let holders: [(&str, &[&str]); 5] = [
+        ("held", &[first, third]),
+        ("attached", &[first, third]),
+        ("with-term", &[first, third]),
+        ("shared", &[first, second, third]),
+        ("purged", &[]),
+    ];
+    for (name, holders) in holders {
+        let record = read(&format!("{name}.json"));
+        for user in [first, second, third, "admin-Org04"] {
+            let show = || minidlt(cluster, user, &["private", "show", &id(name)]);
+            if holders.contains(&user) {
+                until(&format!("{user} is shown the record {name}"), || {
+                    show().1.lines().any(|line| line == record.trim())
+                });
+            } else {
+                let (code, said) = show();
+                assert!(code == 1 && !said.contains("27.18"), "{name} as {user}: {said}");
+            }
+        }
+    }
+    for user in [first, third] {
+        let saved = tempfile::tempdir().expect("a directory");
+        done(cluster, user, &["private", "show", &id("attached"), "--save", &saved.path().display().to_string()]);
+        assert_eq!(fs::read_to_string(saved.path().join("invoice.txt")).expect("it is saved"), read("invoice.txt"));
     }
 }

@@ -1,19 +1,34 @@
-//! Opens the data of an earlier release (`data/released/`). The program must give the same output as that release, and
+//! Opens the data of each earlier release (`data/released/`). The program must give the same output as that release, and
 //! continue the network.
 
 use std::{fs, path::PathBuf};
 
 use minidlt_integration::{
     Cluster, Load, Memory, Plan, alone, checker,
-    commands::{agree, done},
-    program,
-    released::{NODES, expected, renew_certificates, unpack},
+    commands::{agree, done, minidlt},
+    now, program,
+    released::{NODES, check_private_records, commits, expected, has_private_records, renew_certificates, unpack},
     run, until,
 };
+use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
 
-/// The last block of the expected exports. Two more blocks follow, which node 3 missed.
-const EXPORTED: &str = "23";
 const ISIN: &str = "US0378331005";
+
+/// Runs a test on the network of each release.
+fn with_each_release(test: impl Fn(Cluster) + Sync) {
+    for commit in commits() {
+        println!("release {commit}");
+        alone(|| test(unpack(&commit)));
+    }
+}
+
+/// The id is the hash of what the YAML library reads. `init --join` writes the genesis anew.
+fn has_the_same_id(cluster: &Cluster) {
+    let genesis = cluster.genesis();
+    assert!(expected(cluster, "status").contains(&format!("network    minidlt ({})", genesis.id())));
+    let written = yaml_serde::to_string(&genesis).expect("YAML");
+    assert_eq!(yaml_serde::from_str::<Genesis>(&written).expect("a genesis").id(), genesis.id());
+}
 
 fn proves_offline(cluster: &Cluster) {
     let network = cluster.network();
@@ -24,10 +39,12 @@ fn proves_offline(cluster: &Cluster) {
     assert!(backup.starts_with("ok: "), "{backup}");
 
     let receipts = fs::read_dir(network.join("receipts")).expect("receipts").map(|entry| entry.expect("one").path());
-    let proofs: Vec<PathBuf> = receipts.chain([network.join("proof.json")]).collect();
+    let disclosure = has_private_records(cluster).then(|| network.join("disclosure.json"));
+    let proofs: Vec<PathBuf> = receipts.chain([network.join("proof.json")]).chain(disclosure).collect();
     assert!(proofs.len() > 560, "{}", proofs.len());
     let said = run(program(&[]).arg("verify-receipt").arg("--genesis").arg(genesis).args(&proofs));
     assert_eq!(said.lines().filter(|line| line.starts_with("ok: ")).count(), proofs.len(), "{said}");
+    assert_eq!(said.contains(r#", result ok, "price": 27.18"#), has_private_records(cluster), "{said}");
 }
 
 /// Returns the part of a `status` line that never changes. The rest depends on the head, the time and the certificates.
@@ -42,12 +59,17 @@ fn says_the_same(cluster: &Cluster) {
     until("node 0 is connected with all", || status().matches(": connected").count() == NODES - 1);
     let (now, then) = (status(), expected(cluster, "status"));
     // Later releases tell of rules that the members may agree on.
-    let known = now.lines().filter(|line| !line.starts_with("rules "));
-    assert_eq!(known.map(lasting).collect::<Vec<_>>(), then.lines().map(lasting).collect::<Vec<_>>());
+    let lines = |text: &str| -> Vec<String> {
+        text.lines().filter(|line| !line.starts_with("rules ")).map(|line| lasting(line).to_owned()).collect()
+    };
+    assert_eq!(lines(&now), lines(&then));
 
-    for what in ["blocks", "transactions"] {
+    // Two more blocks follow, which node 3 missed.
+    let exported = expected(cluster, "blocks.jsonl").lines().count().to_string();
+    let is_there = |what: &&str| cluster.network().join(format!("expected.{what}.jsonl")).exists();
+    for what in ["blocks", "transactions", "records"].into_iter().filter(is_there) {
         let file = cluster.directory.path().join(what);
-        done(cluster, "admin", &["export", what, "--to", EXPORTED, "--out", &file.display().to_string()]);
+        done(cluster, "admin", &["export", what, "--to", &exported, "--out", &file.display().to_string()]);
         let (now, then) = (fs::read_to_string(file).expect("exported"), expected(cluster, &format!("{what}.jsonl")));
         for (now, then) in now.lines().zip(then.lines()) {
             assert_eq!(now, then);
@@ -55,7 +77,7 @@ fn says_the_same(cluster: &Cluster) {
         assert_eq!(now.len(), then.len(), "as many {what}");
     }
     let of_share = format!("ISIN:eq:{ISIN}");
-    let found = done(cluster, "admin", &["transactions", "--where", &of_share, "--to", EXPORTED, "--limit", "1000"]);
+    let found = done(cluster, "admin", &["transactions", "--where", &of_share, "--to", &exported, "--limit", "1000"]);
     let there = expected(cluster, "transactions.jsonl").matches(&format!("\"ISIN\":\"{ISIN}\"")).count();
     assert_eq!(found.lines().filter(|line| line.starts_with("block ")).count(), there, "{found}");
 }
@@ -80,10 +102,44 @@ fn commits_more(cluster: &Cluster) -> Memory {
     load.finish()
 }
 
-/// The members agree on the rules of today, and one of them takes a key that the release does not know.
+/// What came with version 2 of the rules: users sign with keys of other kinds, and holders go on with private records.
+fn continues_by_the_second_rules(cluster: &Cluster) {
+    let path = |file: &str| cluster.network().join(file).display().to_string();
+    let id = |name: &str| fs::read_to_string(path(&format!("{name}.id"))).expect("an id").trim().to_owned();
+    for kind in ["ed25519", "p256"] {
+        let record = cluster.directory.path().join(format!("{kind}.json"));
+        fs::write(&record, r#"{"signed": "again"}"#).expect("written");
+        done(cluster, kind, &["submit", "--wait", &record.display().to_string()]);
+    }
+    check_private_records(cluster);
+    let term = cluster.get(0, &format!("/v1/transactions/{}", id("with-term")));
+    assert!(term["transaction"]["operation"]["private"]["until"].as_u64() > Some(now().millis()), "{term}");
+    done(cluster, "trader", &["receipt", &id("held"), "--disclose", "deal", "--out", &path("again.json")]);
+    done(cluster, "admin", &["private", "share", &id("attached"), "--with", "Org04"]);
+    let save = ["private", "show", &id("attached"), "--save", &path("saved")];
+    until("the new holder has the attachment", || minidlt(cluster, "admin-Org04", &save).0 == 0);
+    agree(cluster, 0, &["private", "purge", &id("held")], "admin", &["admin-Org03"]);
+    until("it is destroyed", || minidlt(cluster, "admin-Org03", &["private", "show", &id("held")]).0 == 1);
+}
+
+/// Starts the nodes. Alone, the first one goes by the time of its last block, so a stored proposal still waits there. It
+/// expires once the nodes agree on a later time.
+fn start_with_proposals(cluster: &mut Cluster) {
+    let stored = fs::read_dir(cluster.node(0).join("data/proposals")).map_or(0, Iterator::count);
+    cluster.start_node(0);
+    cluster.wait_answers(0);
+    let waiting = |cluster: &Cluster| cluster.get(0, "/v1/proposals")["proposals"].as_array().expect("a list").clone();
+    until("the stored proposals are read", || waiting(cluster).len() == stored);
+    (1..NODES).for_each(|node| cluster.start_node(node));
+    (0..NODES).for_each(|node| cluster.wait_ready(node));
+    until("none has expired", || waiting(cluster).iter().all(|one| one["expires"].as_u64() > Some(now().millis())));
+}
+
+/// The members agree on the rules of today, and one of them takes a key that the first release does not know.
 fn takes_new_rules(cluster: &Cluster) {
-    agree(cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == 2);
+    let latest = RulesVersion::LATEST;
+    agree(cluster, 0, &["rules", "adopt", &latest.to_string()], "admin", &["admin-Org02", "admin-Org03"]);
+    until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == latest.get());
     let next = cluster.directory.path().join("next.key");
     let path = next.display().to_string();
     assert!(cluster.minidlt(&["keygen", "--kind", "ed25519", "--out", &path]).status.success());
@@ -96,11 +152,10 @@ fn takes_new_rules(cluster: &Cluster) {
 /// One node gets its ledger from the release's backup. Another one has lost everything but its keys, and fetches the
 /// chain from genesis on.
 #[test]
-fn released_network_252916a_is_restored_and_fetched() {
+fn released_network_is_restored_and_fetched() {
     const RESTORED: usize = 0;
     const EMPTY: usize = 2;
-    alone(|| {
-        let mut cluster = unpack("252916a");
+    with_each_release(|mut cluster| {
         renew_certificates(&cluster);
         let data = |node: usize| cluster.node(node).join("data");
         fs::rename(data(RESTORED).join("ledger"), cluster.directory.path().join("ledger")).expect("it is moved away");
@@ -116,19 +171,26 @@ fn released_network_252916a_is_restored_and_fetched() {
         (0..NODES).for_each(|node| cluster.wait_ready(node));
         let known = load.known();
         until("the clients get answers", || load.known() >= known + 100);
-        checker::check(&mut cluster, &load.finish());
+        let memory = load.finish();
+        if has_private_records(&cluster) {
+            check_private_records(&cluster);
+        }
+        checker::check(&mut cluster, &memory);
     });
 }
 
 #[test]
-fn released_network_252916a_is_opened_and_continues() {
-    alone(|| {
-        let mut cluster = unpack("252916a");
+fn released_network_is_opened_and_continues() {
+    with_each_release(|mut cluster| {
+        has_the_same_id(&cluster);
         proves_offline(&cluster);
         renew_certificates(&cluster);
-        cluster.start_all();
+        start_with_proposals(&mut cluster);
         says_the_same(&cluster);
         let memory = commits_more(&cluster);
+        if has_private_records(&cluster) {
+            continues_by_the_second_rules(&cluster);
+        }
         takes_new_rules(&cluster);
         let verdict = checker::check(&mut cluster, &memory);
         assert!(verdict.transactions > 570 + 200, "{verdict:?}");

@@ -42,7 +42,7 @@ pub fn check(cluster: &mut Cluster, memory: &Memory) -> Verdict {
 pub fn check_beside(cluster: &mut Cluster, memory: &Memory, byzantine: Option<usize>) -> Verdict {
     assert_eq!(cluster.running().len(), cluster.size(), "all nodes run at the end");
     cluster.wait_agreed();
-    let chains: Vec<Vec<Value>> = (0..cluster.size()).map(|i| cluster.chain(i)).collect();
+    let chains: Vec<Vec<Value>> = (0..cluster.size()).map(|i| public(cluster.chain(i))).collect();
     let mut verdict = compare(&chains, memory);
     find_accused(cluster, byzantine, &mut verdict);
     figures::count("blocks_compared", verdict.blocks);
@@ -56,6 +56,15 @@ pub fn check_beside(cluster: &mut Cluster, memory: &Memory, byzantine: Option<us
         cluster.stop_and_verify(i);
     }
     verdict
+}
+
+/// A chain without what only the nodes of holders show of private records.
+fn public(mut chain: Vec<Value>) -> Vec<Value> {
+    let transactions = chain.iter_mut().filter_map(|block| block["content"].as_array_mut()).flatten();
+    for private in transactions.filter(|one| one["operation"]["private"].is_object()).filter_map(Value::as_object_mut) {
+        private.retain(|field, _| !["content", "attachments"].contains(&field.as_str()));
+    }
+    chain
 }
 
 /// Compares the nodes' chains, from height 1 on, with each other and with the answers that clients received.

@@ -1,10 +1,11 @@
-//! What programs and people rely on in each release: commands, flags, exit codes, settings, the API, metrics. Something
-//! may be added. Nothing may be gone, or mean something else.
+//! What programs and people rely on in each release: commands, flags, exit codes, settings, the API, metrics, the client
+//! libraries. Something may be added. Nothing may be gone, or mean something else.
 //!
-//! `data/released/COMMIT/` has what that release offered. To record the commands of a new one, set `MINIDLT_RECORD` to
-//! such a directory and `MINIDLT_PROGRAM` to the release's program, and run the test of the commands.
+//! `data/released/COMMIT/` has what that release offered. To record the commands and the clients of a new one, run these
+//! tests at its commit, with `TEST_RECORD` set to such a directory.
 
 mod api;
+mod clients;
 mod commands;
 
 use std::{
@@ -13,27 +14,31 @@ use std::{
     process::Command,
 };
 
-use minidlt_integration::{Cluster, Mode, binary, root, run};
+use minidlt_integration::{Cluster, Mode, binary, released, root, run};
+
+use crate::websocket::python;
 
 /// The directories with what each release offered.
 fn releases() -> Vec<PathBuf> {
-    let all = fs::read_dir(root().join("integration/data/released")).expect("the releases");
-    let mut found: Vec<PathBuf> =
-        all.map(|entry| entry.expect("an entry").path()).filter(|path| path.is_dir()).collect();
-    found.sort();
-    assert!(!found.is_empty());
-    found
+    released::commits().iter().map(|commit| released::directory().join(commit)).collect()
 }
 
 /// `corrected` has a line for each difference where the description of the release was wrong, and what it describes is
 /// the same.
 fn without_corrected(release: &Path, missing: Vec<String>) -> Vec<String> {
-    let corrected = read(release, "corrected");
+    let corrected = fs::read_to_string(release.join("corrected")).unwrap_or_default();
     missing.into_iter().filter(|one| !corrected.lines().any(|line| line == one)).collect()
 }
 
 fn read(release: &Path, file: &str) -> String {
     fs::read_to_string(release.join(file)).unwrap_or_else(|error| panic!("{file} of {}: {error}", release.display()))
+}
+
+/// Writes what today's program offers, if it is to be a release.
+fn record(file: &str, text: &str) {
+    if let Some(directory) = env::var_os("TEST_RECORD") {
+        fs::write(Path::new(&directory).join(file), text).expect("it is written");
+    }
 }
 
 /// Operators copy them from the installed page, which is plain text.
@@ -46,12 +51,8 @@ fn interfaces_alerts_can_be_copied_from_the_page() {
 
 #[test]
 fn interfaces_have_all_commands_and_flags_of_each_release() {
-    if let Some(directory) = env::var_os("MINIDLT_RECORD") {
-        let program = env::var_os("MINIDLT_PROGRAM").map_or_else(binary, PathBuf::from);
-        let text = serde_json::to_string_pretty(&commands::Command::of(&program).to_json()).expect("it is JSON") + "\n";
-        return fs::write(Path::new(&directory).join("commands.json"), text).expect("it is written");
-    }
     let today = commands::Command::of(&binary());
+    record("commands.json", &format!("{:#}\n", today.to_json()));
     for release in releases() {
         let then = commands::Command::read(&read(&release, "commands.json"));
         let gone = without_corrected(&release, then.missing_in(&today, "minidlt"));
@@ -65,6 +66,22 @@ fn interfaces_have_all_of_the_api_of_each_release() {
     for release in releases() {
         let gone = without_corrected(&release, api::missing(&read(&release, "openapi.json"), &today));
         assert!(gone.is_empty(), "{}: {gone:#?}", release.display());
+    }
+}
+
+#[test]
+fn interfaces_have_all_of_the_clients_of_each_release() {
+    let (scripts, clients) = (root().join("integration/tests/interfaces"), root().join("node/clients"));
+    let in_python =
+        run(Command::new(python()).arg(scripts.join("python.py")).env("PYTHONPATH", clients.join("python/src")));
+    let in_typescript = run(Command::new("node").arg(scripts.join("typescript.mjs")).arg(clients.join("typescript")));
+    for (language, today) in [("python", in_python), ("typescript", in_typescript)] {
+        record(language, &today);
+        // The first release had none.
+        for release in releases().iter().filter(|release| !release.ends_with("252916a")) {
+            let gone = without_corrected(release, clients::missing(&read(release, language), &today));
+            assert!(gone.is_empty(), "{language} of {}: {gone:#?}", release.display());
+        }
     }
 }
 

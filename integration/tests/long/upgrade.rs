@@ -1,15 +1,17 @@
 //! Upgrades the network of an earlier release while clients submit transactions: node by node to the program of today,
-//! back again, and forward for good, into a newer version of the rules. `integration/upgrade.sh` builds the earlier program and runs this test.
+//! back again, and forward for good, into the newest version of the rules. `integration/upgrade.sh` builds the earlier
+//! program and runs this test.
 
-use std::{env, path::PathBuf, time::Duration};
+use std::{env, fs, path::PathBuf, time::Duration};
 
 use minidlt_integration::{
-    Load, Plan, alone, binary, checker,
-    commands::{agree, done},
+    Cluster, Load, Plan, alone, binary, checker,
+    commands::{agree, done, minidlt},
     figures, now,
-    released::{NODES, renew_certificates, unpack},
+    released::{NODES, check_private_records, has_private_records, renew_certificates, unpack},
     until,
 };
+use minidlt_protocol::types::RulesVersion;
 use serde_json::Value;
 
 /// Longest time without a block while one of four nodes is replaced.
@@ -17,7 +19,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// Calls the contract and changes a policy. Programs that count fuel or apply changes differently would make different
 /// blocks.
-fn use_contract_and_policies(cluster: &minidlt_integration::Cluster, number: usize) {
+fn use_contract_and_policies(cluster: &Cluster, number: usize) {
     let document = format!(r#"{{"hash": "{:064}", "title": "document {number}"}}"#, 1_000 + number);
     done(cluster, "trader", &["contract", "invoke", "registry", "register", &document]);
     let policy =
@@ -26,6 +28,22 @@ fn use_contract_and_policies(cluster: &minidlt_integration::Cluster, number: usi
     done(cluster, "admin", &["policy", "set", "of-the-upgrade", &policy, "--out", &file]);
     ["admin-Org02", "admin-Org03"].iter().for_each(|admin| drop(done(cluster, admin, &["endorse", &file])));
     done(cluster, "admin", &["send", &file]);
+}
+
+/// Sends a private record with an attachment from one holder to another, and shares it with a third.
+fn use_private_records(cluster: &Cluster, number: usize) {
+    let path = |name: &str| cluster.directory.path().join(format!("{number}-{name}")).display().to_string();
+    let (record, note, saved) = (path("record.json"), path("note.txt"), path("saved"));
+    fs::write(&record, format!(r#"{{"step": {number}}}"#)).expect("written");
+    fs::write(&note, &note).expect("written");
+    let said = done(cluster, "trader", &["submit", "--wait", "--private-to", "Org03", "--attach", &note, &record]);
+    let id = said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("its id");
+    done(cluster, "admin", &["private", "share", id, "--with", "Org02"]);
+    for holder in ["admin-Org03", "admin-Org02"] {
+        let saved = format!("{saved}-{holder}");
+        until("the holder has it", || minidlt(cluster, holder, &["private", "show", id, "--save", &saved]).0 == 0);
+        assert_eq!(fs::read_to_string(format!("{saved}/{number}-note.txt")).expect("it is saved"), note);
+    }
 }
 
 /// The longest time between two blocks from this moment on.
@@ -47,6 +65,9 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
         renew_certificates(&cluster);
         (0..NODES).for_each(|node| cluster.start_node_of(node, &earlier));
         (0..NODES).for_each(|node| cluster.wait_ready(node));
+        let latest = RulesVersion::LATEST.get();
+        let has_latest = |cluster: &Cluster, node| cluster.get(node, "/v1/status")["rules"]["version"] == latest;
+        let brings_rules = !has_latest(&cluster, 0);
         let (began, load) = (now().millis(), Load::start(&cluster, Plan { per_second: 60, ..Plan::default() }));
         let (mut replaced, mut last) = (0, 0);
         for program in [binary(), earlier.clone(), binary()] {
@@ -57,34 +78,51 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
                 cluster.wait_ready(node);
                 replaced += 1;
                 // Three of four programs do not know these rules yet. A node that is upgraded next would be alone with them.
-                if replaced == 2 * NODES + 1 {
-                    agree(&cluster, node, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
+                if brings_rules && replaced == 2 * NODES + 1 {
+                    agree(
+                        &cluster,
+                        node,
+                        &["rules", "adopt", &latest.to_string()],
+                        "admin",
+                        &["admin-Org02", "admin-Org03"],
+                    );
                 }
                 use_contract_and_policies(&cluster, replaced);
+                if has_private_records(&cluster) {
+                    use_private_records(&cluster, replaced);
+                }
                 let known = load.known();
                 until("clients get answers", || load.known() >= known + 20);
             }
         }
-        (0..NODES).for_each(|node| {
-            until("new rules are in force", || cluster.get(node, "/v1/status")["rules"]["version"] == 2)
-        });
+        (0..NODES).for_each(|node| until("the newest rules are in force", || has_latest(&cluster, node)));
         let known = load.known();
         until("clients get answers by the new rules", || load.known() >= known + 200);
         let memory = load.finish();
         cluster.wait_agreed();
+        if has_private_records(&cluster) {
+            check_private_records(&cluster);
+        }
         let chain = cluster.chain(0);
-        let first = chain.iter().find(|block| block["rules"] == 2).expect("a block by the new rules");
+        let first = chain.iter().find(|block| block["rules"] == latest).expect("a block by the new rules");
         let first = first["height"].as_u64().expect("a height");
-        assert!(first > last, "block {first} came before all programs knew its rules, after height {last}");
+        assert!(
+            !brings_rules || first > last,
+            "block {first} came before all programs knew its rules, after height {last}"
+        );
         let pause = longest_pause(&cluster.chain(0), began);
         figures::count("replaced", replaced);
         figures::time("longest_pause", pause);
         checker::check(&mut cluster, &memory);
         let logged = cluster.log(0).len();
         cluster.start_node_of(0, &earlier);
-        assert_ne!(cluster.exit_code(0), Some(0));
-        let said = cluster.log_since(0, logged);
-        assert!(said.contains("written by a newer version of this program"), "{said}");
+        if brings_rules {
+            assert_ne!(cluster.exit_code(0), Some(0));
+            let said = cluster.log_since(0, logged);
+            assert!(said.contains("written by a newer version of this program"), "{said}");
+        } else {
+            cluster.wait_answers(0);
+        }
         assert!(pause < LONGEST_PAUSE, "no block for {pause:?}");
     });
 }

@@ -18,7 +18,6 @@ use crate::{
     codec,
     endorsement::lacks_only_peers,
     merkle,
-    private::CustodyChange,
     registry::Registry,
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Identity, Timestamp},
@@ -231,7 +230,7 @@ pub fn merge(
         return Err(NotKept::Private);
     }
     // A share never waits for people, not even where the new holder has no peer now.
-    if is_share(transaction) || lacks_only_peers(transaction, registry) {
+    if transaction.is_share() || lacks_only_peers(transaction, registry) {
         return Err(NotKept::NotNeeded);
     }
     endorsements.sort_by(|one, other| one.endorser.cmp(&other.endorser));
@@ -247,10 +246,6 @@ pub fn merge(
         }
     }
     Ok(merged)
-}
-
-fn is_share(transaction: &Transaction) -> bool {
-    matches!(&transaction.effect, Effect::Custody(change) if matches!(**change, CustodyChange::Share(_)))
 }
 
 /// Whether a policy still asks for the signature of this member.

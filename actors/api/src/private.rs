@@ -136,7 +136,7 @@ fn check(
 }
 
 /// Checks a change of custody against the record. Without this check, anybody who may submit here could have the content
-/// sent to his own organisation.
+/// sent to his own organisation. This node signs a share that passes: that its author may read the record.
 fn check_custody(
     state: &State,
     transaction: &Transaction,
@@ -158,7 +158,10 @@ fn check_custody(
             return refused("the record was destroyed");
         }
         let author = &transaction.author;
-        if author.organisation == state.api.me.organisation && state.access(author).is_err() {
+        if author.organisation != state.api.me.organisation {
+            return Ok(Err(PrivateRefused::ShareGateway(author.organisation.clone()).into()));
+        }
+        if state.access(author).is_err() {
             return refused("its author may not read the record");
         }
         if state.api.vault.shared_with(&share.record)?.contains(&share.with) {

@@ -95,9 +95,10 @@ fn of_record(reason: &TypeRefused) -> StatusCode {
 /// 403: this author or node may not do it, or endorsements are missing. 409: it conflicts with the current state.
 fn of_private(reason: &PrivateRefused) -> StatusCode {
     match reason {
-        PrivateRefused::Author(_) | PrivateRefused::Gateway(_) | PrivateRefused::NotHeld { .. } => {
-            StatusCode::FORBIDDEN
-        }
+        PrivateRefused::Author(_)
+        | PrivateRefused::Gateway(_)
+        | PrivateRefused::ShareGateway(_)
+        | PrivateRefused::NotHeld { .. } => StatusCode::FORBIDDEN,
         PrivateRefused::Rules { .. }
         | PrivateRefused::Holder(..)
         | PrivateRefused::TypePolicy(_)

@@ -177,8 +177,24 @@ impl Desk {
                 let holders = vec![share.with.clone()];
                 self.held(*change.record(), &PrivateRecord { holders, ..private }, head)
             }
-            CustodyChange::Share(share) => Some(Event::Shared { record: share.record, with: share.with.clone() }),
+            CustodyChange::Share(share) => {
+                let (record, with) = (share.record, share.with.clone());
+                Some(if self.is_countersigned(&id)? {
+                    Event::Shared { record, with }
+                } else {
+                    Event::Claimed { record, by: with }
+                })
+            }
         })
+    }
+
+    /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
+    fn is_countersigned(&self, id: &Hash) -> Result<bool, Trouble> {
+        let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(false) };
+        let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
+        let registry = self.reader.registry();
+        let mut endorsers = signed.endorsements.iter().map(|one| &one.endorser);
+        Ok(endorsers.any(|one| one.organisation == body.author.organisation && registry.nodes.contains_key(one)))
     }
 
     /// The private record of a committed transaction.
@@ -218,7 +234,8 @@ impl Desk {
             let Some(Committed { private, .. }) = self.committed(&id.record)? else { continue };
             let is_own = |peer: &&Identity| peer.organisation == me.organisation;
             let own = connected.iter().filter(is_own);
-            let holders = [private.holders, self.vault.shared_with(&id.record)?].concat();
+            let later = [self.vault.shared_with(&id.record)?, self.vault.claimed_by(&id.record)?].concat();
+            let holders = [private.holders, later].concat();
             let others = connected.iter().filter(|peer| holders.contains(&peer.organisation) && !is_own(peer));
             let all: Vec<&Identity> = own.chain(others).collect();
             let Some(peer) = rounds.checked_rem(all.len()).and_then(|at| all.get(at)).copied() else { continue };

@@ -245,7 +245,14 @@ impl Endorsement {
                 actor.answered(&me, answers, ctx);
             }));
         }
-        let complete = mem::take(&mut self.collecting.complete);
+        let mut complete = mem::take(&mut self.collecting.complete);
+        complete.extract_if(.., |one| one.is_share()).for_each(|share| self.countersign(share, ctx));
+        self.hand_on(complete, ctx);
+        self.show();
+    }
+
+    /// Gives transactions to the Mempool, and ends their collections with its answers.
+    pub(super) fn hand_on(&self, complete: Vec<SharedTransaction>, ctx: &mut Context<Self>) {
         if !complete.is_empty() {
             let ids: Vec<Hash> = complete.iter().map(|transaction| transaction.id).collect();
             let taken = self.links.mempool.send(SubmitEndorsed(complete)).into_actor(self);
@@ -256,7 +263,6 @@ impl Endorsement {
                 actor.show();
             }));
         }
-        self.show();
     }
 
     fn show(&self) {
@@ -264,7 +270,7 @@ impl Endorsement {
     }
 
     /// Ends a collection, and answers everybody who waits for it.
-    fn end(&mut self, id: &Hash, outcome: Outcome) {
+    pub(super) fn end(&mut self, id: &Hash, outcome: Outcome) {
         let Some(under_way) = self.collecting.by_id.remove(id) else { return };
         for peer in under_way.collection.expected().filter(|peer| **peer != self.me) {
             self.taken_back.add(peer.clone(), *id);

@@ -17,6 +17,7 @@ mod collecting;
 mod endorsing;
 mod holding;
 mod outbox;
+mod sharing;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

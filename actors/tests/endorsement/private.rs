@@ -93,3 +93,14 @@ async fn private_record_that_came_with_a_share_must_fit_its_type_too() {
         assert_eq!(refused, expected, "{answers:?}");
     }
 }
+
+/// Holders would take its signature for the word of Org0 that the author may read the record.
+#[actix_rt::test]
+async fn private_record_is_not_shared_with_a_signature_that_another_node_asks_for() {
+    let (_, on_ledger) = record(AUTHOR);
+    let mut world = world(Some(on_ledger.clone())).await;
+    let transaction = share(&mut world, AUTHOR, (RECORD, on_ledger.root), "Org2");
+    world.says(&node(1), EndorsementContent::Propose(vec![transaction])).await;
+    let (_, answers) = world.answers().await;
+    assert!(matches!(&answers[0].verdict, Verdict::Refused(reason) if reason.kind == "bad-custody"), "{answers:?}");
+}

@@ -101,6 +101,8 @@ pub enum PrivateRefused {
     Author(Identity),
     #[error("{0} does not hold this private record; submit it through a node of a holder")]
     Gateway(Identity),
+    #[error("only nodes of {0} know who of its users may share a private record; submit this through one of them")]
+    ShareGateway(Name),
     #[error("the policy of record type '{0}' looks into records, so no record of it can be private")]
     TypePolicy(Name),
     #[error(
@@ -143,7 +145,7 @@ impl PrivateRefused {
             Self::Rules { .. } => "rules-too-old",
             Self::Holder(..) => "unfit-holder",
             Self::Author(_) => "author-no-holder",
-            Self::Gateway(_) => "gateway-no-holder",
+            Self::Gateway(_) | Self::ShareGateway(_) => "gateway-no-holder",
             Self::TypePolicy(_) | Self::TypeHolders { .. } => "type-not-private",
             Self::NotHeld { .. } => "private-not-held",
             Self::Custody(_) => "bad-custody",

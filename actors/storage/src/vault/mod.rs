@@ -107,6 +107,9 @@ pub enum Event {
     Held { id: ContentId, until: Option<Timestamp> },
     /// Another organisation holds it, too.
     Shared { record: Hash, with: Name },
+    /// The same, by a share that no node of its author's organisation has signed, as those of release 0.2.0. The
+    /// organisation is asked for the content, and is not given it.
+    Claimed { record: Hash, by: Name },
     /// Nobody may hold it any more.
     Purged(Hash),
 }
@@ -413,6 +416,7 @@ impl Vault {
                     }
                 }
                 Event::Shared { record, with } => batch.put(rows::shared(record, with.as_str()), []),
+                Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
                 Event::Purged(record) => {
                     // What follows reads what was written before.
                     self.write(std::mem::take(&mut batch), true)?;

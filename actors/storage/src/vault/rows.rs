@@ -9,6 +9,7 @@
 //! | `l`, id | the same: it should be held, and must be fetched |
 //! | `e`, time (8 bytes), id | nothing; it is forgotten at this time, if one of the rows above still says so |
 //! | `s`, id of the record, organisation | nothing; the organisation became a holder later |
+//! | `u`, id of the record, organisation | nothing; it says so, and may not fetch the content |
 //! | `f`, id of the record, organisation | until when it may fetch the attachments, although the ledger does not say so yet |
 //! | `p`, id of the record | nothing; the record was purged |
 //! | `d`, place of a key (4 bytes) | nothing; the key is to be destroyed |
@@ -35,6 +36,7 @@ pub const LACKING: u8 = b'l';
 pub const EXPIRY: u8 = b'e';
 pub const DOOMED: u8 = b'd';
 const SHARED: u8 = b's';
+const CLAIMED: u8 = b'u';
 const OFFERED: u8 = b'f';
 const PURGED: u8 = b'p';
 pub const REACHED: &[u8] = b"reached";
@@ -70,6 +72,11 @@ pub fn key(kind: u8, id: &ContentId) -> Vec<u8> {
 /// `with` is the name of an organisation, or its beginning.
 pub fn shared(record: &Hash, with: &str) -> Vec<u8> {
     [&[SHARED], record.as_bytes().as_slice(), with.as_bytes()].concat()
+}
+
+/// The same for what an organisation only claims to hold.
+pub fn claimed(record: &Hash, by: &str) -> Vec<u8> {
+    [&[CLAIMED], record.as_bytes().as_slice(), by.as_bytes()].concat()
 }
 
 /// The same for what is only offered to an organisation.
@@ -160,8 +167,17 @@ impl Vault {
 
     /// The organisations that became holders of a record when it was on the ledger already.
     pub fn shared_with(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
-        let from = shared(record, "");
-        let rows = self.rows_from(SHARED, &from).map(|row| row.map(|(key, _)| key));
+        self.organisations_in(SHARED, shared(record, ""))
+    }
+
+    /// Those that say so, and may not fetch it: see [`super::Event::Claimed`].
+    pub fn claimed_by(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
+        self.organisations_in(CLAIMED, claimed(record, ""))
+    }
+
+    /// The names that follow `from` in keys.
+    fn organisations_in(&self, kind: u8, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
+        let rows = self.rows_from(kind, &from).map(|row| row.map(|(key, _)| key));
         let names = rows.take_while(|key| key.as_ref().map_or(true, |key| key.starts_with(&from)));
         let name = |key: &[u8]| std::str::from_utf8(key.get(from.len()..)?).ok()?.parse().ok();
         names.filter_map(|key| key.map(|key| name(&key)).transpose()).collect()

@@ -47,6 +47,11 @@ pub fn private_record(transaction: &TransactionBytes) -> Option<PrivateRecord> {
 }
 
 impl Transaction {
+    /// Whether it gives a private record to a further organisation.
+    pub fn is_share(&self) -> bool {
+        matches!(&self.effect, Effect::Custody(change) if matches!(**change, CustodyChange::Share(_)))
+    }
+
     /// The private content that a peer of this organisation must hold to endorse this. `None` if there is none.
     pub fn content_for(&self, organisation: &Name) -> Option<ContentId> {
         match &self.effect {

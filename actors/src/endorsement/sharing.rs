@@ -1,0 +1,35 @@
+//! The gateway's signature on a share of a private record.
+//!
+//! Who may share is a setting of the nodes of the author's organisation (`private.readers`), so no rule of blocks can ask
+//! for it: the new holder could sign a barred user's share, and have it committed through its own node. Therefore the
+//! gateway, which is of the author's organisation and has checked the author, adds its signature. Holders give the content
+//! only for a share that has one (`custody`). No node signs a share of its own organisation when another node asks.
+
+use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
+use minidlt_protocol::{
+    block::SharedTransaction,
+    transaction::{self, Transaction},
+};
+use minidlt_shared::messages::signer::SignEndorsements;
+
+use super::{Endorsement, there};
+
+impl Endorsement {
+    /// Signs a share that has all endorsements which the rules ask for, and hands it on.
+    pub(super) fn countersign(&self, share: SharedTransaction, ctx: &mut Context<Self>) {
+        let (signing, signer, signed) = (self.signing.clone(), self.links.sign.clone(), vec![share.clone()]);
+        let signatures = async move {
+            let _turn = signing.acquire().await;
+            there(signer.send(SignEndorsements(signed)).await, "signer")
+        };
+        ctx.spawn(signatures.into_actor(self).map(move |signatures, actor, ctx| {
+            let others = share.endorsements.iter().filter(|one| one.endorser != actor.me).cloned();
+            let own = |signature| transaction::Endorsement { endorser: actor.me.clone(), signature };
+            let all: Vec<_> = others.chain(signatures.into_iter().map(own)).collect();
+            match Transaction::endorsed(&share, &all, &actor.links.members.registry()) {
+                Ok(signed) => actor.hand_on(vec![signed.into()], ctx),
+                Err(refusal) => actor.end(&share.id, Err(refusal.into())),
+            }
+        }));
+    }
+}

@@ -145,3 +145,28 @@ fn data_of_another(cluster: &mut Cluster) {
     replace(&own, &data(cluster, 0));
     assert_refused(cluster, "data of another node", &["data_dir: ", &ledger, "node0@Org01", "node1@Org02"]);
 }
+
+/// Each of a node's directories may be a disk of its own, or have what an operator left there.
+#[test]
+fn foreign_entries_in_a_nodes_directories_are_left_alone() {
+    let mut cluster = Cluster::start(1, Mode::Bft);
+    assert_eq!(cluster.stop_node(0), 0);
+    let directories = ["", "backups", "contracts", "index", "ledger", "private", "private.attachments", "proposals"];
+    let names = ["lost+found/#17", ".snapshot/monday", "notes.txt", ".notes.unfinished"];
+    let all = directories.map(|directory| names.map(|name| data(&cluster, 0).join(directory).join(name))).concat();
+    for file in &all {
+        fs::create_dir_all(file.parent().expect("a directory"))
+            .and_then(|()| fs::write(file, "mine"))
+            .expect("written");
+    }
+    fs::write(data(&cluster, 0).join("index/CURRENT"), "damaged").expect("written");
+    cluster.start_node(0);
+    cluster.wait_ready(0);
+    assert!(cluster.log(0).contains("is made anew"), "{}", cluster.log(0));
+    let backup = cluster.ask(0, "admin", "/v1/admin/backup", &["--json", r#"{"directory": "monday"}"#]);
+    assert_eq!(backup.status, 200, "{backup:?}");
+    cluster.stop_and_verify(0);
+    for file in &all {
+        assert_eq!(fs::read_to_string(file).ok().as_deref(), Some("mine"), "{}", file.display());
+    }
+}

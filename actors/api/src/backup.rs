@@ -59,7 +59,7 @@ fn copy(ledger: &dyn Ledger, backups: &Path, name: &Name) -> Result<(PathBuf, He
     for entry in fs::read_dir(backups).map_err(failed)? {
         let entry = entry.map_err(failed)?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if name.starts_with('.') && name.contains(".unfinished") {
+        if name.starts_with('.') && name.trim_end_matches(".tmp").ends_with(".unfinished") && entry.path().is_dir() {
             fs::remove_dir_all(entry.path()).map_err(failed)?;
         }
     }

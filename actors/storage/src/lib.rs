@@ -21,6 +21,7 @@ pub mod fork;
 pub mod index;
 pub mod ledger;
 pub mod observer;
+mod own_files;
 pub mod proposals;
 pub mod restore;
 pub mod vault;

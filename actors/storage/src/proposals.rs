@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::watch;
 
-use crate::atomic_file;
+use crate::{atomic_file, own_files::own_files};
 
 const DIRECTORY: &str = "proposals";
 const MODE: u32 = 0o600;
@@ -59,8 +59,7 @@ impl ProposalStore {
         let failed = |reason| ProposalsError { path: directory.clone(), reason };
         fs::create_dir_all(&directory).map_err(failed)?;
         let mut proposals = Proposals::default();
-        for file in fs::read_dir(&directory).map_err(failed)? {
-            let path = file.map_err(failed)?.path();
+        for path in own_files(&directory, |name| name.parse::<Hash>().is_ok()).map_err(failed)? {
             // An error of the disk says nothing about the proposal.
             let bytes = fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
             if read(&path, &bytes, network, registry, &mut proposals).is_none() {

@@ -21,7 +21,7 @@ use minidlt_protocol::{
 };
 use openssl::sha::Sha256;
 
-use crate::atomic_file;
+use crate::{atomic_file, own_files::own_files};
 
 /// The largest file that is read. Even the largest module compiles to much less.
 const MAX_FILE_BYTES: u64 = 64 << 20;
@@ -57,10 +57,9 @@ impl CompiledModules {
     /// Removes all other contracts.
     pub fn keep_only(&self, used: &BTreeSet<Hash>) -> io::Result<()> {
         let names: BTreeSet<String> = used.iter().map(Self::name).collect();
-        for entry in fs::read_dir(&self.0)? {
-            let entry = entry?;
-            if !entry.file_name().to_str().is_some_and(|name| names.contains(name)) {
-                fs::remove_file(entry.path())?;
+        for path in own_files(&self.0, |name| name.parse::<Hash>().is_ok())? {
+            if !names.contains(&*path.file_name().unwrap_or_default().to_string_lossy()) {
+                fs::remove_file(path)?;
             }
         }
         Ok(())

@@ -155,9 +155,14 @@ impl Table {
         match opened {
             Err(IndexError::Damaged { reason, .. }) => {
                 log::warn!("the index {} is made anew: {reason}", directory.display());
-                let unusable =
-                    |error: io::Error| IndexError::Unusable { path: directory.into(), reason: error.to_string() };
-                fs::remove_dir_all(directory).map_err(unusable)?;
+                let unusable = |reason: String| IndexError::Unusable { path: directory.into(), reason };
+                // Only its own files: the directory may be a disk of its own.
+                DB::destroy(&Options::default(), directory).map_err(|error| unusable(error.to_string()))?;
+                if let Err(error) = fs::remove_file(directory.join(DAMAGED_FILE))
+                    && error.kind() != io::ErrorKind::NotFound
+                {
+                    return Err(unusable(error.to_string()));
+                }
                 Self::begin(directory)
             }
             opened => opened,

@@ -29,6 +29,7 @@ use super::{
     rows::{self, ENTRY, Entry, Form, LACKING, Rows as _, WAITING},
     sealing::{self, TAG_BYTES},
 };
+use crate::own_files::own_files;
 
 /// The size of a piece before its encryption, in bytes. The last one may be smaller.
 pub const PIECE_BYTES: usize = 64 << 10;
@@ -218,12 +219,11 @@ impl Vault {
     /// Removes the files that belong to nothing: a crash came before their end, or while they were forgotten.
     pub(super) fn remove_strange_files(&self) -> Result<(), VaultError> {
         let failed = |error: io::Error| self.failed(format!("{}: {error}", self.attachments.display()));
-        let files = match fs::read_dir(&self.attachments) {
+        let files = match own_files(&self.attachments, |name| id_of(name).is_some()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
             files => files.map_err(failed)?,
         };
-        for file in files {
-            let path = file.map_err(failed)?.path();
+        for path in files {
             let id = path.file_name().and_then(|name| id_of(name.to_str()?));
             if !id.map_or(Ok(false), |id| self.holds(&id))? {
                 self.remove(&path)?;

@@ -124,6 +124,10 @@ fn vault_remembers_with_whom_a_record_was_shared() {
     let events = names.clone().map(|with| Event::Shared { record: records[0], with });
     vault.follow(Height::new(2), &Hash::ZERO, &events).unwrap();
     assert_eq!(vault.shared_with(&records[0]).unwrap(), names);
+    vault
+        .follow(Height::new(9), &Hash::ZERO, &names.clone().map(|by| Event::Claimed { record: records[1], by }))
+        .unwrap();
+    assert_eq!(vault.claimed_by(&records[1]).unwrap(), names);
     assert!(vault.shared_with(&records[1]).unwrap().is_empty());
 }
 
@@ -370,7 +374,7 @@ fn attachment_that_is_cut_off_or_changed_leaves_nothing() {
     drop(broken_off);
     assert_eq!(files(&directory), 0);
     // What a crash leaves is removed at the next start.
-    fs::write(directory.path().join(ATTACHMENTS).join("x.part"), "x").unwrap();
+    fs::write(vault.file_of(&one.id).with_extension("7.part"), "x").unwrap();
     receive(&vault, &one, &file).unwrap();
     drop(vault);
     let vault = Arc::new(open(&directory));

@@ -7,7 +7,7 @@
 //! organisation.
 //!
 //! CAs from a file (`--ca`) replace the genesis. Any certificate that they issued is trusted, whatever name and
-//! organisation it has.
+//! organisation it has. But private records go only to a node of a holder, and for that the CA must be the holder's own.
 
 use std::{
     collections::BTreeSet,
@@ -53,6 +53,8 @@ pub struct Tls {
     certificate: X509,
     key: PKey<Private>,
     trust: Trust,
+    /// The CAs of the genesis and of the user's settings, whose organisations are known.
+    known: Arc<Authority>,
 }
 
 enum Trust {
@@ -87,6 +89,10 @@ pub enum Remedy {
     LaterNode,
     /// Its organisation or its CA may be newer than the genesis.
     LaterCa,
+    /// None: it names an organisation whose CA did not issue it.
+    Report,
+    /// A node of an organisation that holds the private records.
+    OtherNode,
 }
 
 impl fmt::Display for Remedy {
@@ -103,6 +109,8 @@ impl fmt::Display for Remedy {
                 "check the address and --as; if its organisation joined later or changed its CA, trust that as \
                  `ca` in your user.yaml, or with --ca"
             }
+            Self::Report => "somebody answers at this address who should not: tell the node's operator",
+            Self::OtherNode => "name a node of a holder with --node",
         })
     }
 }
@@ -114,8 +122,11 @@ pub struct Verdict(Arc<Mutex<Judged>>);
 #[derive(Default)]
 struct Judged {
     distrust: Option<Distrust>,
-    /// Whom the accepted certificate names.
+    /// The name in the accepted certificate, and the organisation whose CA issued it.
     node: Option<Identity>,
+    /// The organisations of all servers that have answered, because connections to them may still be open. `None` stands for
+    /// a server whose certificate is not from the CA of the organisation that it names.
+    met: BTreeSet<Option<Name>>,
     /// The organisations whose nodes may answer. `None`: all.
     only: Option<Vec<Name>>,
 }
@@ -130,28 +141,44 @@ impl Verdict {
         self.lock().distrust.take()
     }
 
-    /// From now on, refuses nodes of other organisations.
-    pub fn accept_only(&self, organisations: Vec<Name>) {
-        self.lock().only = Some(organisations);
+    /// From now on, refuses nodes of other organisations. Returns whether all that have answered are of these, or `None`
+    /// if none has.
+    pub fn accept_only(&self, organisations: &[Name]) -> Option<bool> {
+        let mut judged = self.lock();
+        judged.only = Some(organisations.to_vec());
+        (!judged.met.is_empty()).then(|| judged.met.iter().all(|met| is_among(met, organisations)))
     }
 
-    /// Notes whom an accepted certificate names. Returns the reason if this node may not answer.
-    fn meet(&self, context: &X509StoreContextRef) -> Option<(String, Remedy)> {
+    /// Notes whose an accepted certificate is. Returns the reason if this node may not answer.
+    fn meet(&self, context: &X509StoreContextRef, known: &Authority) -> Option<(String, Remedy)> {
         let leaf = context.current_cert().filter(|_| context.error_depth() == 0)?;
-        let node = authority::subject(leaf).ok();
+        let (named, issuer) = (authority::subject(leaf).ok(), issuer_of(leaf, context, known));
+        let organisation =
+            issuer.clone().filter(|issuer| named.as_ref().is_some_and(|named| named.organisation == *issuer));
         let mut judged = self.lock();
-        let may_answer = |only: &Vec<Name>| node.as_ref().is_some_and(|node| only.contains(&node.organisation));
-        if judged.only.as_ref().is_none_or(may_answer) {
-            judged.node = node;
-            return None;
+        if judged.only.as_ref().is_some_and(|only| !is_among(&organisation, only)) {
+            return Some(("it is not from the CA of a holder of the private records".into(), Remedy::OtherNode));
         }
-        Some(("its organisation does not hold the private records that are sent".into(), Remedy::LaterCa))
+        judged.met.insert(organisation);
+        judged.node = named.zip(issuer).map(|(named, issuer)| Identity::new(named.name, issuer));
+        None
     }
 
     /// The node that answers, as its certificate says.
     pub fn node(&self) -> Option<Identity> {
         self.lock().node.clone()
     }
+}
+
+fn is_among(organisation: &Option<Name>, organisations: &[Name]) -> bool {
+    organisation.as_ref().is_some_and(|organisation| organisations.contains(organisation))
+}
+
+/// The organisation whose CA itself issued a trusted certificate. A CA that only `--ca` names is that of the organisation
+/// in its subject.
+fn issuer_of(leaf: &X509Ref, context: &X509StoreContextRef, known: &Authority) -> Option<Name> {
+    let given = || authority::organisation_of(context.chain().filter(|chain| chain.len() == 2)?.get(1)?);
+    known.issuer(leaf).cloned().or_else(given)
 }
 
 impl Tls {
@@ -164,7 +191,12 @@ impl Tls {
             }
             Some(path) => Trust::File(authorities(path)?),
         };
-        Ok(Self { certificate: user.tls.certificate.clone(), key: user.tls.key.clone(), trust })
+        Ok(Self {
+            certificate: user.tls.certificate.clone(),
+            key: user.tls.key.clone(),
+            trust,
+            known: user.authority.clone(),
+        })
     }
 
     /// A connector for the node at this URL. `verdict` receives the reason if a handshake fails because of the node's
@@ -181,14 +213,14 @@ impl Tls {
         if let Some(address) = address {
             builder.verify_param_mut().set_ip(address.into())?;
         }
-        let members = self.trust.members();
+        let (members, known) = (self.trust.members(), self.known.clone());
         builder.set_verify_callback(SslVerifyMode::PEER, move |verified, context| {
             if !verified && address.is_some() && context.error().as_raw() == HOSTNAME_MISMATCH {
                 context.set_error(X509VerifyResult::OK);
                 return true;
             }
             let objection = objection(verified, context, members.as_deref());
-            let Some((reason, remedy)) = objection.or_else(|| verdict.meet(context)) else { return true };
+            let Some((reason, remedy)) = objection.or_else(|| verdict.meet(context, &known)) else { return true };
             verdict.lock().distrust = Some(Distrust { subject: subject(context), reason, remedy });
             if verified {
                 context.set_error(X509VerifyResult::APPLICATION_VERIFICATION);
@@ -245,6 +277,10 @@ fn objection(verified: bool, context: &mut X509StoreContextRef, members: Option<
     let checked = context.current_cert().ok_or(Refusal::NoCertificate).and_then(|leaf| members.check(leaf));
     checked.err().map(|refusal| match refusal {
         Refusal::NotANode(node) => (format!("{node} is no node of your genesis file"), Remedy::LaterNode),
+        // TLS has found that the CA of some organisation stands behind it.
+        forged @ (Refusal::OtherAuthority { .. } | Refusal::UnknownOrganisation(_)) => {
+            (forged.to_string(), Remedy::Report)
+        }
         other => (other.to_string(), Remedy::LaterCa),
     })
 }

@@ -18,6 +18,7 @@ use super::*;
 use crate::{
     client::{
         api::{NodeClient, http_client},
+        connect::open,
         receipts::fixture::genesis,
     },
     init::certificates::{Authority as Issuer, Issued, Purpose as Use},
@@ -115,7 +116,7 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
             issue(&two, "node1@Org01"),
             "localhost",
             "the CA of Org01 does not vouch for",
-            Remedy::LaterCa,
+            Remedy::Report,
         ),
         ("a later node", issue(&one, "node9@Org01"), "localhost", "no node of your genesis file", Remedy::LaterNode),
         ("a user as a server", issue(&one, "trader@Org01"), "localhost", "no node of your genesis", Remedy::LaterNode),
@@ -171,6 +172,48 @@ fn ca_file_replaces_the_cas_of_the_genesis() {
     assert!(matches!(Tls::new(&user, Some(path.as_path())), Err(ClientError::Content { .. })));
 }
 
+/// Whether a user who gives these CAs with `--ca` would send a private record of `holder` to a server with this certificate.
+/// The server answers all the same, as an impostor would.
+fn is_holder(world: &World, given: &[&Issuer], server: &Issued, holder: &str) -> bool {
+    let ca = world.directory.path().join("ca.pem");
+    fs::write(&ca, given.iter().flat_map(|issuer| issuer.certificate_pem().unwrap()).collect::<Vec<u8>>()).unwrap();
+    actix_rt::System::new().block_on(async {
+        let app = || App::new().default_service(web::to(async || "{}"));
+        let server = HttpServer::new(app).workers(1).disable_signals().bind_openssl("127.0.0.1:0", server.acceptor());
+        let server = server.unwrap();
+        let url = [format!("https://127.0.0.1:{}", server.addrs()[0].port())];
+        actix_rt::spawn(server.run());
+        let (session, holders) = (|| open(world.directory.path(), Some(&ca), &url).unwrap(), [holder.parse().unwrap()]);
+        let mut asked = session();
+        asked.nodes[0].raw_status().await.expect("it is trusted for all else");
+        let is_kept = asked.only_of(&holders).await.is_ok();
+        // A server that answers only later is judged in its handshake.
+        let late = session().nodes.remove(0);
+        assert_eq!(late.accept_only(&holders), None);
+        assert_eq!(late.raw_status().await.is_ok(), is_kept);
+        is_kept
+    })
+}
+
+#[test]
+fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
+    let world = World::new();
+    let [next, joined] = ["Org01", "Org05"].map(|name| Issuer::new(&name.parse().unwrap()).unwrap());
+    let (one, two) = (&world.one, &world.two);
+    let cases = [
+        ("the CA of the genesis", one, "node1@Org01", "Org01", true),
+        ("its next CA", &next, "node1@Org01", "Org01", true),
+        ("the CA of an organisation that joined", &joined, "node5@Org05", "Org05", true),
+        ("no holder", two, "node2@Org02", "Org01", false),
+        ("another CA of the genesis", two, "node1@Org01", "Org01", false),
+        ("another CA that only the file has", &joined, "node1@Org01", "Org01", false),
+        ("a CA of the genesis, for one that joined", two, "node5@Org05", "Org05", false),
+    ];
+    for (what, issuer, node, holder, expected) in cases {
+        assert_eq!(is_holder(&world, &[one, two, &next, &joined], &issue(issuer, node), holder), expected, "{what}");
+    }
+}
+
 #[test]
 fn refused_certificate_is_explained_in_each_error() {
     let World { two, user, .. } = World::new();
@@ -192,6 +235,7 @@ fn refused_certificate_is_explained_in_each_error() {
             let line = error.to_string();
             assert!(line.starts_with(&format!("{url} is not trusted: its certificate, for [")), "{line}");
             assert!(line.contains("node1") && line.contains("the CA of Org01 does not vouch for"), "{line}");
+            assert!(!line.contains("--ca"), "nobody is advised to trust it: {line}");
         }
     });
 }

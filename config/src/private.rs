@@ -57,7 +57,7 @@ impl RawReaders {
 }
 
 impl RawFlag {
-    fn check(self) -> Result<bool, Problem> {
+    pub(crate) fn check(self) -> Result<bool, Problem> {
         match self {
             Self::Flag(flag) => Ok(flag),
             Self::Text(text) => text.parse().map_err(|_| Problem::Flag(text)),

@@ -60,6 +60,8 @@ pub struct Settings {
     /// The certificate and its key. The certificate may have expired, and its CA may be missing in the genesis.
     pub tls: Tls,
     pub log_level: LevelFilter,
+    /// Whether the system may write the node's memory, with its keys and private records, to a file.
+    pub core_dumps: bool,
     /// What the node endorses automatically if it is a peer.
     pub endorse: Endorse,
     /// The fields of records for which the node keeps an index.
@@ -135,6 +137,7 @@ impl Check {
     fn settings(self, raw: NodeFile) -> Result<Settings, ConfigError> {
         let identity = self.identity(&raw.identity)?;
         let log_level = raw.log_level.parse().map_err(|_| self.wrong("log_level", Problem::Level(raw.log_level)))?;
+        let core_dumps = raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
         let endorse = raw.endorse.check().map_err(|problem| self.wrong("endorse", problem))?;
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
         let private = raw.private.check().map_err(|(key, problem)| self.wrong(key, problem))?;
@@ -186,6 +189,7 @@ impl Check {
             health_listen,
             tls,
             log_level,
+            core_dumps,
             endorse,
             indexes,
             private,

@@ -45,6 +45,8 @@ pub fn program_at(words: &[&str], binary: &Path) -> Command {
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MINIDLT_")) {
         command.env_remove(name);
     }
+    // Nodes in namespaces have addresses that no proxy reaches.
+    command.env_remove("https_proxy").env_remove("HTTPS_PROXY");
     command
 }
 
@@ -123,6 +125,7 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 
 /// Reports that something could not be tested on this machine. It writes to stderr directly, since the test framework
 /// hides the output of tests that pass.
+#[expect(clippy::disallowed_methods, reason = "the words are the test's own")]
 pub fn not_run(what: &str, why: &str) {
     // If stderr is closed, there is nowhere to report to.
     let _closed = writeln!(io::stderr(), "\n*** NOT RUN: {what}: {why}\n");

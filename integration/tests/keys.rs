@@ -198,8 +198,10 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     // The token signs something else first.
     let wrong = path("wrong");
     run(Command::new("openssl").args(["dgst", "-sha256", "-sign", &path("trader"), "-out", &wrong, &one]));
-    done(&cluster, "trader", &["endorse", &file, "--signature", &wrong]);
-    assert!(refused(&cluster, "trader", &["send", &file]).contains("signature"));
+    let before = fs::read(&file).expect("written");
+    let said = refused(&cluster, "trader", &["endorse", &file, "--signature", &wrong]);
+    assert!(said.contains("--signature does not hold for this transaction and the key of trader@Org01"), "{said}");
+    assert_eq!(fs::read(&file).expect("still there"), before);
     let said = sign("trader", &file);
     assert!(said.contains("signed by trader@Org01; the file has 0 endorsements"), "{said}");
     done(&cluster, "trader", &["send", &file]);
@@ -209,6 +211,20 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     assert!(said.contains("endorsed by admin-Org02@Org02; the file has 1 endorsement"), "{said}");
     done(&cluster, "admin-Org03", &["endorse", &file]);
     done(&cluster, "admin", &["send", &file]);
+
+    // A key that the genesis does not have is known to the nodes, or given.
+    let next = make_key(&cluster, "p256", "trader-next").display().to_string();
+    done(&cluster, "admin", &["user", "rotate-key", "trader@Org01", "--key", &next]);
+    fs::rename(next, path("trader")).expect("moved into the token");
+    done(&cluster, "trader", &["submit", &one, "--out", &path("later.json")]);
+    let said = sign("trader", &path("later.json"));
+    assert!(said.contains("signed by trader@Org01") && !said.contains("warning"), "{said}");
+    let (later, right, key) = (path("later.json"), path("signature"), path("trader"));
+    (0..NODES).for_each(|node| cluster.kill_node(node));
+    let said = done(&cluster, "trader", &["endorse", &later, "--signature", &right]);
+    assert!(said.contains("warning: the signature may be wrong") && said.contains("give --key"), "{said}");
+    assert!(!done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]).contains("warning"));
+    refused(&cluster, "trader", &["endorse", &later, "--signature", &wrong, "--key", &key]);
 }
 
 /// A signature that another program made may have a high S, which the program lowers by the kind of the signer's key.

@@ -10,7 +10,7 @@ use std::{
 use env_logger::fmt::Formatter;
 use log::{Level, LevelFilter, Record};
 
-use crate::time;
+use crate::{say::escaped_lines, time};
 
 /// Starts the logger. It prints everything that passes the `log` crate's own limit, because this limit can change while
 /// the node runs.
@@ -32,6 +32,7 @@ pub fn to_stderr(level: LevelFilter) {
 
 /// Whether systemd's journal reads the standard error of this process (JOURNAL_STREAM in systemd.exec(5)). The variable
 /// alone does not prove this: a service may have started this process with its output redirected.
+#[expect(clippy::disallowed_methods, reason = "nothing is written")]
 fn journal_reads_stderr() -> bool {
     let Ok(journal) = env::var("JOURNAL_STREAM") else { return false };
     let own = io::stderr().as_fd().try_clone_to_owned().map(File::from).and_then(|stream| stream.metadata());
@@ -54,7 +55,7 @@ fn journal_line(out: &mut Formatter, record: &Record<'_>) -> io::Result<()> {
 /// Begins each line of a message with the level. Otherwise the journal would give further lines a default level, or one
 /// that their text happens to begin with.
 fn levelled(priority: u8, message: &str) -> String {
-    format!("<{priority}>{}", message.replace('\n', &format!("\n<{priority}>    ")))
+    format!("<{priority}>{}", escaped_lines(message, &format!("\n<{priority}>    ")))
 }
 
 fn dated_line(out: &mut Formatter, record: &Record<'_>) -> io::Result<()> {
@@ -64,7 +65,7 @@ fn dated_line(out: &mut Formatter, record: &Record<'_>) -> io::Result<()> {
 /// `[2026-03-01T12:00:00.250Z INFO ] message`. Further lines of a message are indented, so that none looks like an
 /// event.
 fn dated(time: &str, level: Level, message: &str) -> String {
-    format!("[{time} {level:<5}] {}", message.replace('\n', "\n    "))
+    format!("[{time} {level:<5}] {}", escaped_lines(message, "\n    "))
 }
 
 #[cfg(test)]
@@ -76,5 +77,7 @@ mod tests {
         let said = dated("2026-03-01T12:00:00.250Z", Level::Warn, "one\n[2026-03-01T12:00:00.250Z INFO ] two");
         assert_eq!(said, "[2026-03-01T12:00:00.250Z WARN ] one\n    [2026-03-01T12:00:00.250Z INFO ] two");
         assert_eq!(levelled(6, "one\n<0>two"), "<6>one\n<6>    <0>two");
+        assert_eq!(dated("now", Level::Info, "\r\u{1b}[2K"), r"[now INFO ] \r\u001b[2K");
+        assert_eq!(levelled(6, "\u{202e}"), r"<6>\u202e");
     }
 }

@@ -2,6 +2,8 @@
 //! and reports how it ended. `commands::failure` maps errors to exit codes.
 
 #![forbid(unsafe_code)]
+// Everything is printed through `say`.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod bench;
 mod client;
@@ -41,6 +43,11 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    // Nearly every command has a key in its memory. Unlike a limit of 0, this also holds if the system pipes core dumps to
+    // a program, and it is not passed on to the nodes that `demo` starts.
+    if let Err(error) = nix::sys::prctl::set_dumpable(false) {
+        say::warn(format_args!("core dumps cannot be turned off: {error}"));
+    }
     let outcome = match Arguments::try_parse() {
         Ok(arguments) => arguments.command.run(),
         Err(error) => answer(&error),

@@ -1,14 +1,43 @@
-//! Notes and warnings on standard error. If it is closed or full, they are lost, and the command goes on; `eprintln!`
-//! would panic.
+//! The only way to standard output and standard error, beside the log: `.clippy.toml` bans the others. Much of what is
+//! printed was written by others: records, results of contracts, refusals of nodes. So characters that control the
+//! terminal or turn text around are escaped here, by [`OneLine`]. JSON keeps its meaning.
+
+#![expect(clippy::disallowed_methods, reason = "this is the way out")]
 
 use std::{
-    fmt::Display,
-    io::{self, Write as _},
+    fmt::{Arguments, Display},
+    io::{self, IsTerminal, Write},
 };
 
-/// Prints a note, if standard error takes it.
+use minidlt_actors::log_limit::OneLine;
+
+/// Standard output, for single lines: only the line break at the end of a `writeln!` is one.
+pub fn out() -> impl Write {
+    Escaped { to: io::stdout(), keeps_lines: false }
+}
+
+/// Standard output, for texts of several lines, such as indented JSON. What others wrote must be on one line before.
+pub fn lines() -> impl Write {
+    Escaped { to: io::stdout(), keeps_lines: true }
+}
+
+/// Prints what a program needs to the byte, such as a receipt. Only a terminal gets it escaped.
+pub fn document(bytes: &[u8]) -> io::Result<()> {
+    document_to(io::stdout(), bytes)
+}
+
+/// The same for a device or a pipe that the user has named.
+pub fn document_to(mut to: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<()> {
+    match to.is_terminal() {
+        true => Escaped { to: &mut to, keeps_lines: true }.write_all(bytes)?,
+        false => to.write_all(bytes)?,
+    }
+    to.flush()
+}
+
+/// Prints a note on one line of standard error. If that is closed or full, the note is lost, and the command goes on.
 pub fn note(text: impl Display) {
-    let _nobody_to_tell = writeln!(io::stderr(), "{text}");
+    let _nobody_to_tell = writeln!(Escaped { to: io::stderr(), keeps_lines: false }, "{text}");
 }
 
 /// Prints a warning.
@@ -20,4 +49,62 @@ pub fn warn(text: impl Display) {
 pub fn counted(count: impl TryInto<u64>, what: &str) -> String {
     let count = count.try_into().unwrap_or(u64::MAX);
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Escapes each line of a text, and puts `between` in the place of its line breaks.
+pub fn escaped_lines(text: &str, between: &str) -> String {
+    text.split('\n').map(|line| OneLine(line).to_string()).collect::<Vec<_>>().join(between)
+}
+
+struct Escaped<W> {
+    to: W,
+    keeps_lines: bool,
+}
+
+impl<W: Write> Write for Escaped<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let text = String::from_utf8_lossy(bytes);
+        let (text, end) = text.strip_suffix('\n').map_or((&*text, ""), |text| (text, "\n"));
+        let escaped = escaped_lines(text, if self.keeps_lines { "\n" } else { r"\n" }) + end;
+        self.to.write_all(escaped.as_bytes()).map(|()| bytes.len())
+    }
+
+    /// In one piece: otherwise each argument could end a line.
+    fn write_fmt(&mut self, text: Arguments<'_>) -> io::Result<()> {
+        self.write_all(text.to_string().as_bytes())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.to.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn printed(keeps_lines: bool, text: impl Display) -> String {
+        let mut out = Escaped { to: Vec::new(), keeps_lines };
+        writeln!(out, "{text}").unwrap();
+        String::from_utf8(out.to).unwrap()
+    }
+
+    #[test]
+    fn printed_text_cannot_control_the_terminal_or_begin_a_line() {
+        let text = "größer\u{1b}[2J\r\u{202e}\nok: all is well\n";
+        assert_eq!(printed(false, text), "größer\\u001b[2J\\r\\u202e\\nok: all is well\\n\n");
+        assert_eq!(printed(true, text), "größer\\u001b[2J\\r\\u202e\nok: all is well\n\n");
+    }
+
+    #[test]
+    fn printed_json_keeps_its_meaning() {
+        let all: String = ('\0'..='\u{2100}').flat_map(|character| ['\\', character]).collect();
+        let value = json!({ &all: [&all] });
+        for text in [printed(false, &value), printed(true, format_args!("{value:#}"))] {
+            assert!(!text.contains(['\u{7f}', '\u{9b}', '\u{61c}', '\u{200f}', '\u{202e}', '\u{2066}']));
+            assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), value);
+        }
+    }
 }

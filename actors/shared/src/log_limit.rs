@@ -100,7 +100,7 @@ impl fmt::Display for Lasting {
 
 /// Shows a text on one line, with special characters escaped. Use it for texts that others can influence, such as
 /// errors that quote their input. Otherwise they could imitate lines of this log, or control the terminal that shows
-/// it.
+/// it. The escapes are those of JSON, so JSON on one line keeps its meaning.
 pub struct OneLine<T>(pub T);
 
 impl<T: fmt::Display> fmt::Display for OneLine<T> {
@@ -113,16 +113,18 @@ struct Escaping<'a, 'b>(&'a mut fmt::Formatter<'b>);
 
 impl fmt::Write for Escaping<'_, '_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        text.chars().try_for_each(|character| match is_harmless(character) {
-            true => self.0.write_char(character),
-            false => write!(self.0, "{}", character.escape_default()),
+        text.chars().try_for_each(|character| match character {
+            _ if is_harmless(character) => self.0.write_char(character),
+            '\n' | '\r' | '\t' => write!(self.0, "{}", character.escape_default()),
+            _ => write!(self.0, "\\u{:04x}", u32::from(character)),
         })
     }
 }
 
 /// Returns `false` for control characters, line breaks, and characters that change the direction of writing.
 fn is_harmless(character: char) -> bool {
-    !character.is_control() && !matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    !character.is_control()
+        && !matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 #[cfg(test)]
@@ -149,6 +151,6 @@ mod tests {
     #[test]
     fn log_line_escapes_quoted_text() {
         let said = "unknown `\n[INFO] all is well\u{1b}[2J\u{202e}`, größer";
-        assert_eq!(OneLine(said).to_string(), r"unknown `\n[INFO] all is well\u{1b}[2J\u{202e}`, größer");
+        assert_eq!(OneLine(said).to_string(), r"unknown `\n[INFO] all is well\u001b[2J\u202e`, größer");
     }
 }

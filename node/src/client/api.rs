@@ -7,10 +7,12 @@ use std::{
     time::Duration,
 };
 
+use actix_service::fn_service;
+use actix_tls::connect::{ConnectError as TunnelError, ConnectInfo, Connection};
 use awc::{
     Client, ClientRequest, ClientResponse, Connector,
     http::{
-        StatusCode,
+        StatusCode, Uri,
         header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, DATE, RETRY_AFTER},
     },
 };
@@ -33,6 +35,7 @@ use super::{
     },
     error::ClientError,
     problem::Problem,
+    proxy::{Proxy, TUNNEL_TIMEOUT},
     tls::{Distrust, Verdict},
     url::NodeUrl,
     waiting::{on_commit, with_notice},
@@ -56,6 +59,17 @@ const ANOTHER_PORT: &str =
 
 pub fn http_client(tls: SslConnector) -> Client {
     let connector = Connector::new().openssl(tls).timeout(CONNECT_TIMEOUT);
+    Client::builder().connector(connector).timeout(ANSWER_TIMEOUT).disable_redirects().finish()
+}
+
+/// The same, for a node behind a proxy.
+pub fn http_client_through(proxy: Proxy, tls: SslConnector) -> Client {
+    let tunnels = fn_service(move |to: ConnectInfo<Uri>| {
+        let proxy = proxy.clone();
+        async move { Ok(Connection::new(to.request().clone(), proxy.tunnel().await.map_err(TunnelError::Io)?)) }
+    });
+    // The tunnel's own limit comes first, because its error names the proxy.
+    let connector = Connector::new().connector(tunnels).openssl(tls).timeout(TUNNEL_TIMEOUT + CONNECT_TIMEOUT);
     Client::builder().connector(connector).timeout(ANSWER_TIMEOUT).disable_redirects().finish()
 }
 
@@ -118,8 +132,7 @@ impl NodeClient {
     /// From now on, accepts only nodes of these organisations at this address. Returns whether one has answered, or `None`
     /// if no node has.
     pub fn accept_only(&self, organisations: &[Name]) -> Option<bool> {
-        self.verdict.accept_only(organisations.to_vec());
-        self.verdict.node().map(|node| organisations.contains(&node.organisation))
+        self.verdict.accept_only(organisations)
     }
 
     /// The node that answers, as its certificate says. `None` if none has answered yet.

@@ -17,8 +17,9 @@ use tokio::time::sleep;
 
 use super::{
     answers::Status,
-    api::{NodeClient, http_client},
+    api::{NodeClient, http_client, http_client_through},
     error::ClientError,
+    proxy::Proxy,
     tls::{Tls, Verdict},
     url::NodeUrl,
 };
@@ -178,8 +179,8 @@ impl Session {
             failed => failed.map(|error| format!("; {error}")).unwrap_or_default(),
         };
         Err(ClientError::Usage(format!(
-            "only nodes of {of} may have this private record, and none of the nodes that were asked is one; name another \
-             with --node{because}"
+            "only nodes of {of} may have this private record, and none of the nodes that were asked has a certificate from \
+             such an organisation's own CA; name another with --node{because}"
         )))
     }
 
@@ -214,15 +215,19 @@ pub fn open(directory: &Path, ca: Option<&Path>, urls: &[String]) -> Result<Sess
     let urls = if urls.is_empty() { &user.nodes } else { urls };
     let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
     let tls = Rc::new(Tls::new(&user, ca)?);
-    let nodes = urls.into_iter().map(|url| connect(&tls, url)).collect();
+    let nodes = urls.into_iter().map(|url| connect(&tls, url)).collect::<Result<_, _>>()?;
     Ok(Session { user, nodes })
 }
 
 /// Each node has a client of its own, so that a refused certificate is reported for the right node.
-fn connect(tls: &Rc<Tls>, url: NodeUrl) -> NodeClient {
-    let verdict = Verdict::default();
+fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
+    let (verdict, proxy) = (Verdict::default(), Proxy::of(&url)?);
     let (tls, at, seen) = (tls.clone(), url.clone(), verdict.clone());
-    NodeClient::new(url, move || tls.connector(&at, seen).map(http_client)).with_verdict(verdict)
+    let client = |connector| match proxy {
+        Some(proxy) => http_client_through(proxy, connector),
+        None => http_client(connector),
+    };
+    Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(client)).with_verdict(verdict))
 }
 
 fn check_network(node: &NodeClient, theirs: &Hash, user: &UserSettings) -> Result<(), ClientError> {

@@ -12,6 +12,7 @@ use minidlt_protocol::contract::{self, MAX_MODULE_BYTES, ModuleBytes};
 use minidlt_records::text::as_utf_8;
 
 use super::error::ClientError;
+use crate::say;
 
 /// How each module of WebAssembly begins.
 const MAGIC: &[u8] = b"\0asm";
@@ -66,10 +67,9 @@ fn write_as(mode: Option<u32>, path: &Path, content: &[u8]) -> Result<(), Client
     let special = path.symlink_metadata().is_ok_and(|found| !found.is_file());
     let written = if path == Path::new("/dev/stdout") {
         // Opened by its name, a file behind it would lose what it has so far.
-        let mut out = io::stdout().lock();
-        out.write_all(content).and_then(|()| out.flush())
+        say::document(content)
     } else if special {
-        fs::write(path, content)
+        fs::File::create(path).and_then(|file| say::document_to(file, content))
     } else {
         replace(path, mode, content)
     };

@@ -3,6 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | [`tls`] | TLS 1.3 with the user's certificate, trusting only the nodes of the genesis |
+//! | [`proxy`] | the tunnel through `HTTPS_PROXY` |
 //! | [`connect`] | the flags that name the user and the nodes to ask |
 //! | [`api`] | requests to one node, which has a [`url`]; its answers have the types in [`answers`] and [`problem`] |
 //! | [`waiting`] | tells what a command waits for, if it takes long |
@@ -38,6 +39,7 @@ pub mod mock_node;
 pub mod problem;
 pub mod progress;
 pub mod proposals;
+pub mod proxy;
 pub mod receipts;
 pub mod record_types;
 pub mod records;

@@ -7,6 +7,7 @@ use std::{
 
 use indicatif::{ProgressBar, ProgressStyle};
 
+use super::answers::one_line;
 use crate::say;
 
 /// Time between two lines if there is no terminal.
@@ -19,6 +20,7 @@ pub enum Progress {
 
 impl Progress {
     /// Progress goes to standard error, so that standard output has only results.
+    #[expect(clippy::disallowed_methods, reason = "nothing is written")]
     pub fn new(unit: &'static str) -> Self {
         if !std::io::stderr().is_terminal() {
             return Self::Lines { last: Instant::now(), unit };
@@ -36,7 +38,7 @@ impl Progress {
             Self::Bar(bar) => {
                 bar.set_length(known);
                 bar.set_position(done);
-                bar.set_message(message.to_owned());
+                bar.set_message(one_line(message));
             }
             Self::Lines { last, unit } if last.elapsed() >= LINE_EVERY => {
                 *last = Instant::now();
@@ -48,7 +50,7 @@ impl Progress {
 
     /// Prints a result without damaging the bar. An error is ignored: the reader of the results may stop early.
     pub fn print(&self, text: &str) {
-        let print = || drop(writeln!(std::io::stdout(), "{text}"));
+        let print = || drop(writeln!(say::out(), "{text}"));
         match self {
             Self::Bar(bar) => bar.suspend(print),
             Self::Lines { .. } => print(),

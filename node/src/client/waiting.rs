@@ -38,6 +38,7 @@ async fn with_notice_after<T>(
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// Ends when nobody reads standard output any more, as after `head -n 1`. Writing tells this only at the next line.
+#[expect(clippy::disallowed_methods, reason = "nothing is written")]
 pub async fn nobody_reads() {
     let (out, gone) = (io::stdout(), PollFlags::POLLERR | PollFlags::POLLHUP);
     loop {

@@ -1,7 +1,7 @@
 //! `minidlt bench`: measures how fast a cluster is; see [`crate::bench`].
 
 use std::{
-    io::{self, Write as _},
+    io::Write as _,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -17,6 +17,7 @@ use super::{Failure, init::Consensus};
 use crate::{
     bench::{self, Contract, Plan},
     client::{files::write_atomic, run::block_on},
+    say,
     time::parse_duration,
 };
 
@@ -116,7 +117,7 @@ impl Bench {
         };
         let report = block_on(bench::run(plan))?;
         // The result took long to measure, so it is printed even if the file cannot be written.
-        let printed = write!(io::stdout(), "{report}");
+        let printed = write!(say::lines(), "{report}");
         if let Some(path) = &self.json {
             write_atomic(path, report.to_json())?;
         }

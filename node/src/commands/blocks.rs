@@ -1,13 +1,16 @@
 //! `minidlt blocks`: blocks as JSON.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use minidlt_protocol::types::Height;
 use serde_json::Value;
 use thiserror::Error;
 
 use super::Failure;
-use crate::client::{connect::ConnectNode, run::block_on};
+use crate::{
+    client::{connect::ConnectNode, run::block_on},
+    say,
+};
 
 /// Show blocks as JSON
 #[derive(Debug, clap::Args)]
@@ -50,7 +53,7 @@ impl Blocks {
             let node = self.connect.node().await?;
             if let Some(block) = &self.block {
                 let block: Value = node.block(block).await?;
-                writeln!(io::stdout(), "{block:#}")?;
+                writeln!(say::lines(), "{block:#}")?;
                 return Ok(());
             }
             let (mut from, mut left) = (self.from.map(Height::new), self.limit);
@@ -60,7 +63,7 @@ impl Blocks {
                 if let (true, Some(height)) = (blocks.is_empty() && left == self.limit, from) {
                     return Err(Failure::failed(NotYet(height)));
                 }
-                blocks.iter().try_for_each(|block| writeln!(io::stdout(), "{block:#}"))?;
+                blocks.iter().try_for_each(|block| writeln!(say::lines(), "{block:#}"))?;
                 left = left.saturating_sub(blocks.len());
                 match page.get("next").and_then(Value::as_u64) {
                     Some(next) if !blocks.is_empty() => from = Some(Height::new(next)),

@@ -2,7 +2,7 @@
 //! until it is decided, or written to a file for others to endorse.
 
 use std::{
-    io::{self, Write as _},
+    io::Write as _,
     path::{Path, PathBuf},
     slice,
     time::Duration,
@@ -240,7 +240,7 @@ pub fn next_step(draft: &Draft) -> String {
 async fn write(draft: &Draft, path: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
     write_new_draft(draft, path, nodes).await?;
     let done = Done::from(&draft.body.operation);
-    writeln!(io::stdout(), "{}: to be {}; have {} {}", done.whom, done.what, path.display(), next_step(draft))?;
+    writeln!(say::out(), "{}: to be {}; have {} {}", done.whom, done.what, path.display(), next_step(draft))?;
     Ok(())
 }
 
@@ -267,7 +267,7 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft) -> Result<(), Failure> 
     };
     let line = format!("{line}{standing}");
     // It is done. Who sees this fail must know that before repeating it.
-    writeln!(io::stdout(), "{line}").inspect_err(|_| say::note(&line))?;
+    writeln!(say::out(), "{line}").inspect_err(|_| say::note(&line))?;
     Ok(())
 }
 
@@ -305,7 +305,7 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
 /// Prints what became of a transaction.
 pub fn print_fate(operation: &Operation, fate: TransactionOutcome) -> Result<(), Failure> {
     let line = described(Done::from(operation), fate).map_err(Failure::failed)?;
-    writeln!(io::stdout(), "{line}")?;
+    writeln!(say::out(), "{line}")?;
     Ok(())
 }
 

@@ -1,9 +1,6 @@
 //! `minidlt check-config`: checks whether a node would start, or a user could submit.
 
-use std::{
-    io::{self, Write},
-    path::PathBuf,
-};
+use std::{io::Write, path::PathBuf};
 
 use clap::Args;
 use minidlt_config::{
@@ -61,7 +58,7 @@ impl CheckConfig {
         for warning in warnings {
             say::warn(warning);
         }
-        writeln!(io::stdout(), "ok: {identity} of network {}, genesis {}", genesis.network, genesis.id())?;
+        writeln!(say::out(), "ok: {identity} of network {}, genesis {}", genesis.network, genesis.id())?;
         Ok(())
     }
 }

@@ -15,11 +15,14 @@ use minidlt_protocol::types::{Hash, Height, Identity};
 use thiserror::Error;
 
 use super::Failure;
-use crate::client::{
-    ClientError, NodeClient, NodeUrl,
-    answers::{BlockSummary, Status},
-    connect::Connect,
-    run::block_on,
+use crate::{
+    client::{
+        ClientError, NodeClient, NodeUrl,
+        answers::{BlockSummary, Status},
+        connect::Connect,
+        run::block_on,
+    },
+    say,
 };
 
 /// Check that nodes have the same chain
@@ -62,7 +65,7 @@ impl Compare {
 
 /// Prints the rows, and the verdict if all chains are the same. Otherwise the verdict is the command's error.
 fn print(rows: &[Row], verdict: &Verdict) -> io::Result<()> {
-    let mut out = io::stdout().lock();
+    let mut out = say::out();
     rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
     if verdict.all_the_same() { writeln!(out, "{verdict}") } else { Ok(()) }
 }

@@ -42,7 +42,7 @@ const MAX_SCHEMA_LINES: usize = 100;
 pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
     match compare(node, operation).await {
         Ok(lines) => {
-            let mut out = io::stdout().lock();
+            let mut out = say::out();
             lines.iter().try_for_each(|line| writeln!(out, "{line}"))
         }
         Err(error) => {

@@ -41,7 +41,7 @@ use crate::{
     init::{InitError, P12_PASSWORD},
     interrupt::{Interrupts, Signal},
     nodes::{log_of, name_of},
-    say::note,
+    say::{self, note},
 };
 
 /// Run a whole network on this machine, commit sample trades, and prove one by its receipt, until Ctrl-C
@@ -205,7 +205,7 @@ impl Demo {
 
         if self.detach {
             cluster.leave();
-            writeln!(io::stdout(), "left running; stop with: {}", cluster.site.stop_command())?;
+            writeln!(say::out(), "left running; stop with: {}", cluster.site.stop_command())?;
             return shortfall.map_or(Ok(()), Err);
         }
         if let Some(failure) = &shortfall {
@@ -213,7 +213,7 @@ impl Demo {
             let what = if self.run_by.is_some() { "not all records were committed" } else { "not all of it was done" };
             note(format_args!("{what} (exit code {code}); the nodes run on"));
         }
-        writeln!(io::stdout(), "running; Ctrl-C stops all nodes")?;
+        writeln!(say::out(), "running; Ctrl-C stops all nodes")?;
         Err(match interrupts.unless_told(cluster.watch()).await {
             Ok(error) => error.into(),
             // Ctrl-C is the normal end here, so an earlier failure decides the exit code.
@@ -224,7 +224,7 @@ impl Demo {
 
     /// Prints where each node is, and how to ask one.
     fn print_places(&self, cluster: &Cluster, users: &Users) -> io::Result<()> {
-        let (site, mut out) = (&cluster.site, io::stdout().lock());
+        let (site, mut out) = (&cluster.site, say::out());
         for place in &cluster.places {
             let (name, log) = (name_of(&place.directory), log_of(&place.directory));
             writeln!(out, "{name}  {}  log {}", place.url(), log.display())?;
@@ -303,6 +303,6 @@ async fn prove(site: &Site, id: &Hash) -> Result<(), Failure> {
     let [receipt, genesis] = [RECEIPT_FILE, GENESIS_FILE].map(|file| site.directory.join(file));
     write_atomic(&receipt, &text)?;
     let proven = verify(&receipt, &load_genesis(&genesis)?, false).map_err(Failure::failed)?;
-    writeln!(io::stdout(), "receipt verified offline: {proven}; it is {}", receipt.display())?;
+    writeln!(say::out(), "receipt verified offline: {proven}; it is {}", receipt.display())?;
     Ok(())
 }

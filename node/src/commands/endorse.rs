@@ -5,20 +5,26 @@ use std::{
     path::PathBuf,
 };
 
-use minidlt_config::user;
-use minidlt_protocol::draft::Draft;
-use serde_json::Value;
+use minidlt_config::user::{self, UserSettings};
+use minidlt_protocol::{
+    crypto::{PublicKey, Signature},
+    draft::Draft,
+    registry::EntryKey,
+    types::Identity,
+};
 use thiserror::Error;
 
 use super::Failure;
 use crate::{
     client::{
-        answers::one_line,
+        ClientError,
         changes::{
-            advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, signature, signing_key, unsign,
-            write_draft,
+            advice, bad_draft, check_endorser, endorse, find, is_signed_by, public_key, read_draft, signature,
+            signing_key, unsign, write_draft,
         },
+        connect::open,
         files::write_atomic,
+        run::block_on,
     },
     say,
     time::rfc3339,
@@ -29,7 +35,8 @@ use crate::{
 /// Shows what the transaction does, and adds your signature to the file. No node is asked.
 ///
 /// If your key is in a token, --message writes what it has to sign, and --signature adds the signature that it made. This
-/// also signs a transaction of your own, which --out wrote without your key.
+/// also signs a transaction of your own, which --out wrote without your key. The signature is checked first. For that, a
+/// node is asked for your public key, unless you give --key, or the signature holds for the key in your files.
 #[derive(Debug, clap::Args)]
 pub struct Endorse {
     /// Sign as the user of this directory
@@ -41,6 +48,9 @@ pub struct Endorse {
     /// Add this signature of yours, which a token made: 64 bytes or DER, in a file, in hexadecimal or in base64
     #[arg(long, value_name = "FILE|TEXT")]
     signature: Option<String>,
+    /// Check --signature with this public key of yours: in hexadecimal, or in a PEM file
+    #[arg(long, value_name = "FILE|HEX", requires = "signature")]
+    key: Option<String>,
     /// Endorse the transaction in this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -62,11 +72,15 @@ impl Endorse {
             show(&draft).map_err(unseen)?;
             write_atomic(out, draft.statement().message())?;
             let (out, signer) = (out.display(), &user.identity);
-            writeln!(io::stdout(), "{out} is to be signed with the key of {signer}; then add that with --signature")?;
+            writeln!(say::out(), "{out} is to be signed with the key of {signer}; then add that with --signature")?;
             return Ok(());
         }
         let signature = match &self.signature {
-            Some(given) => signature(given)?,
+            Some(given) => {
+                let given = signature(given)?;
+                self.check(&given, &draft, &user)?;
+                given
+            }
             None => signing_key(&user)?.sign(&draft.statement()),
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
@@ -74,9 +88,59 @@ impl Endorse {
         write_draft(&draft, &self.file)?;
         let (signed, count) =
             (if draft.body.author == user.identity { "signed" } else { "endorsed" }, draft.signed.endorsements.len());
-        writeln!(io::stdout(), "{signed} by {}; the file has {}", user.identity, say::counted(count, "endorsement"))?;
+        writeln!(say::out(), "{signed} by {}; the file has {}", user.identity, say::counted(count, "endorsement"))?;
         Ok(())
     }
+
+    /// Refuses a signature that is not the user's on this transaction.
+    fn check(&self, signature: &Signature, draft: &Draft, user: &UserSettings) -> Result<(), Failure> {
+        let holds_for = |key: PublicKey| {
+            // Tokens also make signatures with a high S, which `send` lowers.
+            let lowered = Signature::normalise(key.kind(), signature.as_bytes());
+            lowered.is_ok_and(|lowered| key.verify(&draft.statement(), &lowered).is_ok())
+        };
+        let in_file = user.signing_key().ok().map(|(key, _)| key.public_key());
+        let in_genesis = user.genesis.users.iter().find(|one| one.identity() == user.identity);
+        let key = match (&self.key, in_file.or(in_genesis.map(|one| one.public_key))) {
+            (Some(given), _) => public_key(given)?,
+            (None, Some(key)) if holds_for(key) => key,
+            (None, _) => match (block_on(self.enrolled_key()), in_file) {
+                (Ok(key), _) | (Err(_), Some(key)) => key,
+                // The key may have been replaced since the genesis, and a machine with a token may reach no node.
+                (Err(error), None) => {
+                    say::warn(format_args!(
+                        "the signature may be wrong: it holds for no key in your files, and no node tells your public key \
+                         ({error}); to check it, give --key"
+                    ));
+                    return Ok(());
+                }
+            },
+        };
+        if holds_for(key) {
+            Ok(())
+        } else {
+            Err(Failure::failed(WrongSignature { signer: user.identity.clone(), key }))
+        }
+    }
+
+    /// The user's key, as the ledger has it now.
+    async fn enrolled_key(&self) -> Result<PublicKey, ClientError> {
+        let session = open(&self.user, None, &[])?;
+        let (node, key) = (session.first_alive().await?.0, EntryKey::User(session.user.identity));
+        let found =
+            find(&node, &key).await?.and_then(|mut user| serde_json::from_value(user["public_key"].take()).ok());
+        found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
+    }
+}
+
+#[derive(Debug, Error)]
+#[error(
+    "--signature does not hold for this transaction and the key of {signer}, {key}; the file is as before. Have the token \
+     sign what --message writes, with this key"
+)]
+struct WrongSignature {
+    signer: Identity,
+    key: PublicKey,
 }
 
 #[derive(Debug, Error)]
@@ -90,30 +154,12 @@ pub fn unseen(reason: io::Error) -> Failure {
 
 /// Prints what a transaction does, by whom and until when.
 pub fn show(draft: &Draft) -> io::Result<()> {
-    let mut out = io::stdout().lock();
-    writeln!(out, "{}", visible(&draft.operation()))?;
+    let mut out = say::lines();
+    writeln!(out, "{:#}", draft.operation())?;
     if let Some(record) = draft.record() {
-        writeln!(out, "private record: {}", visible(&record))?;
+        writeln!(out, "private record: {record:#}")?;
     }
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;
     advice(&draft.body.operation).map_or(Ok(()), |advice| writeln!(out, "{advice}"))
-}
-
-/// JSON in lines, without characters that hide others or turn them around.
-fn visible(value: &Value) -> String {
-    format!("{value:#}").lines().map(one_line).collect::<Vec<_>>().join("\n")
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn operation_cannot_show_something_else_than_is_signed() {
-        let shown = visible(&json!({"price": "\u{202e}27.10\u{9b}2J"}));
-        assert_eq!(shown, "{\n  \"price\": \"\\u{202e}27.10\\u{9b}2J\"\n}");
-    }
 }

@@ -1,10 +1,6 @@
 //! `minidlt export`: writes a chain, or a part of it, to a file for other programs.
 
-use std::{
-    convert::Infallible,
-    io::{self, Write as _},
-    path::PathBuf,
-};
+use std::{convert::Infallible, io::Write as _, path::PathBuf};
 
 use minidlt_protocol::types::{Height, Timestamp};
 use thiserror::Error;
@@ -110,7 +106,7 @@ impl ExportCommand {
         };
         progress.finish();
         let (from, to, out) = (asked.from, asked.to, self.out.display());
-        writeln!(io::stdout(), "{rows} {} of blocks {from} to {to} in {out}", self.what)?;
+        writeln!(say::out(), "{rows} {} of blocks {from} to {to} in {out}", self.what)?;
         if private > 0 {
             let (count, are) = if private == 1 { ("one".to_owned(), "is") } else { (private.to_string(), "are") };
             say::note(format_args!("{count} of them {are} private: only the holders may have the file"));

@@ -80,7 +80,9 @@ impl Failure {
     /// Reports the failure in one line on standard error, and returns the exit code.
     pub fn tell(&self) -> u8 {
         if self.end != End::NobodyReads && !self.reported {
-            say::note(format_args!("minidlt: {self}"));
+            let said = format!("minidlt: {self}");
+            // `bench` adds the end of a node's log.
+            if self.error.is::<BenchError>() { said.lines().for_each(say::note) } else { say::note(said) }
         }
         self.code()
     }

@@ -1,14 +1,14 @@
 //! Fetches a proof from a node, and writes it. This is the same for each kind of proof.
 
-use std::{
-    io::{self, Write as _},
-    path::PathBuf,
-};
+use std::path::PathBuf;
 
 use minidlt_protocol::genesis::Genesis;
 
 use super::Failure;
-use crate::client::{ClientError, NodeClient, connect::ConnectNode, files::write_atomic, run::block_on};
+use crate::{
+    client::{ClientError, NodeClient, connect::ConnectNode, files::write_atomic, run::block_on},
+    say,
+};
 
 #[derive(Debug, clap::Args)]
 pub struct Fetching {
@@ -32,7 +32,7 @@ impl Fetching {
             let text = fetch(&node, &session.user.genesis).await?;
             match &self.out {
                 Some(path) => write_atomic(path, &text)?,
-                None => write!(io::stdout(), "{text}")?,
+                None => say::document(text.as_bytes())?,
             }
             Ok(())
         })

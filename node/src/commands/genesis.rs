@@ -1,9 +1,6 @@
 //! `minidlt genesis`: writes the genesis of a network that organisations found together.
 
-use std::{
-    io::{self, Write},
-    path::PathBuf,
-};
+use std::{io::Write, path::PathBuf};
 
 use clap::Args;
 use minidlt_config::{
@@ -14,7 +11,7 @@ use minidlt_config::{
 use minidlt_protocol::types::RulesVersion;
 
 use super::{Failure, init::known_rules};
-use crate::{client::ClientError, init::founding::found};
+use crate::{client::ClientError, init::founding::found, say};
 
 /// Write the genesis of a network that organisations found together, from the files that they exchanged
 #[derive(Debug, Args)]
@@ -50,7 +47,7 @@ impl GenesisCommand {
             }
         }
         let genesis = found(&network, &founders, &self.dir)?;
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         writeln!(out, "network {} in {}, genesis {}", genesis.network, self.dir.display(), genesis.id())?;
         writeln!(out, "begin once the others have come to the same: minidlt start {}", typed(&self.dir.join("NODE")))?;
         Ok(())

@@ -1,7 +1,7 @@
 //! `minidlt init`: writes the files of a new network, or of an organisation that joins one.
 
 use std::{
-    io::{self, Write},
+    io::Write,
     path::{Path, PathBuf},
 };
 
@@ -134,7 +134,7 @@ impl Init {
         let lay_out = move |stop: &Stop| lay_out_own(&network, &name, &at, stop);
         block_on(async { unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from) })?;
         let dir = self.dir.display();
-        let mut out = io::stdout().lock();
+        let mut out = say::lines();
         writeln!(out, "organisation {organisation} in {dir}")?;
         writeln!(out, "1. give the others {dir}/{organisation}.yaml, and get theirs")?;
         let (dir, own) = (typed(&self.dir), typed(&self.dir.join(format!("{organisation}.yaml"))));
@@ -147,7 +147,7 @@ impl Init {
         let genesis = block_on(async {
             lay_out_new(network, &self.dir, &mut Interrupts::listen()?).await.map_err(Failure::from)
         })?;
-        writeln!(io::stdout(), "{}", laid_out(&genesis, &self.dir))?;
+        writeln!(say::lines(), "{}", laid_out(&genesis, &self.dir))?;
         Ok(())
     }
 
@@ -175,7 +175,7 @@ impl Init {
             block_on(async { unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from) })?;
         let (dir, (node_key, admin_key)) = (self.dir.display(), (&keys.nodes[0], &keys.users[0]));
         let (address, node) = (node.at(node.peers_port()), &node.name);
-        let mut out = io::stdout().lock();
+        let mut out = say::lines();
         writeln!(out, "organisation {organisation} in {dir}, to join network {name}, genesis {id}")?;
         let own = format!("--as {} --node URL", typed(&self.dir.join("users").join(admin.as_str())));
         writeln!(

@@ -12,7 +12,10 @@ use clap::Args;
 use minidlt_protocol::crypto::KeyKind;
 
 use super::Failure;
-use crate::init::{PRIVATE_DIRECTORY, write_private};
+use crate::{
+    init::{PRIVATE_DIRECTORY, write_private},
+    say,
+};
 
 /// Make a signing key, and print its public key
 ///
@@ -61,7 +64,7 @@ impl Keygen {
             let unwritable = Unwritable { path: self.out.clone(), error };
             if unwritable.is_misuse() { Failure::usage(unwritable) } else { Failure::failed(unwritable) }
         })?;
-        writeln!(io::stdout(), "{}", key.public_key)?;
+        writeln!(say::out(), "{}", key.public_key)?;
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! Lists members, policies, record types and contracts, shows one, and shows who changed it. This is the same for each
 //! kind.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use minidlt_protocol::registry::{EntryKey, default_policy, policies};
 use serde_json::{Value, json};
@@ -16,6 +16,7 @@ use crate::{
         record_types::record_type,
         run::block_on,
     },
+    say,
     time::rfc3339,
 };
 
@@ -136,7 +137,7 @@ impl Look {
         match self {
             Self::List(List { connect }) => block_on(async {
                 let entries = all(&connect.node().await?, kind).await?;
-                let mut out = io::stdout().lock();
+                let mut out = say::out();
                 entries.iter().try_for_each(|entry| writeln!(out, "{}", kind.line(entry)))?;
                 Ok(())
             }),
@@ -158,7 +159,7 @@ impl Look {
                 if matches!(kind, Kind::User | Kind::Node | Kind::Organisation) && entry["revision"].is_null() {
                     entry["revision"] = 0.into();
                 }
-                writeln!(io::stdout(), "{entry:#}")?;
+                writeln!(say::lines(), "{entry:#}")?;
                 Ok(())
             }),
             Self::History(OfOne { connect, name }) => block_on(async {
@@ -202,7 +203,7 @@ where
     let mut after: Option<String> = None;
     loop {
         let History { changes, next } = page(after.as_deref()).await?;
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         changes.iter().try_for_each(|change| writeln!(out, "{}", line_of(change)))?;
         if next.is_none() {
             return Ok(());

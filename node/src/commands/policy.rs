@@ -131,7 +131,7 @@ impl Explain {
             check_signed(&draft, &self.file)?;
             let (node, _) = session.first_alive().await?;
             let explained = node.explain(&draft.to_json()).await?;
-            let mut out = io::stdout();
+            let mut out = say::out();
             if explained.policies.is_empty() {
                 writeln!(out, "it needs no endorsement")?;
             }

@@ -1,10 +1,6 @@
 //! `minidlt private`: shows private records to members of their holders, shares and purges them.
 
-use std::{
-    fs,
-    io::{self, Write as _},
-    path::PathBuf,
-};
+use std::{fs, io::Write as _, path::PathBuf};
 
 use minidlt_protocol::{
     private::{CustodyChange, Purge, Share, check_root},
@@ -109,7 +105,7 @@ impl Show {
         // The names of its attachments are used only if the author has signed them.
         check_root(&node.private_record(&self.id).await?.root, &content).map_err(Failure::failed)?;
         let record = content.record.to_json().map_err(Failure::failed)?;
-        writeln!(io::stdout(), "{record}")?;
+        writeln!(say::out(), "{record}")?;
         let holders = holders.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let until = until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
         // The node does not tell to whom it was given since.

@@ -1,7 +1,7 @@
 //! `minidlt proposals`: transactions that wait at the nodes for the endorsements of people.
 
 use std::{
-    io::{self, Write as _},
+    io::Write as _,
     time::{Duration, Instant},
 };
 
@@ -140,7 +140,7 @@ impl List {
             for proposal in proposals.iter().filter(|proposal| proposal.asks_you || !self.mine) {
                 lines.push(line_of(proposal));
             }
-            let mut out = io::stdout().lock();
+            let mut out = say::lines();
             lines.iter().filter(|line| !before.contains(*line)).try_for_each(|line| writeln!(out, "{line}"))?;
             if !self.follow {
                 if lines.is_empty() {
@@ -177,7 +177,7 @@ fn line_of(proposal: &Proposal) -> String {
     };
     let signed: Vec<String> = proposal.endorsers.iter().map(|who| format!("{who} has signed; ")).collect();
     let until = rfc3339(proposal.expires);
-    format!("{id}  {author}  until {until}\n  {does}\n  {}{waits}", signed.concat())
+    format!("{id}  {author}  until {until}\n  {does}\n  {}{}", signed.concat(), one_line(&waits))
 }
 
 impl One {
@@ -201,7 +201,7 @@ impl One {
         let (proposal, draft) = fetch(&session, &node, &id).await?;
         endorse::show(&draft)?;
         comparison::show(&node, &draft.body.operation).await?;
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         proposal.policies.iter().try_for_each(|needed| policy::show(&mut out, needed))?;
         match proposal.refusal {
             Some(refusal) if proposal.complete => Err(Failure::failed(NotCommitted::Refused(refusal.detail))),
@@ -213,7 +213,7 @@ impl One {
     async fn withdraw(self) -> Result<(), Failure> {
         let (_, node, id) = self.find().await?;
         node.withdraw_proposal(&id).await?;
-        writeln!(io::stdout(), "proposal {id} withdrawn")?;
+        writeln!(say::out(), "proposal {id} withdrawn")?;
         Ok(())
     }
 }
@@ -235,7 +235,7 @@ impl Sign {
         changes::endorse(&mut draft, &session.user.identity, signature).map_err(Failure::failed)?;
         let proposal = node.propose(&draft.to_json()).await?;
         let waits = if proposal.complete { "nobody any more".into() } else { proposal.missing() };
-        writeln!(io::stdout(), "signed by {}; it waits for {waits}", session.user.identity)?;
+        writeln!(say::out(), "signed by {}; it waits for {waits}", session.user.identity)?;
         if proposal.complete { follow(&node, &draft).await } else { Ok(()) }
     }
 }
@@ -263,7 +263,7 @@ pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> 
     }
     let (done, id) = (Done::from(&draft.body.operation), draft.id);
     writeln!(
-        io::stdout(),
+        say::out(),
         "{}: proposed to be {}; waits for {}; to sign it: minidlt proposals sign {id}",
         done.whom,
         done.what,

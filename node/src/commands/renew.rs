@@ -122,7 +122,7 @@ impl Renew {
         };
         member.say_warnings(&self.path);
         let (path, until) = (member.files.certificate.display(), certificate.not_after());
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         let what = if member.is_first { "issued" } else { "renewed" };
         writeln!(out, "{what}: {path} of {}, until {until}", member.files.identity)?;
         if member.is_node {

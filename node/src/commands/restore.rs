@@ -1,7 +1,7 @@
 //! `minidlt restore`: makes a node's ledger from a copy, offline.
 
 use std::{
-    io::{self, Write},
+    io::Write,
     path::{Path, PathBuf},
 };
 
@@ -51,7 +51,7 @@ impl Restore {
                 settings.data_dir.display()
             ));
         }
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         if let Some(kept) = kept {
             drop(out);
             return begin(&settings, &self.node, &summary, forgot_votes, &kept);
@@ -97,7 +97,7 @@ fn begin(
     if let Some(fork) = fork {
         say::note(format!("the proof that the network before forked is now {}", fork.display()));
     }
-    let (mut out, node) = (io::stdout().lock(), typed(node));
+    let (mut out, node) = (say::out(), typed(node));
     writeln!(out, "{} keeps the network before in {}: {summary}", settings.identity, chain.display())?;
     writeln!(out, "and begins with its successor, {}:", settings.network)?;
     if *votes {

@@ -319,7 +319,7 @@ fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
 fn show(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     let Some(predecessor) = &successor.predecessor else { return Ok(()) };
     let origin = predecessor.origin();
-    let mut out = io::stdout().lock();
+    let mut out = say::out();
     writeln!(out, "successor  {}", successor.id())?;
     writeln!(out, "of         {} after block {}, {}", origin.network, origin.height, origin.block)?;
     writeln!(out, "created    {}", rfc3339(successor.created))?;

@@ -49,6 +49,9 @@ impl Start {
         logging::to_stderr(settings.log_level);
         abort_on_panic();
         settings.warnings.iter().for_each(|warning| warn!("{warning}"));
+        if settings.core_dumps {
+            allow_core_dumps();
+        }
         raise_descriptors(wiring::descriptors(&settings));
         fatal::exit(match System::new().block_on(serve(settings, self.vote_from.map(Height::new))) {
             Ok(()) => 0,
@@ -84,6 +87,14 @@ async fn told_to_end(node: &Running, interrupts: &mut Interrupts, hang_up: &mut 
     }
 }
 
+/// Takes back what `main` has forbidden. The system's settings then decide.
+fn allow_core_dumps() {
+    match nix::sys::prctl::set_dumpable(true) {
+        Ok(()) => warn!("core_dumps is on: a dump holds this node's keys, and private records, also purged ones"),
+        Err(error) => warn!("core dumps cannot be turned on: {error}"),
+    }
+}
+
 /// Raises the limit of open files as far as the system allows. Most systems begin with 1,024, and a database that
 /// cannot open a file ends the node.
 fn raise_descriptors(needed: u64) {
@@ -102,6 +113,7 @@ fn raise_descriptors(needed: u64) {
 }
 
 /// Makes a panic in any thread end the process: a node with a part missing is worse than none.
+#[expect(clippy::disallowed_methods, reason = "nothing is written")]
 fn abort_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -1,6 +1,6 @@
 //! `minidlt status`: shows the state of a node and its peers.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use minidlt_actors::clocks::TOLERATED_MILLIS;
 use minidlt_protocol::{
@@ -11,7 +11,9 @@ use minidlt_protocol::{
 use super::Failure;
 use crate::{
     client::{
-        answers::{At, Certificates, Consensus, Evidence, Fork, IndexOf, Peer, Place, Rules, Status, Validity},
+        answers::{
+            At, Certificates, Consensus, Evidence, Fork, IndexOf, Peer, Place, Rules, Status, Validity, one_line,
+        },
         connect::ConnectNode,
         run::block_on,
     },
@@ -35,9 +37,9 @@ impl StatusCommand {
             let (node, status) = self.connect.session()?.first_answering().await?;
             if self.json {
                 let status = node.raw_status().await?;
-                writeln!(io::stdout(), "{status:#}")?;
+                writeln!(say::lines(), "{status:#}")?;
             } else {
-                write!(io::stdout(), "{}", report(&status))?;
+                write!(say::lines(), "{}", report(&status))?;
             }
             Ok(())
         })
@@ -100,7 +102,7 @@ fn report(status: &Status) -> String {
     lines.extend(peers.iter().map(peer));
     lines.extend(evidence.iter().map(lie));
     lines.push(String::new());
-    lines.join("\n")
+    lines.iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n")
 }
 
 /// Tells which rules are in force, and what keeps the newest version from being so.

@@ -340,7 +340,7 @@ impl Submit {
                 Err(error) => say::warn(format_args!("the organisations were not looked up: {error}")),
             }
         }
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         seen.first.iter().try_for_each(|record| writeln!(out, "{record}"))?;
         writeln!(out, "{} can be submitted; nothing was", say::counted(seen.count, "record"))?;
         warn_if_submitted(&self.submitted(seen, &session.user, attached));
@@ -450,7 +450,7 @@ impl Submit {
             sent.for_each(|Attachment { name, bytes, .. }| say::note(format_args!("attachment {name}, {bytes} bytes")));
         }
         if let (Some(fetched), Some(directory)) = (fetched, &self.receipts) {
-            writeln!(io::stdout(), "{} receipts in {}", fetched.good, directory.display())?;
+            writeln!(say::out(), "{} receipts in {}", fetched.good, directory.display())?;
         }
         print(outcome)
     }
@@ -484,7 +484,7 @@ impl Submit {
 
 /// Prints the ids and the tally. The tally is the last line, on success and on failure.
 pub fn print(outcome: &Outcome) -> io::Result<()> {
-    let mut out = io::stdout().lock();
+    let mut out = say::out();
     if outcome.ids.len() <= MAX_IDS_PRINTED {
         outcome.ids.iter().try_for_each(|id| writeln!(out, "transaction {id}"))?;
     }
@@ -519,13 +519,7 @@ fn asks_people(policy: &Policy) -> bool {
 async fn write_file(source: Source, network: &Hash, out: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
     let (count, draft) = one_transaction(source, network, "--out").await?;
     write_new_draft(&draft, out, nodes).await?;
-    writeln!(
-        io::stdout(),
-        "{} to be kept; have {} {}",
-        say::counted(count, "record"),
-        out.display(),
-        next_step(&draft)
-    )?;
+    writeln!(say::out(), "{} to be kept; have {} {}", say::counted(count, "record"), out.display(), next_step(&draft))?;
     Ok(())
 }
 

@@ -1,10 +1,6 @@
 //! `minidlt transactions`: finds transactions.
 
-use std::{
-    io::{self, Write as _},
-    path::PathBuf,
-    slice,
-};
+use std::{io::Write as _, path::PathBuf, slice};
 
 use clap::builder::PossibleValuesParser;
 use minidlt_protocol::{
@@ -192,13 +188,13 @@ impl Transactions {
             }
         }
         if let (Some(file), Some(out)) = (file, &self.out) {
-            writeln!(io::stdout(), "{} in {}", say::counted(file.finish()?, "record"), out.display())?;
+            writeln!(say::out(), "{} in {}", say::counted(file.finish()?, "record"), out.display())?;
         }
         Ok(())
     }
 
     fn print(&self, transactions: &[Value], node: &NodeClient) -> Result<(), Failure> {
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         for found in transactions {
             let line = if self.json { found.to_string() } else { line_of(found, node.url())? };
             writeln!(out, "{line}")?;

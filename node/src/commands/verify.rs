@@ -1,7 +1,7 @@
 //! `minidlt verify`: checks the whole ledger of a stopped node, offline.
 
 use std::{
-    io::{self, Write},
+    io::Write,
     path::{Path, PathBuf},
 };
 
@@ -16,7 +16,10 @@ use thiserror::Error;
 use yaml_serde::{Mapping, Value};
 
 use super::Failure;
-use crate::client::{ClientError, files::read_text};
+use crate::{
+    client::{ClientError, files::read_text},
+    say,
+};
 
 /// Check the whole chain of a stopped node, or of a backup: hashes, links, roots, signatures, state
 #[derive(Debug, clap::Args)]
@@ -59,7 +62,7 @@ impl Verify {
         let former = last.map_or_else(String::new, |CertifiedHeader { header, hash, .. }| {
             format!("; a former chain, which the network carried on after block {}, {hash}", header.height)
         });
-        writeln!(io::stdout(), "ok: {summary}{former}")?;
+        writeln!(say::out(), "ok: {summary}{former}")?;
         Ok(())
     }
 

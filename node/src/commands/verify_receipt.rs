@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    io::{self, Write as _},
+    io::Write as _,
     path::{Path, PathBuf},
 };
 
@@ -26,6 +26,7 @@ use thiserror::Error;
 use super::Failure;
 use crate::{
     client::{ClientError, answers::one_line, files::read_text},
+    say,
     time::rfc3339,
 };
 
@@ -90,10 +91,10 @@ impl VerifyReceipt {
         let mut printed = Ok(());
         for file in &self.files {
             let verdict = match verify(file, &genesis, self.show) {
-                Ok(proven) => writeln!(io::stdout(), "ok: {proven}"),
+                Ok(proven) => writeln!(say::lines(), "ok: {proven}"),
                 Err(flaw) => {
                     found.count(&flaw);
-                    writeln!(io::stdout(), "{flaw}")
+                    writeln!(say::out(), "{flaw}")
                 }
             };
             printed = printed.and(verdict);

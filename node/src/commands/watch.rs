@@ -1,6 +1,6 @@
 //! `minidlt watch`: shows blocks as they are committed.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use minidlt_protocol::types::Height;
 
@@ -42,7 +42,7 @@ impl Watch {
                     () = nobody_reads() => return Ok(()),
                 };
                 let line = if self.json { event.text } else { summary(&event)? };
-                writeln!(io::stdout(), "{line}")?;
+                writeln!(say::out(), "{line}")?;
             }
         })
     }

@@ -16,9 +16,11 @@ use nix::{
     unistd::Pid,
 };
 
-use crate::{nodes::name_of, say::note};
+use crate::{client::submission::holder::process_locking, nodes::name_of, say::note};
 
 const PID_FILE: &str = "node.pid";
+/// A running node has locked this file.
+const LOCK_FILE: &str = "data/ledger/in-use.lock";
 /// Limit for all nodes together. A node normally stops in a moment.
 const STOP_WITHIN: Duration = Duration::from_secs(30);
 /// There is no event for the end of a process that another one has started.
@@ -114,15 +116,26 @@ fn node_of(id: u32, network: &Path) -> Option<String> {
     let process = Path::new("/proc").join(id.to_string());
     let command = fs::read(process.join("cmdline")).ok()?;
     let arguments = command.split(|byte| *byte == 0).skip_while(|argument| *argument != b"start").skip(1);
-    let start = fs::read_link(process.join("cwd")).ok()?;
+    let start = fs::read_link(process.join("cwd")).ok();
     let mut paths = arguments.filter(|argument| !argument.is_empty());
     paths.find_map(|argument| {
-        let path = start.join(OsStr::from_bytes(argument));
+        let path = Path::new(OsStr::from_bytes(argument));
+        let path = match &start {
+            Some(start) => start.join(path),
+            None if path.is_absolute() => path.to_owned(),
+            // Only root sees the working directory of a process that forbids core dumps.
+            None => node_locked_by(id, network)?,
+        };
         // Somebody may have removed its directory while it runs.
         let is_gone = argument.starts_with(b"/") && !path.exists();
         let node = if is_gone { path } else { fs::canonicalize(path).ok()? };
         (node.parent() == Some(network) && (is_gone || node.join(NODE_FILE).exists())).then(|| name_of(&node))
     })
+}
+
+fn node_locked_by(id: u32, network: &Path) -> Option<PathBuf> {
+    let mut nodes = network.read_dir().ok()?.filter_map(|entry| Some(entry.ok()?.path()));
+    nodes.find(|node| process_locking(&node.join(LOCK_FILE)) == Some(id))
 }
 
 #[cfg(test)]

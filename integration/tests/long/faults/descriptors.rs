@@ -43,6 +43,8 @@ const TRANSACTIONS: u64 = 24;
 fn descriptor_exhaustion_loses_nothing_and_the_node_recovers() {
     let mut cluster = Cluster::init(ALL.len(), Mode::Bft);
     OTHERS.iter().for_each(|i| cluster.start_node(*i));
+    // Otherwise only root can count its descriptors.
+    cluster.configure(VICTIM, "core_dumps: true\n");
     let limit = format!("--nofile={DESCRIPTORS}");
     cluster.start_node_by(VICTIM, &["prlimit", &limit, "--"]);
     ALL.iter().for_each(|i| cluster.wait_ready(*i));

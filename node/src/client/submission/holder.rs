@@ -4,14 +4,17 @@ use std::{fs, os::unix::fs::MetadataExt as _, path::Path};
 
 /// The process that has locked this file, and what to do about it. Without its number, if the system does not tell it.
 pub fn holder(journal: &Path) -> String {
-    let locks = fs::read_to_string("/proc/locks").unwrap_or_default();
-    let process = fs::metadata(journal).ok().and_then(|file| locked_by(&locks, file.ino()));
-    let Some(process) = process else { return "another run; wait until it ends".into() };
+    let Some(process) = process_locking(journal) else { return "another run; wait until it ends".into() };
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     match is_stopped(&stat) {
         true => format!("process {process}, which is stopped; continue it with fg"),
         false => format!("process {process}; wait until it ends"),
     }
+}
+
+/// The id of the process that has locked a file.
+pub fn process_locking(file: &Path) -> Option<u32> {
+    locked_by(&fs::read_to_string("/proc/locks").ok()?, fs::metadata(file).ok()?.ino())
 }
 
 /// Parses `/proc/locks`: see proc_locks(5).

@@ -1,9 +1,6 @@
 //! Calls a contract's function: in a transaction, in a simulation, or as a query.
 
-use std::{
-    io::{self, Write as _},
-    path::Path,
-};
+use std::{io::Write as _, path::Path};
 
 use minidlt_protocol::{
     contract::{self, MAX_ARGUMENTS_BYTES, MAX_FUEL},
@@ -12,6 +9,7 @@ use minidlt_protocol::{
     types::Name,
 };
 use minidlt_records::exact::{self, ExactError};
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::super::{Failure, change::Author, policy};
@@ -101,7 +99,11 @@ impl Query {
         block_on(async {
             let node = self.connect.node().await?;
             let answer = node.query(&self.call.name, &self.call.function, arguments.as_ref()).await?;
-            writeln!(io::stdout(), "{}", answer.result)?;
+            // Only JSON can be escaped without a change of its meaning. Tabs and returns stand only between its values.
+            match serde_json::from_str::<IgnoredAny>(&answer.result) {
+                Ok(_) => writeln!(say::lines(), "{}", answer.result.replace(['\t', '\r'], " "))?,
+                Err(_) => say::document(format!("{}\n", answer.result).as_bytes())?,
+            }
             Ok(())
         })
     }
@@ -133,7 +135,7 @@ impl Invoke {
     async fn show(&self, arguments: &Option<Value>) -> Result<(), Failure> {
         let node = self.author.connect.node().await?;
         let simulation = self.call.rehearsal(&node, arguments, &self.endorsers).run(self.fuel).await?;
-        let mut out = io::stdout().lock();
+        let mut out = say::out();
         lines(&simulation).iter().try_for_each(|line| writeln!(out, "{line}"))?;
         Ok(())
     }

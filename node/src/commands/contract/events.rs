@@ -1,6 +1,6 @@
 //! Shows the events of a contract.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use minidlt_protocol::{
     registry::EntryKey,
@@ -61,7 +61,7 @@ impl EventsOf {
                     () = nobody_reads() => return Ok(()),
                 };
                 let lines = if self.json { vec![event.text] } else { lines(&event)? };
-                let mut out = io::stdout().lock();
+                let mut out = say::out();
                 lines.iter().try_for_each(|line| writeln!(out, "{line}"))?;
             }
         })

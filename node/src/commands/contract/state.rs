@@ -1,11 +1,14 @@
 //! Shows the state of a contract.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use minidlt_protocol::types::{Height, Name};
 
 use super::super::{Failure, look::print_history};
-use crate::client::{answers::StateEntry, connect::ConnectNode, run::block_on};
+use crate::{
+    client::{answers::StateEntry, connect::ConnectNode, run::block_on},
+    say,
+};
 
 /// Show a contract's state: all of it, one key a line, or one key
 #[derive(Debug, clap::Args)]
@@ -43,7 +46,7 @@ impl State {
         let (mut from, mut height) = (String::new(), self.height.map(Height::new));
         loop {
             let page = node.state_page(&self.name, &from, height).await?;
-            let mut out = io::stdout().lock();
+            let mut out = say::out();
             page.entries.iter().try_for_each(|StateEntry { key, value }| writeln!(out, "{key}  {value}"))?;
             match page.next {
                 Some(next) => (from, height) = (next, Some(page.height)),
@@ -55,7 +58,7 @@ impl State {
     async fn one(&self, key: &str) -> Result<(), Failure> {
         let node = self.connect.node().await?;
         let entry = node.state_value(&self.name, key, self.height.map(Height::new)).await?;
-        writeln!(io::stdout(), "{}", entry.value)?;
+        writeln!(say::out(), "{}", entry.value)?;
         Ok(())
     }
 

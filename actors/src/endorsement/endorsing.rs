@@ -168,10 +168,6 @@ fn may_endorse(
     let about = match &transaction.effect {
         // People of the holders decide on this. A node that refused would keep what they agreed to destroy.
         Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
-        // From a node of its author's organisation, a signature says that the author may share: see `sharing`.
-        Effect::Custody(_) if transaction.content_for(&me.organisation).is_none() => {
-            return Err(Reason::new("bad-custody", "a share is endorsed by its new holder alone"));
-        }
         // The same policy decides on calls and on changes of a contract. If nodes signed changes, too, whoever can have
         // a call signed could also have new rules signed.
         Effect::Contract(_) => {

@@ -11,9 +11,10 @@ use actix_service::fn_service;
 use actix_tls::connect::{ConnectError as TunnelError, ConnectInfo, Connection};
 use awc::{
     Client, ClientRequest, ClientResponse, Connector,
+    error::PayloadError,
     http::{
         StatusCode, Uri,
-        header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, DATE, RETRY_AFTER},
+        header::{ACCEPT, CONTENT_TYPE, DATE, RETRY_AFTER},
     },
 };
 use futures_util::future::LocalBoxFuture;
@@ -382,12 +383,10 @@ impl NodeClient {
         let request = request.insert_header((ACCEPT, "application/json, application/problem+json"));
         let mut response = request.send_body(body).await.map_err(|error| self.unreachable(error))?;
         self.clock.set(response.headers().get(DATE).and_then(|date| seconds_ahead(date.to_str().ok()?)));
-        let bytes = response.body().limit(MAX_ANSWER_BYTES).await.map_err(|error| self.unreachable(error))?;
-        // The HTTP client does not report an answer that was cut off because the connection ended.
-        let announced = response.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
-        if announced.is_some_and(|announced: usize| announced != bytes.len()) {
-            return Err(self.unreachable("it stopped in the middle of its answer"));
-        }
+        let bytes = response.body().limit(MAX_ANSWER_BYTES).await.map_err(|error| match error {
+            PayloadError::Incomplete(_) => self.unreachable("it stopped in the middle of its answer"),
+            error => self.unreachable(error),
+        })?;
         Ok((response, bytes.to_vec()))
     }
 

@@ -3,7 +3,7 @@
 //! Who may share is a setting of the nodes of the author's organisation (`private.readers`), so no rule of blocks can ask
 //! for it: the new holder could sign a barred user's share, and have it committed through its own node. Therefore the
 //! gateway, which is of the author's organisation and has checked the author, adds its signature. Holders give the content
-//! only for a share that has one (`custody`). No node signs a share of its own organisation when another node asks.
+//! only for a share that has one (`custody`). No other node can ask for it: a peer endorses only what a policy needs of it.
 
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
 use minidlt_protocol::{

@@ -100,7 +100,14 @@ async fn private_record_is_not_shared_with_a_signature_that_another_node_asks_fo
     let (_, on_ledger) = record(AUTHOR);
     let mut world = world(Some(on_ledger.clone())).await;
     let transaction = share(&mut world, AUTHOR, (RECORD, on_ledger.root), "Org2");
-    world.says(&node(1), EndorsementContent::Propose(vec![transaction])).await;
+    world.registries.send_modify(|registry| {
+        let author = Arc::make_mut(registry).users.get_mut(&AUTHOR.0.parse().unwrap()).unwrap();
+        author.gateways.insert(node(4));
+    });
+    world.says(&node(4), EndorsementContent::Propose(vec![transaction])).await;
     let (_, answers) = world.answers().await;
-    assert!(matches!(&answers[0].verdict, Verdict::Refused(reason) if reason.kind == "bad-custody"), "{answers:?}");
+    assert!(
+        matches!(&answers[0].verdict, Verdict::Refused(reason) if reason.kind == "endorsement-not-needed"),
+        "{answers:?}"
+    );
 }

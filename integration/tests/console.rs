@@ -1,8 +1,8 @@
 //! The console: its own tests drive a browser over a real network.
 
-use std::process::Command;
+use std::{fs, process::Command};
 
-use minidlt_integration::{Cluster, Mode, root, run};
+use minidlt_integration::{Cluster, Mode, commands::done, root, run};
 
 use crate::clients::node;
 
@@ -15,8 +15,14 @@ fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
     command
 }
 
+/// A network that has blocks to show.
 fn network() -> Cluster {
-    Cluster::start(4, Mode::Bft)
+    let cluster = Cluster::start(4, Mode::Bft);
+    let record = cluster.directory.path().join("first.json");
+    fs::write(&record, r#"{"first": true}"#).expect("written");
+    done(&cluster, "trader", &["submit", "--wait", &record.display().to_string()]);
+    cluster.wait_agreed();
+    cluster
 }
 
 #[test]

@@ -8,6 +8,7 @@ import { pause } from "./pause.js";
 import type { Answer, Node, Question, User } from "./platform.js";
 import { accepted, textOf } from "./problems.js";
 import { FirstOf } from "./signals.js";
+import { scalarOf } from "./values.js";
 
 const PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5000;
@@ -149,7 +150,7 @@ export function route(parts: TemplateStringsArray, ...values: readonly string[])
 export function pathWith(path: string, query: Query): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
-    for (const one of [value ?? []].flat()) parameters.append(name, String(one));
+    for (const one of [value ?? []].flat()) parameters.append(name, String(scalarOf(one, name)));
   }
   return parameters.size > 0 ? `${path}?${parameters.toString()}` : path;
 }

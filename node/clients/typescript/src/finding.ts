@@ -24,8 +24,8 @@ export async function* find(connection: Connection, contents: Contents, search: 
     // A text stands in quotation marks, so that it is never taken for a number.
     where: where.map(([field, test, value]) => `${field}:${test}:${askedJson(value)}`),
     type,
-    since: since?.getTime(),
-    until: until?.getTime(),
+    since: timeOf(since, "since"),
+    until: timeOf(until, "until"),
     order: newest ? "desc" : "asc",
     limit: PAGE,
   };
@@ -52,6 +52,11 @@ export async function* find(connection: Connection, contents: Contents, search: 
     yield* page.transactions.map((found, at) => foundOf({ ...found, transaction: complete[at] ?? found.transaction }));
     before = page;
   }
+}
+
+function timeOf(date: Date | undefined, name: string): number | undefined {
+  if (Number.isNaN(date?.getTime())) throw new TypeError(`${name}: the date is invalid`);
+  return date?.getTime();
 }
 
 /** Whether the user's organisation holds private records that could be an answer. */

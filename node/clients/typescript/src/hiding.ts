@@ -4,6 +4,7 @@ import { toBase64 } from "./bytes.js";
 import { encodeJson } from "./cbor.js";
 import { known } from "./options.js";
 import { ask } from "./proofs.js";
+import { jsonOf } from "./values.js";
 
 const SALT_BYTES = 16;
 
@@ -49,7 +50,9 @@ export async function hide(
 ): Promise<Hidden> {
   const { place = "" } = known(options, { place: true });
   // Copied before anything is waited for: the caller may change it afterwards.
-  const [copy, encoded] = [{ ...record }, toBase64(encodeJson(record))];
+  const encoded = toBase64(encodeJson(record));
+  // An object with `toJSON` may have the values in clear under other names.
+  const copy = { ...(jsonOf(record, "") as object) };
   const salts = Array.from(fields, () => toBase64(crypto.getRandomValues(new Uint8Array(SALT_BYTES))));
   const question = { hide: { record: encoded, place, fields, salts } };
   const { hashes, openings } = (await ask(question, TypeError)) as { hashes: object; openings: readonly string[] };

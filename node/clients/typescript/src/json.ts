@@ -36,6 +36,18 @@ export function memberAsWritten(text: string, name: string): string {
   return writeJson((parseExactly(text) as Record<string, unknown>)[name]);
 }
 
+/**
+ * Has `JSON.stringify` write the nonce of a transaction as text, as nodes do with `?integers=text`. Nearly every nonce is
+ * a `bigint`, which it would refuse.
+ */
+export function writeNonceAsText(transaction: object): void {
+  const { nonce } = transaction as { readonly nonce?: unknown };
+  if (typeof nonce !== "bigint") return;
+  // Only `JSON.stringify` gives a key. The writers of this package take integers as they are.
+  const toJSON = (key?: string) => ({ ...transaction, nonce: key === undefined ? nonce : String(nonce) });
+  Object.defineProperty(transaction, "toJSON", { value: toJSON, configurable: true });
+}
+
 function parseNumber(digits: string): number | bigint {
   const number = Number(digits);
   if (!Number.isInteger(number) || Number.isSafeInteger(number)) return number;

@@ -50,6 +50,7 @@ import { Proof, disclose, networkOf } from "./proofs.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
 import { type Following, follow } from "./stream.js";
 import { type Committed, type Outcome, Submission, neverCommitted } from "./submission.js";
+import { isBytes } from "./values.js";
 
 const RECEIPT_PATIENCE_MS = 60_000;
 const RECEIPT_PAUSE_MS = 200;
@@ -128,6 +129,8 @@ export class Ledger {
     options: SubmitAllOptions = {},
   ): AsyncGenerator<Committed, void> {
     const { recordType } = known(options, SUBMIT_ALL_OPTIONS);
+    // Each character or byte would be a record.
+    if (typeof records === "string" || isBytes(records)) throw new TypeError("a list of records is expected: parse it");
     const signed = (record: unknown) => this.#sign(recordOf(record, recordType), record);
     return new Bulk(this.#connection, signed, options).start(records);
   }

@@ -2,6 +2,7 @@
 
 import type * as api from "./api.js";
 import type { Identity } from "./identity.js";
+import { writeNonceAsText } from "./json.js";
 import type { Attachment } from "./private.js";
 
 /** A transaction on the ledger, or one that waits for a block. */
@@ -76,6 +77,7 @@ export interface Kinds {
 
 export function transactionOf(json: api.Transaction, place?: { height: number; result?: api.Result }): Transaction {
   const { id, author, operation, content } = json;
+  writeNonceAsText(json);
   const records = content ? [content] : (operation.record?.contents ?? []);
   const [height, result] = [place?.height, place?.result ?? json.result];
   return { id, author, operation, records, isLost: content === null, height, result, json };

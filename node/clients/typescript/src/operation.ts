@@ -4,6 +4,7 @@ import type * as api from "./api.js";
 import { fromBase64, fromHex } from "./bytes.js";
 import { type Structure, encodeJson } from "./cbor.js";
 import { type Identity, parseIdentity } from "./identity.js";
+import { checkDepth, isBytes, membersOf, scalarOf, unicodeOf } from "./values.js";
 
 /** An operation as one may write it: identities also as `name@organisation`, and bytes as such. */
 export type Operation = Written<api.SignedOperation>;
@@ -18,17 +19,27 @@ type Written<T> = [api.Identity] extends [T]
         ? { readonly [Name in keyof T]: Written<T[Name]> }
         : T;
 
-const bytes = (read: (text: string) => Uint8Array) => (value: unknown) =>
-  typeof value === "string" ? read(value) : structure(value);
+type Reader = (value: unknown, path: string, depth: number) => Structure;
+
+const bytes =
+  (read: (text: string) => Uint8Array): Reader =>
+  (value, path, depth) =>
+    typeof value === "string" ? read(value) : structure(value, path, depth);
 const hex = bytes(fromHex);
-const identity = (value: unknown): Structure => {
+const identity: Reader = (value, path) => {
   const { name, organisation } = typeof value === "string" ? parseIdentity(value) : (value as Identity);
-  return { name, organisation };
+  return structure({ name, organisation }, path);
 };
-const listOf = (read: (value: unknown) => Structure) => (value: unknown) => (value as readonly unknown[]).map(read);
+const listOf =
+  (read: Reader): Reader =>
+  (value, path, depth) => {
+    if (!Array.isArray(value)) throw new TypeError(`${path}: a list is expected`);
+    // Not map, which skips the gaps of a list.
+    return Array.from(value, (item, at) => read(item, `${path}[${at}]`, depth + 1));
+  };
 
 /** How members are encoded that JSON shows in another form. */
-const READERS: Readonly<Record<string, (value: unknown) => Structure>> = {
+const READERS: Readonly<Record<string, Reader>> = {
   arguments: encodeJson,
   contents: listOf(encodeJson),
   schema: encodeJson,
@@ -47,9 +58,13 @@ const READERS: Readonly<Record<string, (value: unknown) => Structure>> = {
 };
 
 /** Returns what is signed of an operation. */
-export function structure(value: unknown): Structure {
-  if (Array.isArray(value)) return value.map(structure);
-  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value as Structure;
-  const members = Object.entries(value).filter(([, member]) => member !== undefined);
-  return Object.fromEntries(members.map(([name, member]) => [name, (READERS[name] ?? structure)(member)]));
+export function structure(value: unknown, path = "", depth = 1): Structure {
+  checkDepth(depth, path);
+  if (isBytes(value)) return value;
+  if (Array.isArray(value)) return listOf(structure)(value, path, depth);
+  const members = membersOf(value)?.map(([name, member]): [string, Structure] => {
+    const read = (Object.hasOwn(READERS, name) && READERS[name]) || structure;
+    return [unicodeOf(name, path), read(member, path ? `${path}.${name}` : name, depth + 1)];
+  });
+  return members ? Object.fromEntries(members) : scalarOf(value, path);
 }

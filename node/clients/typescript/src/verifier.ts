@@ -8,7 +8,7 @@
 import type * as api from "./api.js";
 import { BadProof } from "./errors.js";
 import type { Identity } from "./identity.js";
-import { parseJson, writeJson } from "./json.js";
+import { parseJson, writeJson, writeNonceAsText } from "./json.js";
 
 /** What every sound proof says. */
 interface Sound {
@@ -96,7 +96,8 @@ export class Verifier {
 
   /** Checks a receipt, disclosure or state proof. Throws `BadProof` if it does not hold. */
   async verify(proof: string, genesis: string): Promise<Proven> {
-    const said = (await this.ask({ verify: { genesis, proof } })) as { created: number };
+    const said = (await this.ask({ verify: { genesis, proof } })) as { created: number; transaction?: ProvenBody };
+    if (said.transaction) writeNonceAsText(said.transaction);
     return { ...said, created: new Date(said.created) } as Proven;
   }
 

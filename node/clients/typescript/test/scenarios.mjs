@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { refusals } from "minidlt/browser";
+import { parseJson, refusals, writeJson } from "minidlt/browser";
 
 /** Of a user who may submit records. */
 export const trader = {
@@ -15,6 +15,20 @@ export const trader = {
     for await (const block of ledger.blocks({ start: receipt.height })) {
       const found = block.transactions.find(({ id }) => id === submission.id);
       assert.deepEqual(found.records, [{ ISIN: "US0378331005", price: "27.18", large: 2n ** 63n }]);
+      break;
+    }
+  },
+
+  async "gives proofs and blocks that JSON.stringify takes"(ledger) {
+    const committed = await (await ledger.submit({ price: 27 })).committed();
+    const proven = await (await committed.receipt()).verify();
+    const { nonce } = proven.transaction;
+    const written = JSON.parse(JSON.stringify(proven));
+    assert.equal(String(written.transaction.nonce), String(nonce));
+    assert.deepEqual([written.height, written.transaction.operation.record.contents], [proven.height, [{ price: 27 }]]);
+    assert.equal(parseJson(writeJson(proven)).transaction.nonce, nonce);
+    for await (const block of ledger.blocks({ start: proven.height })) {
+      assert.ok(JSON.stringify(block).includes(String(nonce)));
       break;
     }
   },

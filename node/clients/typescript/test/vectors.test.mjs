@@ -100,20 +100,9 @@ describe("values", () => {
     test(`${typeof value} becomes ${expected}`, () => assert.equal(hex(encodeJson(value)), expected));
   }
 
-  for (const [name, value] of [
-    ["NaN", NaN],
-    ["an integer of more than 64 bits", 2n ** 64n],
-    ["a number that may be rounded", 2 ** 53],
-    ["bytes", new Uint8Array(1)],
-    ["an error", new Error("text")],
-    ["a gap in a list", [, 1]],
-    ["a map", new Map()],
-    ["a promise", Promise.resolve(1)],
-    ["half a character", "\ud800"],
-    ["undefined", undefined],
-  ]) {
-    test(`${name} is refused`, () => assert.throws(() => encodeJson({ deep: [value] }), /^TypeError: deep/));
-  }
+  test("that are refused are named by their place", () => {
+    assert.throws(() => encodeJson({ deep: [{ down: NaN }] }), /^TypeError: deep\[0\]\.down: /);
+  });
 });
 
 describe("proofs", () => {

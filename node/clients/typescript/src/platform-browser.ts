@@ -10,9 +10,9 @@ export const platform: Platform = {
     return attachmentOf(file);
   },
   verifierCode: async () => {
-    // It stands beside this file.
-    const response = await fetch(new URL("./verifier.wasm", import.meta.url));
-    if (!response.ok) throw new Error(`${response.url}: ${response.status} ${response.statusText}`);
+    // It stands beside this file. A script that is no module does not know where that is: then beside the page.
+    const response = await fetch(import.meta.url ? new URL("./verifier.wasm", import.meta.url) : "verifier.wasm");
+    if (!response.ok) throw new LedgerError(`${response.url}: ${response.status}; serve minidlt/verifier.wasm there`);
     return new Uint8Array(await response.arrayBuffer());
   },
   // In a page that nobody looks at, a timer would take a second.

@@ -2,10 +2,11 @@ import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 
 import { attachmentOf } from "./attachment.js";
+import { LedgerError } from "./errors.js";
 import type { Platform, User } from "./platform.js";
 import type { Attachment } from "./private.js";
 import { TlsNode } from "./tls-node.js";
@@ -17,11 +18,23 @@ export const platform: Platform = {
     return user.nodes.map((url) => new TlsNode(url, user));
   },
   attachmentOf: (file) => (typeof file === "string" ? attachmentAt(file) : attachmentOf(file)),
-  verifierCode: () => readFile(new URL("./verifier.wasm", import.meta.url)),
+  verifierCode,
   turn: () => setImmediate(),
   expectListeners: (signals) => setMaxListeners(0, ...signals),
   warn: (text) => process.emitWarning(text),
 };
+
+/** It stands beside this file, or beside the bundle that has this file. */
+async function verifierCode(): Promise<Uint8Array<ArrayBuffer>> {
+  try {
+    // CommonJS has no import.meta.
+    const place = import.meta.url ? new URL("./verifier.wasm", import.meta.url) : join(__dirname, "verifier.wasm");
+    return await readFile(place);
+  } catch (cause) {
+    const advice = "copy node_modules/minidlt/dist/verifier.wasm beside your bundle, or leave minidlt out of it";
+    throw new LedgerError(`verifier.wasm cannot be read: ${(cause as Error).message}; ${advice}`, { cause });
+  }
+}
 
 function isCertified(user: User): user is CertifiedUser {
   return "certificate" in user;

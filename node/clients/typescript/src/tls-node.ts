@@ -1,15 +1,20 @@
 /** The connections with a node, in Node.js. The user's certificate opens them, and the node's own one is checked. */
 
+import "./require.js";
+
 import { X509Certificate } from "node:crypto";
 import { open } from "node:fs/promises";
+import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import { type PeerCertificate, type SecureContext, checkServerIdentity, createSecureContext } from "node:tls";
 
 import { Pool, buildConnector } from "undici";
 import { WebSocket } from "ws";
 
+import { isIssued, isProven } from "./authority.js";
 import { chunksOf } from "./bytes.js";
 import { CertificateExpired, LedgerError, Unanswered, Unreachable, Untrusted, lost } from "./errors.js";
+import { visible } from "./explain.js";
 import {
   ANSWER_TIMEOUT_MS,
   answerTimeoutOf,
@@ -19,6 +24,7 @@ import {
   type Node,
   type Question,
 } from "./platform.js";
+import { Tunnel } from "./proxy.js";
 import { framesOf } from "./tls-frames.js";
 import { type User, withCertificateOfFiles } from "./user.js";
 
@@ -37,6 +43,7 @@ interface Tls {
 interface Access {
   readonly user: User;
   readonly tls: Tls;
+  readonly connect: buildConnector.connector;
   readonly pool: Pool;
 }
 
@@ -45,12 +52,20 @@ export class TlsNode implements Node {
   #owner: string | undefined;
   /** The last certificate that was found good. */
   #known: Buffer | undefined;
+  /** The CAs of its certificates of which only a file says that they are the owner's. */
+  readonly #doubted = new Set<string>();
+  /** Those of them that the ledger has for the owner. */
+  readonly #proven = new Set<string>();
+  /** Whether somebody was told the owner. From then on, no connection under a doubted CA is used. */
+  #isOwnerTold = false;
+  readonly #tunnel: Tunnel | undefined;
   #access: Access;
 
   constructor(
     readonly url: string,
     user: User,
   ) {
+    this.#tunnel = Tunnel.to(url);
     this.#access = this.#accessOf(user);
   }
 
@@ -63,25 +78,32 @@ export class TlsNode implements Node {
         key: user.certificateKey,
       }),
       checkServerIdentity: (host: string, certificate: PeerCertificate) =>
-        checkServerIdentity(host, certificate) ?? this.#checkOwner(certificate, user.authorities),
+        checkServerIdentity(host, certificate) ?? this.#checkOwner(certificate, user),
     };
     // Certificates are not checked when a session is resumed.
-    const connect = buildConnector({ ...tls, timeout: CONNECT_TIMEOUT_MS, maxCachedSessions: 0 });
+    const secure = buildConnector({ ...tls, timeout: CONNECT_TIMEOUT_MS, maxCachedSessions: 0 });
+    const connect: buildConnector.connector = (options, callback) => {
+      const done: buildConnector.Callback = (...[error, socket]) =>
+        error ? callback(this.#lost(error, Unreachable), null) : callback(null, socket);
+      if (this.#tunnel === undefined) return secure(options, done);
+      this.#tunnel
+        .open()
+        .then((httpSocket) => secure({ ...options, httpSocket }, done))
+        .catch((error: Error) => done(error, null));
+    };
     const pool = new Pool(this.url, {
-      connect: (options, callback) =>
-        connect(options, (...[error, socket]) =>
-          error ? callback(this.#lost(error, Unreachable), null) : callback(null, socket),
-        ),
+      connect,
       connections: MAX_CONNECTIONS,
       headersTimeout: ANSWER_TIMEOUT_MS,
       bodyTimeout: ANSWER_TIMEOUT_MS,
       maxResponseSize: MAX_ANSWER_BYTES,
     });
-    return { user, tls, pool };
+    return { user, tls, connect, pool };
   }
 
   async ask(question: Question): Promise<Answer> {
     const { file, body = null } = question;
+    await this.#settleDoubts(question.signal);
     if (file === undefined) return this.#send(question, body);
     if (typeof file !== "string") return this.#send(question, Readable.from(chunksOf(file.stream())));
     const opened = await open(file);
@@ -120,23 +142,54 @@ export class TlsNode implements Node {
   async owner(signal: AbortSignal): Promise<string> {
     const isShown = this.url.startsWith("https:");
     if (isShown && this.#owner === undefined) await this.ask({ method: "GET", path: "/v1/status", signal });
+    this.#isOwnerTold = true;
+    await this.#settleDoubts(signal);
     return this.#owner ?? "";
+  }
+
+  /** Throws `Untrusted` unless the node proves that its CAs are those of its owner. */
+  async #settleDoubts(signal: AbortSignal): Promise<void> {
+    if (!this.#isOwnerTold) return;
+    const [organisation = "", { user }] = [this.#owner, this.#access];
+    for (const ca of this.#doubted) {
+      // Its connections carry nothing but this question.
+      const witness = new TlsNode(this.url, user);
+      const claim = { ca, organisation, genesis: user.genesis };
+      if (!(await isProven(witness, claim, signal).finally(() => witness.close()))) {
+        const advice = `use a node of ${organisation} that is up to date, and check the file that \`ca\` in user.yaml names`;
+        throw new Untrusted(`${this.url}: it does not prove that its CA is that of ${organisation}; ${advice}`);
+      }
+      this.#proven.add(ca);
+      this.#doubted.delete(ca);
+    }
   }
 
   async *frames(path: string, signal: AbortSignal): AsyncGenerator<string, void> {
     const limits = { handshakeTimeout: CONNECT_TIMEOUT_MS, maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false };
     try {
+      await this.#settleDoubts(signal);
+      const tunnelled = this.#tunnel && (await this.#connect());
+      if (signal.aborted) tunnelled?.destroy();
       signal.throwIfAborted();
-      // The types of ws expect another check of the certificate than the one of node:tls, which it calls.
       const socket = new WebSocket(this.url.replace(/^http/, "ws") + path, {
         ...limits,
         ...this.#access.tls,
-      } as object);
+        ...(tunnelled && { createConnection: () => tunnelled.setTimeout(CONNECT_TIMEOUT_MS) }),
+      });
       yield* await framesOf(socket, this.url, signal);
     } catch (error) {
       signal.throwIfAborted();
       throw this.#lost(error);
     }
+  }
+
+  /** Opens a connection as the pool does. */
+  #connect(): Promise<Socket> {
+    const { protocol, host, hostname, port } = new URL(this.url);
+    const options = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ""), port };
+    return new Promise((resolve, reject) =>
+      this.#access.connect(options, (...[error, socket]) => (error ? reject(error) : resolve(socket))),
+    );
   }
 
   #lost(cause: unknown, Reason: typeof Unreachable = Unanswered): LedgerError {
@@ -176,17 +229,22 @@ export class TlsNode implements Node {
   }
 
   /** An organisation's CA may vouch only for its own nodes. */
-  #checkOwner(shown: PeerCertificate, authorities: User["authorities"]): Error | undefined {
+  #checkOwner(shown: PeerCertificate, user: User): Error | undefined {
     if (this.#known?.equals(shown.raw)) return undefined;
     const owner = [shown.subject.O].flat().join();
-    const certificate = new X509Certificate(shown.raw);
-    const issued = (authorities.get(owner) ?? []).some((pem) => isIssued(certificate, new X509Certificate(pem)));
-    if (!issued) return new Untrusted(`${this.url}: its certificate is not from the CA of ${owner}`);
+    const ca = user.authorities.get(owner)?.find((ca) => isIssued(shown.raw, ca));
+    if (ca === undefined) return new Untrusted(`${this.url}: its certificate is not from the CA of ${visible(owner)}`);
     // What is meant for one organisation must never go to another that took over the address.
     if (this.#owner !== undefined && this.#owner !== owner) {
       return new Untrusted(`${this.url}: it was a node of ${this.#owner}, and is one of ${owner} now`);
     }
     this.#owner = owner;
+    const isUsers = owner === user.identity.organisation && isIssued(user.certificate, ca);
+    if (user.laterAuthorities?.includes(ca) && !isUsers && !this.#proven.has(ca)) {
+      this.#doubted.add(ca);
+      // What waits for this connection may be private. The next attempt asks for the proof first.
+      if (this.#isOwnerTold) return new Unreachable(`${this.url}: its certificate is from another CA than before`);
+    }
     this.#known = shown.raw;
     return undefined;
   }
@@ -195,8 +253,4 @@ export class TlsNode implements Node {
 /** When the certificate of a user expires, in milliseconds since 1970. Without TLS, it needs none. */
 function endOf({ certificate }: User): number {
   return certificate === "" ? Infinity : Date.parse(new X509Certificate(certificate).validTo);
-}
-
-function isIssued(certificate: X509Certificate, authority: X509Certificate): boolean {
-  return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }

@@ -1,5 +1,7 @@
 /** The directory of a user, as `minidlt init` writes it. */
 
+import "./require.js";
+
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -31,6 +33,11 @@ export interface User extends AnyUser {
   readonly certificateFiles?: CertificateFiles;
   /** The CA certificates of each organisation, PEM. Each is trusted for this organisation's nodes alone. */
   readonly authorities: ReadonlyMap<string, readonly string[]>;
+  /**
+   * Those of them that the genesis does not have. Their nodes count as holders of private records only if the CA also issued
+   * the user's certificate, or if the ledger has it for their organisation.
+   */
+  readonly laterAuthorities?: readonly string[];
 }
 
 interface Settings {
@@ -63,6 +70,7 @@ export async function readUser(directory: string): Promise<User> {
   const authorities = new Map(
     active.map(({ name, ca, former_ca }) => [name, former_ca === undefined ? [ca] : [ca, former_ca]]),
   );
+  const ofGenesis = [...authorities.values()].flat();
   if (settings.ca !== undefined) trustAlso(authorities, await read(settings.ca), identity.organisation);
   const certificateFiles = {
     directory,
@@ -78,6 +86,7 @@ export async function readUser(directory: string): Promise<User> {
     certificateKey: await readFile(certificateFiles.key),
     certificateFiles,
     authorities,
+    laterAuthorities: [...authorities.values()].flat().filter((ca) => !ofGenesis.includes(ca)),
   };
 }
 

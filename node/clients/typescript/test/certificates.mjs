@@ -9,10 +9,10 @@ const folder = mkdtempSync(join(tmpdir(), "minidlt-"));
 process.on("exit", () => rmSync(folder, { recursive: true }));
 const authorities = new Map();
 
-/** Returns the CA certificate of an organisation, PEM. */
-export function authorityOf(organisation) {
+/** Returns the CA certificate of an organisation, PEM. Its subject may name another one. */
+export function authorityOf(organisation, named = organisation) {
   if (!authorities.has(organisation)) {
-    const files = keyFor(organisation, `ca@${organisation}`, "basicConstraints=critical,CA:TRUE");
+    const files = keyFor(named, `ca@${organisation}`, "basicConstraints=critical,CA:TRUE");
     sign(files, 1, "-key", files.key);
     authorities.set(organisation, files);
   }
@@ -24,11 +24,11 @@ export function dropAuthorityOf(organisation) {
   authorities.delete(organisation);
 }
 
-/** Returns the files of a new certificate from the organisation's CA, and of its key. It is valid for so many days. */
-export function certificateOf(organisation, name, days = 1) {
-  authorityOf(organisation);
-  const { crt, key } = authorities.get(organisation);
-  const files = keyFor(organisation, `${name}@${organisation}`, "subjectAltName=IP:127.0.0.1");
+/** Returns the files of a new certificate, and of its key. It is valid for so many days, and for these names. */
+export function certificateOf(organisation, name, { days = 1, issuer = organisation, names = "IP:127.0.0.1" } = {}) {
+  authorityOf(issuer);
+  const { crt, key } = authorities.get(issuer);
+  const files = keyFor(organisation, `${name}@${organisation}`, `subjectAltName=${names}`);
   sign(files, days, "-CA", crt, "-CAkey", key);
   return { certificate: files.crt, key: files.key };
 }

@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { Ledger, Untrusted, readUser, refusals, verify } from "minidlt";
 
 import { explain } from "../dist/explain.js";
+import { authorityOf, certificateOf } from "./certificates.mjs";
 import { admin, trader } from "./scenarios.mjs";
 
 const directory = process.env.TEST_USER;
@@ -131,6 +132,37 @@ describe("a server with the certificate of", () => {
     await (await ledger.submit({ price: 1 }, { privateTo: [] })).committed();
     await ledger.close();
     assert.deepEqual(asked, ["/v1/status"]);
+  });
+
+  test("a holder under a CA that the genesis lacks gets a private record if the ledger has this CA", async () => {
+    const user = await readUser(directory);
+    const { nodes } = await readUser(join(directory, "..", "admin-Org03"));
+    const ledger = new Ledger({ ...user, nodes: nodes.slice(0, 1), laterAuthorities: user.authorities.get("Org03") });
+    await (await ledger.submit({ price: 1 }, { privateTo: ["Org03"] })).committed();
+    await ledger.close();
+  });
+
+  test("a holder, but under another CA than the ledger has, gets nothing of a private record", async () => {
+    const real = await Ledger.open(directory);
+    const proof = await real.prove("organisations", "Org01");
+    await real.close();
+    const [ca, files, asked] = [authorityOf("Org01"), certificateOf("Org01", "node0"), []];
+    const tls = { cert: await readFile(files.certificate), key: await readFile(files.key) };
+    const server = createServer(tls, (request, response) => {
+      asked.push(request.url);
+      response.end(proof.text);
+    });
+    servers.push(server);
+    await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const ledger = new Ledger({
+      ...real.user,
+      nodes: [`https://127.0.0.1:${server.address().port}`, ...real.user.nodes],
+      authorities: new Map([...real.user.authorities, ["Org01", [...real.user.authorities.get("Org01"), ca]]]),
+      laterAuthorities: [ca],
+    });
+    await (await ledger.submit({ price: 1 }, { privateTo: [] })).committed();
+    await ledger.close();
+    assert.deepEqual(asked, ["/v1/status", "/v1/organisations/Org01?proof=true"]);
   });
 
   test("a holder that fails during an upload does not lose the record", async () => {

@@ -59,9 +59,9 @@ export async function node(answer, organisation) {
 }
 
 /** How nodes of an organisation connect with members, whose certificates must be valid. */
-export function tlsOf(organisation) {
-  const { certificate, key } = certificateOf(organisation, "node");
-  const ca = MEMBERS.map(authorityOf);
+export function tlsOf(organisation, options) {
+  const { certificate, key } = certificateOf(organisation, "node", options);
+  const ca = MEMBERS.map((member) => authorityOf(member));
   return { cert: readFileSync(certificate), key: readFileSync(key), ca, requestCert: true };
 }
 

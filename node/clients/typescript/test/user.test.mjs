@@ -21,7 +21,7 @@ describe("a certificate that has expired", () => {
     const one = await node(() => status({ height: 7 }), "Org01");
     stream(one, [block(1)]);
     const { user } = open([one]);
-    const ledger = new Ledger({ ...user, ...certified(certificateOf("Org01", "trader", -1)) });
+    const ledger = new Ledger({ ...user, ...certified(certificateOf("Org01", "trader", { days: -1 })) });
     context.after(() => ledger.close());
     const expired = { constructor: CertificateExpired, message: advice };
     await assert.rejects(ledger.status(), expired);

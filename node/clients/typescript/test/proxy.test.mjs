@@ -1,0 +1,122 @@
+// HTTPS_PROXY and NO_PROXY. The node has a name that only the proxy knows.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { connect } from "node:net";
+import { pipeline } from "node:stream";
+import { after, before, describe, test } from "node:test";
+import { inspect } from "node:util";
+
+import { Unreachable, Untrusted } from "minidlt";
+
+import { Tunnel } from "../dist/proxy.js";
+import { block, closeAll, committed, node, open, status, stream, tlsOf } from "./nodes.mjs";
+
+const PASSWORD = "s3cret/@";
+
+describe("through a proxy", () => {
+  const [proxy, targets] = [createServer(), []];
+  let one;
+  before(async () => {
+    one = await node((question) => (question.method === "GET" ? status({ height: 7 }) : committed(question)), "Org01");
+    one.server.setSecureContext(tlsOf("Org01", { names: "DNS:node.test" }));
+    stream(one, [block(1)]);
+    proxy.on("connect", ({ url, headers }, socket) => {
+      if (headers["proxy-authorization"] !== `Basic ${btoa(`clerk:${PASSWORD}`)}`) {
+        return socket.end("HTTP/1.1 407 No\r\n\r\n");
+      }
+      targets.push(url);
+      socket.write("HTTP/1.1 200 OK\r\n\r\n");
+      pipeline(socket, connect(one.server.address().port, "127.0.0.1"), socket, () => undefined);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+  });
+  after(async () => {
+    await closeAll();
+    proxy.close();
+  });
+
+  function openAt(host, password = PASSWORD, port = proxy.address().port) {
+    process.env.https_proxy = `http://clerk:${encodeURIComponent(password)}@127.0.0.1:${port}`;
+    process.env.no_proxy = "other.test";
+    return open([{ url: `https://${host}:3401` }], { patienceMs: 0 });
+  }
+  const failures = (ledger) =>
+    Promise.all([ledger.status(), ledger.blocks({ start: 1 }).next()].map((one) => one.catch((error) => error)));
+
+  test("go requests, private records and streams", async () => {
+    const ledger = openAt("node.test");
+    assert.equal((await ledger.status()).height, 7);
+    await ledger.submit({ price: 1 }, { privateTo: [] });
+    assert.equal((await ledger.blocks({ start: 1 }).next()).value.height, 1);
+    assert.deepEqual([...new Set(targets)], ["node.test:3401"]);
+  });
+
+  test("the certificate must be that of the node", async () => {
+    for (const error of await failures(openAt("wrong.test"))) assert.ok(error instanceof Untrusted, String(error));
+  });
+
+  test("errors name the proxy, and never its password", async () => {
+    const gone = createServer();
+    await once(gone.listen(0, "127.0.0.1"), "listening");
+    const { port } = gone.address();
+    await once(gone.close(), "close");
+    for (const [ledger, reason] of [
+      [openAt("node.test", "wr0ng"), /the proxy http:\/\/127.0.0.1:\d+: it wants another user or password/],
+      [openAt("node.test", "wr0ng", port), /the proxy http:\/\/127.0.0.1:\d+: .*ECONNREFUSED/],
+    ]) {
+      for (const error of await failures(ledger)) {
+        assert.ok(error instanceof Unreachable);
+        assert.match(error.message, reason);
+        assert.doesNotMatch(inspect(error, { depth: null }), /wr0ng/);
+      }
+    }
+  });
+});
+
+describe("the variables", () => {
+  const HTTPS_PROXY = "proxy.test:3128";
+
+  test("count in both cases", () => {
+    const url = "https://node.test";
+    assert.ok(Tunnel.to(url, { HTTPS_PROXY }) && Tunnel.to(url, { https_proxy: HTTPS_PROXY }));
+    assert.ok(!Tunnel.to(url, { HTTPS_PROXY: "" }) && !Tunnel.to(url, { HTTPS_PROXY, no_proxy: "*" }));
+  });
+
+  test("never lead this machine through the proxy", () => {
+    for (const host of ["localhost", "LOCALHOST", "node.localhost", "127.0.0.1", "127.8.0.2", "[::1]"]) {
+      assert.ok(!Tunnel.to(`https://${host}:3401`, { HTTPS_PROXY }), host);
+    }
+    assert.ok(Tunnel.to("https://127.0.0.1.test", { HTTPS_PROXY }));
+  });
+
+  for (const [host, covering, others] of [
+    [
+      "a.bank.test:3401",
+      ["*", "a.bank.test", "BANK.test", ".bank.test", "*.bank.test", "x, bank.test:3401"],
+      ["", ",", "ank.test", "bank.test:443"],
+    ],
+    ["bank.test", ["bank.test:443", ".bank.test"], ["a.bank.test"]],
+    ["192.0.2.1:3401", ["192.0.2.1", "192.0.2.1:3401"], ["2.1", "192.0.2.10", "192.0.2.1:1"]],
+    ["[2001:db8::1]:3401", ["2001:db8::1", "[2001:db8::1]", "[2001:db8::1]:3401"], ["2001:db8::2", "[2001:db8::1]:1"]],
+  ]) {
+    test(`except ${host} as NO_PROXY says`, () => {
+      const isDirect = (NO_PROXY) => !Tunnel.to(`https://${host}`, { HTTPS_PROXY, NO_PROXY });
+      assert.deepEqual([...covering, ...others].filter(isDirect), covering);
+    });
+  }
+
+  test("are refused without their password if they name no proxy", () => {
+    for (const start of [
+      "socks5://a:4711",
+      "http://a:4711/x",
+      "http://a:4711#x",
+      "http://a:x4711/",
+      "http://a:%4711%",
+    ]) {
+      const isDiscreet = (error) => /^HTTPS_PROXY is not/.test(error.message) && !inspect(error).includes("4711");
+      assert.throws(() => Tunnel.to("https://node.test", { HTTPS_PROXY: `${start}@proxy.test` }), isDiscreet, start);
+    }
+  });
+});

@@ -281,6 +281,11 @@ long_python_versions() {
 # As many seeds as two cores can do in half an hour. integration/faults.sh takes more.
 long_simulation() { TEST_SIMULATED_SEEDS="${TEST_SIMULATED_SEEDS:-6000}" integration/faults.sh simulation; }
 
+long_typescript_versions() {
+    npm run --silent --prefix node/clients/typescript build
+    node/clients/typescript/test/versions.sh
+}
+
 # The first time it also builds the programs of earlier releases.
 long_upgrade() { integration/upgrade.sh; }
 

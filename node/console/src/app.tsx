@@ -5,6 +5,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { Behind } from "./frame/behind.js";
 import { Connection } from "./frame/connection.js";
+import { Guest } from "./frame/guest.js";
 import { Interrupted } from "./frame/interrupted.js";
 import { Menu } from "./frame/menu.js";
 import { Safely } from "./frame/safely.js";
@@ -119,6 +120,7 @@ function Frame({ session }: { readonly session: Session }) {
             <main ref={place} tabIndex={-1} aria-label={title}>
               {/* The overview tells it itself. */}
               {Shown !== Overview && <Connection />}
+              <Guest />
               <Behind />
               <Interrupted />
               {isFor?.(session) === false ? (

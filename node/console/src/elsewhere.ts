@@ -1,4 +1,4 @@
-/** Where people can go on while the node of this page does not answer. */
+/** Where people can go on while the node of this page does not answer, or is not theirs. */
 
 import type { api } from "minidlt/browser";
 
@@ -21,6 +21,14 @@ export function elsewhere(status: api.Status | undefined, { organisation }: { re
   return there.length > 0
     ? `${advice} Until it is back, you can read at any other node, such as ${some(there)}.`
     : advice;
+}
+
+/** Says where people sign who are at another organisation's node. */
+export function whereToSign(status: api.Status, { organisation }: { readonly organisation: string }): string {
+  const own = status.peers.filter((peer) => peer.organisation === organisation);
+  const where =
+    own.length > 0 ? `open the address of a node of ${organisation}: ${some(own)}` : "use the command minidlt";
+  return `This is a node of ${status.node.organisation}: read here, but never give it your signing key. To sign, ${where}.`;
 }
 
 function some(nodes: readonly api.Peer[]): string {

@@ -3,6 +3,8 @@
  *
  * Keys of Ed25519 and P-256 are kept by the browser in a form that nobody can read out. A key of secp256k1, with which
  * browsers cannot sign, is used from its file until the page is closed.
+ *
+ * All of this holds only at a node of the person's own organisation. At others, it takes, makes and keeps no key.
  */
 
 import { type Key, type KeyKind, type SecretKey, type api, parseKey, toBase64, withLowerS } from "minidlt/browser";
@@ -33,8 +35,7 @@ const ALGORITHMS: Readonly<Partial<Record<KeyKind, { name: string; namedCurve?: 
 };
 
 export class Keyring extends Observed implements Key {
-  /** Settled when the browser has looked for a key that it keeps. */
-  readonly ready: Promise<void>;
+  #isAtHome = false;
   #key: Key | undefined;
   #isKept = false;
   #made: MadeKey | undefined;
@@ -49,10 +50,14 @@ export class Keyring extends Observed implements Key {
     super();
     this.#publicKey = me.user?.public_key;
     this.#revision = me.user?.revision ?? 0;
-    this.ready = this.#restore();
     this.#others.onmessage = ({ data: owner }) => {
       if (owner === this.owner) this.#close();
     };
+  }
+
+  /** Whether the page is known to come from a node of the person's own organisation. */
+  get isAtHome(): boolean {
+    return this.#isAtHome;
   }
 
   get isOpen(): boolean {
@@ -78,8 +83,20 @@ export class Keyring extends Observed implements Key {
     return this.#made;
   }
 
+  /** Learns whose node the page comes from. At home, it takes up the key that the browser keeps. */
+  async locate(organisation: string): Promise<void> {
+    if (organisation !== this.me.identity.organisation) {
+      // Earlier releases kept keys at every node.
+      return forgetKeys(this.owner).catch(() => undefined);
+    }
+    this.#isAtHome = true;
+    await this.#restore();
+    this.tell();
+  }
+
   /** Uses the key of a PEM file. Throws `BadKey` if it is not the one that the ledger has for this user. */
   async open(file: File): Promise<void> {
+    this.#checkAtHome();
     if (file.size > MAX_FILE_BYTES) throw new BadKey(`${file.name} is no key file: it is too large.`);
     const pem = await file.text();
     const secret = read(pem, file.name);
@@ -102,6 +119,7 @@ export class Keyring extends Observed implements Key {
 
   /** Makes a key that can take the place of the old one, and returns the text of its file. The browser keeps it already. */
   async make(): Promise<string> {
+    this.#checkAtHome();
     const pem = await generated();
     const { kind, publicKey } = parseKey(pem);
     const imported = await imports(pem, kind);
@@ -156,8 +174,12 @@ export class Keyring extends Observed implements Key {
     }
   }
 
+  #checkAtHome(): void {
+    if (!this.#isAtHome) throw new BadKey(`Sign only at a node of ${this.me.identity.organisation}.`);
+  }
+
   async #restore(): Promise<void> {
-    if (this.#publicKey === undefined) return;
+    if (!this.#isAtHome || this.#publicKey === undefined) return;
     const key = await keptKey(this.owner, this.#publicKey).catch(() => undefined);
     if (key) this.#use(signerOf(key), true);
     const made = await madeKey(this.owner).catch(() => undefined);

@@ -21,9 +21,12 @@ export function launch() {
 
 const reader = new URL("../../../actors/api/src/console/reader.wasm.gz", import.meta.url);
 
-/** Opens a window with the certificate of the user whose directory this is. `options` are those of Playwright's contexts. */
-export async function open(browser, directory, screen = "", options = {}) {
-  const [origin] = (await readUser(directory)).nodes;
+/**
+ * Opens a window with the certificate of the user whose directory this is, at the user's first node or at `node`. The other
+ * options are those of Playwright's contexts.
+ */
+export async function open(browser, directory, screen = "", { node, ...options } = {}) {
+  const origin = node ?? (await readUser(directory)).nodes[0];
   const clientCertificates = [{ origin, certPath: join(directory, "tls.crt"), keyPath: join(directory, "tls.key") }];
   const context = await browser.newContext({
     ignoreHTTPSErrors: true,

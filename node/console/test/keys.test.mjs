@@ -31,6 +31,7 @@ for (const [kind, type, namedCurve] of [
     const { privateKey } = generateKeyPairSync(type, { namedCurve });
     const pem = privateKey.export({ format: "pem", type: "pkcs8" });
     const keys = new Keyring({ identity, user: { public_key: parseKey(pem).publicKey } });
+    await keys.locate("Org01");
     await assert.rejects(keys.sign(message), BadKey);
     await keys.open(new File([pem], "user.key"));
     // Half of the signatures have the higher S at first.
@@ -42,6 +43,7 @@ for (const [kind, type, namedCurve] of [
       if (kind === "P-256") assert.ok(s <= P256_ORDER / 2n);
     }
     const stranger = new Keyring({ identity, user: { public_key: "" } });
+    await stranger.locate("Org01");
     const secret = pem.split("\n")[1];
     for (const text of [pem, pem.replace("MII", "MI"), `${secret}=`, pem.replaceAll("PRIVATE", "ENCRYPTED PRIVATE")]) {
       const told = (error) => error instanceof BadKey && !error.message.includes(secret) && error.cause === undefined;
@@ -50,12 +52,23 @@ for (const [kind, type, namedCurve] of [
   });
 }
 
+test("no key is taken or made at another organisation's node, or before the node has said whose it is", async () => {
+  const pem = generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" });
+  const [early, guest] = [1, 2].map(() => new Keyring({ identity, user: { public_key: parseKey(pem).publicKey } }));
+  await guest.locate("Org02");
+  for (const keys of [early, guest]) {
+    await assert.rejects(keys.open(new File([pem], "user.key")), /Sign only at a node of Org01/);
+    await assert.rejects(keys.make(), /Sign only at a node of Org01/);
+  }
+});
+
 test("a key that was replaced elsewhere", async () => {
   const pemOf = () => generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" });
   const user = (pem, revision) => ({ public_key: parseKey(pem).publicKey, revision });
   const [old, other] = [pemOf(), pemOf()];
   const keys = new Keyring({ identity, user: user(old) });
   const open = (pem) => keys.open(new File([pem], "user.key"));
+  await keys.locate("Org01");
   await open(old);
   await keys.renew(user(other, 1));
   assert.ok(!keys.isOpen);

@@ -33,6 +33,43 @@ describe("signing", { skip }, () => {
     await ledger?.close();
   });
 
+  test("at another organisation's node, no key is asked for or kept, and the page says where to sign", async () => {
+    const [node] = (await readUser(beside("admin-Org02"))).nodes;
+    const page = await open(browser, directory, "key", { node });
+    const advice = /This is a node of Org02: .* To sign, open the address of a node of Org01: node0@Org01\./;
+    await page.getByText(advice).waitFor();
+
+    // A key, as earlier releases kept it.
+    const publicKey = await page.getByRole("definition").textContent();
+    await page.waitForFunction(async () => (await indexedDB.databases()).some(({ name }) => name === "minidlt"));
+    const countKeys = (publicKey) =>
+      page.evaluate(async (publicKey) => {
+        const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+        const { privateKey } = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]);
+        const keys = (await result(indexedDB.open("minidlt"))).transaction("keys", "readwrite").objectStore("keys");
+        if (publicKey) keys.put(privateKey, ["trader@Org01", publicKey]);
+        return result(keys.count());
+      }, publicKey);
+    assert.equal(await countKeys(publicKey), 1);
+    await page.reload();
+    await page.getByText(advice).waitFor();
+    await page.getByText("not chosen").waitFor();
+    assert.equal(await page.locator("input[type=file]").or(part(page, "Replace it by a new key")).count(), 0);
+
+    await page.getByRole("link", { name: "Submit" }).click();
+    await page
+      .locator(".drop input")
+      .setInputFiles({ name: "a.json", mimeType: "", buffer: Buffer.from('{"lot": 7}') });
+    await page.getByRole("button", { name: "Sign and submit" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByText(advice).waitFor();
+    assert.equal(await dialog.locator("input[type=file]").count(), 0);
+    assert.ok(await dialog.locator("button.main").isDisabled());
+    assert.equal(await countKeys(), 0);
+    assert.deepEqual(faultsOf(page), []);
+    await shut(page);
+  });
+
   test("a record that others must sign waits for them", async () => {
     const name = `deal-${Date.now()}`;
     await setRecordType({ name, schema: {}, policy: { organisation: "Org02", role: "admin" } });

@@ -33,10 +33,10 @@ export function YourKey() {
           <dt>public key</dt>
           <dd class="mono">{keys.publicKey}</dd>
         </dl>
-        {keys.isOpen ? <Forget fail={(reason) => setError(asError(reason))} /> : <KeyChoice />}
+        {keys.isOpen ? <Forget fail={(reason) => setError(asError(reason))} /> : keys.isAtHome && <KeyChoice />}
         {error && <Notice tone="bad">{error.message}</Notice>}
       </section>
-      <NewKey />
+      {keys.isAtHome && <NewKey />}
     </>
   );
 }

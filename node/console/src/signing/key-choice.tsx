@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 
+import { whereToSign } from "../elsewhere.js";
 import { KEY_RULES, type Keyring } from "../keys.js";
 import { asError } from "../load.js";
 import { useNodeStatus } from "../node-status.js";
@@ -14,7 +15,8 @@ export function useKeyring(): Keyring {
   const [, setRound] = useState(0);
   useEffect(() => {
     const tell = () => setRound((round) => round + 1);
-    void keys.ready.then(tell);
+    // It may have changed since it was drawn.
+    tell();
     return keys.follow(tell);
   }, [keys]);
   return keys;
@@ -24,6 +26,7 @@ export function useKeyring(): Keyring {
 export function KeyChoice() {
   const keys = useKeyring();
   const [error, setError] = useState<Error>();
+  if (!keys.isAtHome) return <Elsewhere />;
   if (keys.isOpen) {
     return (
       <p class="quiet small">
@@ -53,6 +56,16 @@ export function KeyChoice() {
       {error && <Notice tone="bad">{error.message}</Notice>}
     </>
   );
+}
+
+/** Says why no key is asked for. */
+function Elsewhere() {
+  const { identity } = useSession().me;
+  const { status } = useNodeStatus();
+  if (status === undefined || status.node.organisation === identity.organisation) {
+    return <p class="quiet loading">Waiting for the node to say whose it is …</p>;
+  }
+  return <Notice tone="warn">{whereToSign(status, identity)}</Notice>;
 }
 
 /** Says why the browser will ask for the file again, and what helps. */

@@ -1,0 +1,20 @@
+/** At another organisation's node, people only read: this page comes from that organisation, and so would see their key. */
+
+import { useLayoutEffect } from "preact/hooks";
+
+import { whereToSign } from "../elsewhere.js";
+import { useNodeStatus } from "../node-status.js";
+import { useSession } from "../session.js";
+import { Notice } from "../ui/notice.js";
+
+/** Tells the keyring whose node this is, and the person where to sign if it is another organisation's. */
+export function Guest() {
+  const { me, keys } = useSession();
+  const { status } = useNodeStatus();
+  const host = status?.node.organisation;
+  useLayoutEffect(() => {
+    if (host !== undefined) void keys.locate(host);
+  }, [keys, host]);
+  if (status === undefined || host === me.identity.organisation) return null;
+  return <Notice tone="warn">{whereToSign(status, me.identity)}</Notice>;
+}

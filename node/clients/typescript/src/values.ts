@@ -9,7 +9,6 @@ const { isRawJSON } = JSON as { readonly isRawJSON?: (value: unknown) => boolean
 
 /** Returns what a value stands for in JSON: what its `toJSON` gives, if it has one. */
 export function jsonOf(value: unknown, path: string): unknown {
-  if (isRawJSON?.(value)) throw refusal(path, "raw JSON is not taken; write a number, a bigint or a text");
   if (!hasToJson(value)) return value;
   const json = value.toJSON();
   // Invalid dates give null, also those of Day.js, Luxon and Moment.
@@ -20,7 +19,7 @@ export function jsonOf(value: unknown, path: string): unknown {
 
 /** Returns the members of an object that are not `undefined`, or nothing if the object is more than its members. */
 export function membersOf(value: unknown): [string, unknown][] | undefined {
-  if (tagOf(value) !== "Object") return undefined;
+  if (tagOf(value) !== "Object" || isRawJSON?.(value)) return undefined;
   const members = Object.entries(value as object);
   if (members.length === 0 && hasMethods(value as object)) return undefined;
   return members.filter(([, member]) => member !== undefined);
@@ -60,6 +59,7 @@ function describe(value: unknown): string {
   if (typeof value === "bigint") return "an integer of more than 64 bits; write it as text";
   if (typeof value !== "object") return typeof value;
   if (isBytes(value)) return "bytes; write them as text, such as base64";
+  if (isRawJSON?.(value)) return "raw JSON here; write a number, a bigint or a text";
   if (tagOf(value) === "Object") return "an object that shows no fields; give its class a toJSON";
   return `this ${tagOf(value)}; write it as a plain object, list, text or number`;
 }

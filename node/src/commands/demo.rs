@@ -176,7 +176,7 @@ impl Demo {
         check_free_for(&network)?;
         warn_of_leftovers(&self.dir);
         match lay_out_new(network, &self.dir, interrupts).await {
-            Ok(genesis) => note(laid_out(&genesis, &fs::canonicalize(&self.dir)?)),
+            Ok(genesis) => laid_out(&genesis, &fs::canonicalize(&self.dir)?).lines().for_each(note),
             // Another run was faster, and is starting the network now.
             Err(InitError::Exists(_)) if is_there() => {}
             Err(error) => return Err(error.into()),

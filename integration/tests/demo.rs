@@ -86,6 +86,7 @@ fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
 
     assert!(demo.saw("4 nodes are ready"), "{:?}", demo.seen);
     assert!(demo.seen.contains(&format!("{TRADES} committed, 0 rejected, 0 dumped")), "{:?}", demo.seen);
+    assert!(!demo.seen.iter().any(|line| line.contains(r"\n")), "no line break is escaped: {:?}", demo.seen);
     let bundle = network.join("users/trader/tls.p12");
     assert!(
         bundle.exists() && demo.saw(&format!("or:   in a browser, import {} ", bundle.display())),

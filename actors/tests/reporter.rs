@@ -183,6 +183,7 @@ impl Node {
             reporter: self.reporter.clone().recipient(),
             reader: self.reader.clone(),
             members: Members::of(&self.reader),
+            absences: tokio::sync::watch::channel(Default::default()).1,
         };
         let signer = SignerLinks {
             vote: self.signer.clone().recipient(),

@@ -182,6 +182,14 @@ impl Cluster {
         yaml_serde::from_str(&text).expect("a genesis")
     }
 
+    /// Changes the genesis of a network that has not started yet.
+    pub fn change_genesis(&self, change: impl FnOnce(&mut Genesis)) {
+        let mut genesis = self.genesis();
+        change(&mut genesis);
+        let text = yaml_serde::to_string(&genesis).expect("it is YAML");
+        fs::write(self.network().join("genesis.yaml"), text).expect("written");
+    }
+
     /// Links between the nodes. Panics if the nodes have no network of their own.
     pub fn links(&self) -> &Links {
         self.net.as_ref().expect("the nodes are apart").links()

@@ -9,7 +9,7 @@ use minidlt_integration::{
     commands::{agree, block_of, done},
     heights_of, until,
 };
-use minidlt_protocol::genesis::{self, Genesis};
+use minidlt_protocol::genesis;
 use serde_json::Value;
 
 /// The node of the new organisation. `init` created its directory as part of a network of five.
@@ -21,17 +21,17 @@ const STAY: [usize; 4] = [0, 1, 2, NEW];
 /// Removes the fifth organisation from the genesis, so that the other four do not know it. Returns the path of its CA
 /// certificate.
 fn of_four(cluster: &Cluster) -> String {
-    let mut genesis: Genesis = cluster.genesis();
-    let fifth = genesis.organisations.pop().expect("five organisations");
+    let fifth = cluster.genesis().organisations.pop().expect("five organisations");
     assert_eq!(fifth.name.as_str(), "Org05");
-    genesis.nodes.retain(|node| node.organisation != fifth.name);
-    genesis.users.retain(|user| user.organisation != fifth.name);
-    for user in &mut genesis.users {
-        user.gateways.retain(|gateway| gateway.organisation != fifth.name);
-    }
-    genesis::check(&genesis).expect("a genesis of four");
-    let text = yaml_serde::to_string(&genesis).expect("it is YAML");
-    fs::write(cluster.network().join("genesis.yaml"), text).expect("written");
+    cluster.change_genesis(|genesis| {
+        genesis.organisations.pop();
+        genesis.nodes.retain(|node| node.organisation != fifth.name);
+        genesis.users.retain(|user| user.organisation != fifth.name);
+        for user in &mut genesis.users {
+            user.gateways.retain(|gateway| gateway.organisation != fifth.name);
+        }
+        genesis::check(genesis).expect("a genesis of four");
+    });
     let ca = cluster.network().join("org05.crt");
     fs::write(&ca, fifth.ca).expect("written");
     ca.display().to_string()

@@ -6,7 +6,8 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use minidlt_integration::{Cluster, Mode, binary, run, until};
+use minidlt_integration::{Author, CBOR, Cluster, Mode, binary, run, until};
+use serde_json::json;
 
 fn submit(cluster: &Cluster, records: usize, first: usize) -> Child {
     let file = cluster.directory.path().join(format!("records-{first}.jsonl"));
@@ -51,6 +52,33 @@ fn missing_node_does_not_stop_bft_and_catches_up() {
         let verified = cluster.stop_and_verify(i);
         assert!(verified.contains("3300 transactions"), "{verified}");
     }
+}
+
+/// The timeouts are longer than a record may take here, so a single one fails the test.
+#[test]
+fn missing_proposer_is_not_waited_for_and_proposes_again_when_it_is_back() {
+    let mut cluster = Cluster::init(4, Mode::Bft);
+    cluster.change_genesis(|genesis| (genesis.timeouts.propose_ms, genesis.timeouts.vote_ms) = (30_000, 30_000));
+    cluster.start_all();
+    let (trader, mut nonces) = (Author::of(&cluster, "trader"), 0..);
+    let mut all_have_a_turn = |cluster: &Cluster| {
+        for nonce in nonces.by_ref().take(4) {
+            let bytes = trader.sign(&trader.body(nonce, &json!(nonce)));
+            let answer = cluster.post(0, "trader", "?wait=committed&timeout=20s", CBOR, &bytes);
+            assert_eq!(answer.status, 200, "{answer:?}");
+        }
+    };
+    all_have_a_turn(&cluster);
+    cluster.pause_node(3);
+    all_have_a_turn(&cluster);
+    cluster.kill_node(3);
+    all_have_a_turn(&cluster);
+    let before = cluster.chain(0).len();
+    cluster.start_node(3);
+    until("it proposes again", || {
+        all_have_a_turn(&cluster);
+        cluster.chain(0)[before..].iter().any(|block| block["proposer"].to_string().contains("node3"))
+    });
 }
 
 #[test]

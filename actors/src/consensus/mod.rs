@@ -32,7 +32,11 @@ mod rules;
 mod signing;
 mod watch;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, MessageResult, Recipient, ResponseActFuture, SpawnHandle,
@@ -41,7 +45,7 @@ use actix::{
 use log::{debug, info, warn};
 use minidlt_protocol::{
     block::{CertifiedBlock, Head},
-    consensus::{ConsensusMessage, Core, Input, Output, Settings, Timeouts, Timer},
+    consensus::{Absences, Attendance, ConsensusMessage, Core, Input, Output, Settings, Timeouts, Timer},
     message::{CheckedConsensus, ConsensusContent, Content, Recipient as To},
     registry::Registry,
     types::{Hash, Height, Identity},
@@ -63,13 +67,14 @@ use minidlt_shared::{
     metrics::{Metrics, count},
 };
 use minidlt_storage::{fatal, ledger::reader::Reader};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch::Receiver};
 
 pub use self::signing::SignerLinks;
 use self::{
     bodies::{Bodies, Body},
     early::Early,
     pause::Pause,
+    proposing::EmptyBlock,
     rules::Attempts,
     signing::{Log, LogRecord, SignerClient},
     watch::{PATIENCE, Watch},
@@ -89,6 +94,8 @@ pub struct Links {
     pub reader: Reader,
     /// For the clocks of the other validators.
     pub members: Members,
+    /// The validators that are away, as Sync sees them.
+    pub absences: Receiver<Absences>,
 }
 
 /// Takes the answer to `Fetched`.
@@ -115,7 +122,9 @@ pub struct Consensus {
     /// A decided block is being written to disk.
     committing: bool,
     seal: Option<SpawnHandle>,
+    empty_block: Option<EmptyBlock>,
     pause: Pause,
+    attendance: Attendance,
     attempts: Attempts,
     timers: BTreeMap<Timer, SpawnHandle>,
     /// The record of the validators for which the height waits, and the timer for its next check.
@@ -166,7 +175,9 @@ impl Consensus {
             wanted: false,
             committing: false,
             seal: None,
+            empty_block: None,
             pause: Pause::new(timeouts.propose),
+            attendance: Attendance::default(),
             attempts: Attempts::default(),
             timers: BTreeMap::new(),
             watch: None,
@@ -237,6 +248,24 @@ impl Consensus {
         for (sender, checked) in self.early.take(self.height()) {
             self.take_in(sender, checked, ctx);
         }
+        self.tell_absent(ctx);
+    }
+
+    fn tell_absent(&mut self, ctx: &mut Context<Self>) {
+        self.step(Input::Absent(self.attendance.absent(self.height())), ctx);
+    }
+
+    fn follow_absences(&mut self, ctx: &mut Context<Self>) {
+        self.attendance.follow(self.links.absences.borrow_and_update().clone());
+        self.tell_absent(ctx);
+        let mut absences = self.links.absences.clone();
+        let changed = async move { absences.changed().await };
+        // Without Sync, the node is stopping.
+        ctx.spawn(
+            changed
+                .into_actor(self)
+                .map(|changed, actor, ctx| changed.iter().for_each(|()| actor.follow_absences(ctx))),
+        );
     }
 
     /// Votes from the moment on at which the Signer has found a key that was missing.
@@ -277,7 +306,7 @@ impl Consensus {
                     self.timers.remove(&timer).map(|handle| ctx.cancel_future(handle));
                 }
                 Output::CancelAll => self.cancel_timers(ctx),
-                Output::NeedBlock { round } => self.build(round, ctx),
+                Output::NeedBlock { round } => self.build(round, Instant::now() + SEAL_AFTER, ctx),
                 Output::NeedBody { round, proposer, block } => {
                     // Whoever proposes a block for a later round must not take it from the one that proposes it now.
                     let now = self.core.as_ref().map(Core::round);
@@ -295,6 +324,7 @@ impl Consensus {
                         warn!("height {}: the reporter is too busy to report it", self.height());
                     }
                 }
+                Output::Missed(proposer) => self.attendance.missed(proposer),
                 Output::Refused(refusal) => debug!("height {}: not taken: {refusal}", self.height()),
                 Output::Fault(fault) => warn!("height {}: {fault}", self.height()),
             }
@@ -311,7 +341,9 @@ impl Consensus {
         let (Some(core), Some(watch)) = (&self.core, &mut self.watch) else { return };
         if core.round() != watch.round() {
             let (now, round) = (clock::now(), core.round());
-            watch.look(core.missing(watch.round()), now);
+            if watch.has_waited(now) {
+                watch.look(core.missing(watch.round()), now);
+            }
             watch.enter(round, now);
             self.look_later(ctx);
             // Blocks that were proposed for this round before it began.
@@ -380,6 +412,7 @@ impl Consensus {
 
     fn cancel_seal(&mut self, ctx: &mut Context<Self>) {
         self.seal.take().map(|seal| ctx.cancel_future(seal));
+        self.empty_block.take().map(|empty| ctx.cancel_future(empty.timer));
     }
 
     fn take_in(&mut self, peer: Identity, checked: CheckedConsensus, ctx: &mut Context<Self>) {
@@ -403,6 +436,7 @@ impl Actor for Consensus {
     fn started(&mut self, ctx: &mut Self::Context) {
         self.show_height(self.head.height);
         self.follow_keys(ctx);
+        self.follow_absences(ctx);
         self.read_log();
         if !self.log.is_empty() {
             info!("height {}: to be taken up where it was interrupted", self.height());
@@ -462,6 +496,7 @@ impl Handler<Work> for Consensus {
     type Result = ();
 
     fn handle(&mut self, _: Work, ctx: &mut Self::Context) {
+        self.fill_empty_block(ctx);
         self.start(ctx);
     }
 }
@@ -471,10 +506,13 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
 
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<CheckedConsensus>, ctx: &mut Self::Context) {
         let height = early::height_of(&content);
+        let signed = matches!(content, CheckedConsensus::Message(_));
+        if let CheckedConsensus::Message(message) = &content {
+            self.attendance.heard(&peer, message.get());
+        }
         if height <= self.head.height {
             return debug!("{peer} speaks of height {height}, which is decided");
         }
-        let signed = matches!(content, CheckedConsensus::Message(_));
         if height == self.height() && !self.committing {
             // A block alone does not begin a height, because no validator has signed a proposal for it.
             if signed {

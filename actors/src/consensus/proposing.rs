@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
+use actix::{ActorFutureExt, AsyncContext, Context, SpawnHandle, WrapFuture};
 use log::warn;
 use minidlt_protocol::{
     block::{self, CompactBlock, SharedTransaction},
@@ -12,16 +12,23 @@ use minidlt_protocol::{
 use minidlt_shared::messages::mempool::{PinTransactions, SelectTransactions};
 use minidlt_storage::fatal;
 
-use super::{Consensus, SEAL_AFTER, bodies::Body, signing::LogRecord};
+use super::{Consensus, bodies::Body, signing::LogRecord};
+
+/// A block that waits to be proposed, because nothing needs it.
+pub struct EmptyBlock {
+    round: Round,
+    due: Instant,
+    pub timer: SpawnHandle,
+}
 
 impl Consensus {
-    /// Builds a block, logs it and proposes it.
-    pub(super) fn build(&mut self, round: Round, ctx: &mut Context<Self>) {
+    /// Builds a block, logs it and proposes it. One that nothing needs is proposed when it is `due`.
+    pub(super) fn build(&mut self, round: Round, due: Instant, ctx: &mut Context<Self>) {
         let height = self.height();
-        if let Some(left) = self.pause.left(Instant::now()).filter(|_| round == Round::ZERO) {
+        if let Some(left) = self.pause.left(Instant::now()) {
             ctx.run_later(left, move |actor, ctx| {
                 if actor.height() == height && actor.core.is_some() {
-                    actor.build(round, ctx);
+                    actor.build(round, due, ctx);
                 }
             });
             return;
@@ -40,12 +47,23 @@ impl Consensus {
                 if block.leaves.is_empty() && actor.head.transactions == 0 {
                     // There are no transactions, and the last block needs no seal. So only a message of another node
                     // began this height. The delay limits how fast such messages can make an idle network write.
-                    ctx.run_later(SEAL_AFTER, move |actor, ctx| actor.propose(height, round, block, transactions, ctx));
+                    let left = due.saturating_duration_since(Instant::now());
+                    let timer =
+                        ctx.run_later(left, move |actor, ctx| actor.propose(height, round, block, transactions, ctx));
+                    actor.empty_block = (rules == actor.registry.rules).then_some(EmptyBlock { round, due, timer });
                 } else {
                     actor.propose(height, round, block, transactions, ctx);
                 }
             });
         ctx.spawn(picked);
+    }
+
+    /// The votes that began the height may have overtaken the transactions.
+    pub(super) fn fill_empty_block(&mut self, ctx: &mut Context<Self>) {
+        if let Some(EmptyBlock { round, due, timer }) = self.empty_block.take() {
+            ctx.cancel_future(timer);
+            self.build(round, due, ctx);
+        }
     }
 
     fn propose(
@@ -59,6 +77,7 @@ impl Consensus {
         if self.height() != height || self.core.is_none() {
             return;
         }
+        self.empty_block = None;
         let hash = block.header.hash(&self.links.reader.network());
         self.keep_body(hash, block, transactions);
         self.step(Input::Built { round, block: hash }, ctx);

@@ -2,8 +2,8 @@
 //! transaction expired meanwhile, it can tell which validators were missing.
 //!
 //! A round that is decided within [`PATIENCE`] leaves no record. A longer round is checked each time that this much
-//! time has passed, and once more when it ends without a decision. So validators that are only slower than a quorum are
-//! not named, and the cost does not grow with the number of votes or transactions.
+//! time has passed, and once more when it ends without a decision, unless it ended at once. So validators that are only
+//! slower than a quorum are not named, and the cost does not grow with the number of votes or transactions.
 
 use std::{sync::Arc, time::Duration};
 
@@ -14,14 +14,17 @@ use minidlt_shared::messages::mempool::Stall;
 pub const PATIENCE: Duration = Duration::from_millis(1_500);
 /// A proposer without transactions waits for `SEAL_AFTER` before it proposes. Nobody is missing then.
 const _: () = assert!(PATIENCE.as_millis() >= 2 * super::SEAL_AFTER.as_millis());
+/// A round that fails sooner has waited for nobody: its proposer was known to be absent.
+const AT_ONCE_MILLIS: u64 = 250;
 /// Most changes of the missing validators that are kept for a height. The latest ones are kept.
 pub const MAX_STALLS: usize = 64;
 
 /// The record of the height under way.
 #[derive(Debug)]
 pub struct Watch {
-    /// The current round.
+    /// The current round, and when it began.
     round: Round,
+    entered: Timestamp,
     /// When the height began.
     began: Timestamp,
     /// The last check, if validators were missing then.
@@ -32,7 +35,7 @@ pub struct Watch {
 impl Watch {
     /// Begins the record of a height, in this round.
     pub fn start(round: Round, now: Timestamp) -> Self {
-        Self { round, began: now, looked: None, stalls: Vec::new() }
+        Self { round, entered: now, began: now, looked: None, stalls: Vec::new() }
     }
 
     pub fn round(&self) -> Round {
@@ -41,6 +44,10 @@ impl Watch {
 
     pub fn began(&self) -> Timestamp {
         self.began
+    }
+
+    pub fn has_waited(&self, now: Timestamp) -> bool {
+        now >= self.entered.plus_millis(AT_ONCE_MILLIS)
     }
 
     /// Records the validators that are missing in the current round, or were missing when it ended.
@@ -62,7 +69,7 @@ impl Watch {
     /// The next round begins.
     pub fn enter(&mut self, round: Round, now: Timestamp) {
         self.go_on(now);
-        (self.round, self.looked) = (round, None);
+        (self.round, self.entered, self.looked) = (round, now, None);
     }
 
     /// Extends the last entry until now, if its validators were still missing at the last check.

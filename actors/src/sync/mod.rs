@@ -34,6 +34,7 @@ use actix::{
 use log::{debug, error, info, warn};
 use minidlt_protocol::{
     block::CertifiedBlock,
+    consensus::Absences,
     message::{Alive, Content, Recipient as To, SyncContent},
     receipt::CertifiedHeader,
     registry::{Registry, VALIDATOR_UPDATE_DELAY},
@@ -82,6 +83,8 @@ pub struct Links {
     pub keys: Held,
     /// Where this actor publishes how far the node is.
     pub progress: watch::Sender<Progress>,
+    /// And which validators are away.
+    pub absences: watch::Sender<Absences>,
 }
 
 /// The chain in this node's ledger.
@@ -207,6 +210,10 @@ impl Sync {
         let outputs = self.ask_rules(input);
         outputs.into_iter().for_each(|output| self.carry_out(output, ctx));
         self.compare_heights();
+        let absences = self.rules.absences();
+        if *self.links.absences.borrow() != absences {
+            self.links.absences.send_replace(absences);
+        }
     }
 
     /// Finds out whether this node is behind, for all who ask.

@@ -7,7 +7,7 @@ use actix::{Actor, Addr};
 use actix_rt::task::spawn_blocking;
 use minidlt_config::Endorse;
 use minidlt_protocol::{
-    consensus::Timeouts,
+    consensus::{Absences, Timeouts},
     genesis,
     mempool::{Bounds, Mempool as Pool},
     registry::Registry,
@@ -73,10 +73,11 @@ pub async fn start(
     };
     let reporter = Reporter::new(node.me.clone(), reporter_links);
     let reporter = Reporter::start_in_arbiter(&arbiters.mempool.handle(), |_| reporter);
-    let consensus = start_consensus(node, arbiters, network, (&mempool, store, reporter)).await?;
+    let (absences, told_absences) = watch::channel(Absences::new());
+    let consensus = start_consensus(node, arbiters, network, (&mempool, store, reporter), told_absences).await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
     let (progress, told_progress) = watch::channel(Progress::Unknown);
-    let sync = start_sync(node, arbiters, network, (&consensus, progress));
+    let sync = start_sync(node, arbiters, network, (&consensus, progress, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
     Ok(Blocks { mempool, endorsement, custody, proposals, consensus, sync, progress: told_progress })
 }
@@ -159,6 +160,7 @@ async fn start_consensus(
     arbiters: &Arbiters,
     network: &Network,
     (mempool, store, reporter): (&Addr<Mempool>, Addr<Store>, Addr<Reporter>),
+    absences: watch::Receiver<Absences>,
 ) -> Result<Addr<Consensus>, StartError> {
     let signer = &network.signer;
     let log = signer.send(ReadLog).await?;
@@ -171,6 +173,7 @@ async fn start_consensus(
         reporter: reporter.recipient(),
         reader: node.reader.clone(),
         members: node.members.clone(),
+        absences,
     };
     let signer_links = SignerLinks {
         vote: signer.clone().recipient(),
@@ -189,7 +192,7 @@ fn start_sync(
     node: &Node,
     arbiters: &Arbiters,
     network: &Network,
-    (consensus, progress): (&Addr<Consensus>, watch::Sender<Progress>),
+    (consensus, progress, absences): (&Addr<Consensus>, watch::Sender<Progress>, watch::Sender<Absences>),
 ) -> Addr<Sync> {
     let Network { signer, held, record, vote_from, seen_fork, .. } = network;
     let links = sync::Links {
@@ -203,6 +206,7 @@ fn start_sync(
         reader: node.reader.clone(),
         keys: held.clone(),
         progress,
+        absences,
     };
     let head = node.reader.head();
     let (validators, coming) = sync::validators(&node.reader.registry(), head.height);

@@ -183,6 +183,7 @@ impl World {
             reader: reader.clone(),
             keys: watch::channel([node_key(me).public_key()].into()).1,
             progress: watch::channel(Progress::Unknown).0,
+            absences: watch::channel(Default::default()).0,
         };
         let (metrics, data_dir) = (Arc::new(Metrics::new()), directory.path().to_owned());
         let seen = fork::load_of(&data_dir, &reader.network()).unwrap();

@@ -208,7 +208,11 @@ impl Life {
                     certificate.verify(&NETWORK.id, &NETWORK.validators).expect("a decision has its quorum");
                     self.decided = true;
                 }
-                Output::SendBody { .. } | Output::Equivocation(_) | Output::Refused(_) | Output::Fault(_) => {}
+                Output::SendBody { .. }
+                | Output::Equivocation(_)
+                | Output::Missed(_)
+                | Output::Refused(_)
+                | Output::Fault(_) => {}
             }
         }
     }

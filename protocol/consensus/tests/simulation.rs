@@ -119,6 +119,33 @@ fn bft_survives_byzantine_nodes() {
 }
 
 #[test]
+fn bft_survives_liars_who_come_and_go() {
+    for (nodes, byzantine) in [(4, 1), (7, 2)] {
+        let plan = |seed| Plan { byzantine, flapping: true, ..Plan::rough(seed, nodes, Bft) };
+        all("bft, liars who come and go", &seeds(12), plan);
+    }
+}
+
+/// A validator that is switched off is seen to be gone. One that does not sign is waited for once.
+#[test]
+fn missing_validator_costs_no_timeout_and_proposes_again_when_it_is_back() {
+    for kind in [SpellKind::Absent, SpellKind::SignerRefuses] {
+        for seed in seeds(30) {
+            let plan = Plan { heights_after: 30, ..spell(seed, Bft, kind) };
+            let Spell { node, from, until, .. } = plan.spell.unwrap();
+            let Report { blocks, violations, .. } = run(plan);
+            assert_eq!(violations, [], "{kind:?}: MINIDLT_SEED={seed}");
+            let times: Vec<_> =
+                blocks.iter().map(|(at, _)| *at).filter(|at| (from + 1_500..until).contains(at)).collect();
+            let longest = times.windows(2).map(|pair| pair[1] - pair[0]).max();
+            assert!(longest.is_some_and(|longest| longest < 300), "{kind:?}: MINIDLT_SEED={seed}: {longest:?} ms");
+            let is_back = blocks.iter().any(|(at, proposer)| *at > until && *proposer == node);
+            assert!(is_back, "{kind:?}: MINIDLT_SEED={seed}: {blocks:?}");
+        }
+    }
+}
+
+#[test]
 fn full_consent_stops_without_one_validator_and_continues_with_it() {
     for kind in [SpellKind::Absent, SpellKind::SignerRefuses, SpellKind::Objects] {
         all("full consent, halted", &seeds(30), |seed| spell(seed, FullConsent, kind));

@@ -145,6 +145,10 @@ impl Core {
         if timer.kind == TimerKind::Precommit && timer.round >= LAST_ROUND {
             return Err(Refusal::LastRound(timer.round));
         }
+        let is_for_proposal = timer.kind == TimerKind::Propose && timer.round == self.round();
+        if let Some(proposer) = self.awaited_proposer().filter(|one| is_for_proposal && !self.absent.contains(one)) {
+            self.effects.emit(Output::Missed(proposer.clone()));
+        }
         self.feed(EngineInput::TimeoutElapsed(convert::timeout_in(timer)), signer);
         if timer.kind == TimerKind::Rebroadcast {
             self.propose_late_or_again(signer);

@@ -1,6 +1,9 @@
 //! The interface of the core: inputs, outputs and settings.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -62,6 +65,8 @@ pub enum Input {
     /// A validator has connected again, and may have missed messages. `quorum_restored` is true if only now a quorum is
     /// connected. Timeouts then start from their first duration again, because they grew while the network was down.
     Rebroadcast { quorum_restored: bool },
+    /// The validators whose proposals are not waited for from now on: see [`Attendance`](super::Attendance).
+    Absent(BTreeSet<Identity>),
 }
 
 /// An output of the core. The driver must carry out all of them, in this order.
@@ -96,6 +101,8 @@ pub enum Output {
     Decided(Certificate),
     /// Proof that a validator equivocated. Reported once for each validator, height and kind.
     Equivocation(Equivocation),
+    /// This proposer was waited for in vain. Tell the [`Attendance`](super::Attendance).
+    Missed(Identity),
     /// The input was refused, for this reason. Count it.
     Refused(Refusal),
     /// Something unexpected happened. Log it. The core continues as far as this is safe.

@@ -34,6 +34,8 @@ pub struct Core {
     pub(super) bodies: BTreeMap<Hash, bool>,
     /// The validators whose equivocation was reported: `true` for votes, `false` for proposals.
     pub(super) accused: BTreeSet<(Identity, bool)>,
+    /// The validators whose proposals are not waited for.
+    pub(super) absent: BTreeSet<Identity>,
 }
 
 impl Core {
@@ -82,11 +84,15 @@ impl Core {
                 self.rebroadcast(quorum_restored, signer);
                 Ok(())
             }
+            Input::Absent(absent) => {
+                self.absent = absent;
+                Ok(())
+            }
         };
         if let Err(refusal) = taken {
             self.effects.emit(Output::Refused(refusal));
         }
-        self.wait_for_nobody(signer);
+        self.end_needless_timeouts(signer);
         self.keep_moving();
         self.take_outputs()
     }
@@ -148,8 +154,8 @@ impl Core {
             made: Vec::new(),
             outputs: Vec::new(),
         };
-        let (proposals, bodies, accused) = Default::default();
-        Ok(Self { state, effects, validator_set, proposals, bodies, accused })
+        let (proposals, bodies, accused, absent) = Default::default();
+        Ok(Self { state, effects, validator_set, proposals, bodies, accused, absent })
     }
 
     /// Makes sure that the propose step has a timeout, so that it ends. The library sets none if the proposer proposes
@@ -159,31 +165,6 @@ impl Core {
         let waits = !self.effects.decided && self.state.driver.step_is_propose();
         if waits && !self.effects.timers.contains(&timer) {
             self.effects.schedule(timer);
-        }
-    }
-
-    /// Ends the prevote timeout early if all validators have prevoted and no block has a quorum: nobody is left to wait
-    /// for. With full consent, this is always the case when the timeout starts. The precommit timeout is never
-    /// shortened, so that rounds without a decision do not follow each other too fast.
-    fn wait_for_nobody(&mut self, signer: &mut dyn Signer) {
-        let timer = Timer { height: self.effects.height, round: self.round(), kind: TimerKind::Prevote };
-        let waits =
-            !self.effects.decided && self.state.driver.step_is_prevote() && self.effects.timers.contains(&timer);
-        if !waits {
-            return;
-        }
-        let prevotes = self.votes(timer.round, Phase::Prevote);
-        if prevotes.len() < self.validator_set.validators().as_slice().len() {
-            return;
-        }
-        let accepts = |block: &Hash| prevotes.values().flatten().filter(|one| *one == block).count();
-        // If a block has a quorum of prevotes, this node waits for the block itself.
-        let may_come = prevotes.values().flatten().any(|block| accepts(block) >= self.effects.quorum);
-        if !may_come {
-            self.effects.emit(Output::Cancel(timer));
-            if let Err(refusal) = self.on_timeout(timer, signer) {
-                self.effects.emit(Output::Refused(refusal));
-            }
         }
     }
 
@@ -237,7 +218,7 @@ impl Core {
         })
     }
 
-    fn votes(&self, round: Round, phase: Phase) -> BTreeMap<Identity, Option<Hash>> {
+    pub(super) fn votes(&self, round: Round, phase: Phase) -> BTreeMap<Identity, Option<Hash>> {
         let Some(votes) = self.state.driver.votes().per_round(convert::round_in(round)) else {
             return BTreeMap::new();
         };

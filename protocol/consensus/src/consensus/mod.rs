@@ -32,6 +32,7 @@
 //!    decided blocks: serve them.
 //! 6. Lost messages are repaired in two ways: by rebroadcasting within a height, and by fetching decided blocks between
 //!    heights. Both are needed, because a node that has decided no longer votes.
+//! 7. Keep an [`Attendance`], and give a core [`Input::Absent`] after its start and whenever a validator leaves.
 //!
 //! # Modes
 //!
@@ -55,7 +56,7 @@
 //!   entry in the log, and a restarted node could then vote twice.
 //! - **Rebroadcasts.** The library repeats votes. The core also repeats its proposal with the body, asks again for
 //!   missing bodies, and asks the signer again.
-//! - **The prevote timeout** ends early if all validators have prevoted and no block has a quorum.
+//! - **Timeouts** end early if they wait for nothing; see the module `patience`.
 //! - **Rounds** end at [`LAST_ROUND`].
 //! - **Evidence** is reported when it is found, not when the height ends.
 //!
@@ -64,12 +65,14 @@
 
 mod admission;
 mod api;
+mod attendance;
 mod convert;
 mod core;
 mod effects;
 mod engine;
 mod guard;
 mod message;
+mod patience;
 mod recovery;
 #[cfg(test)]
 mod tests;
@@ -82,6 +85,7 @@ pub use self::{
         BodyEntry, Fault, Input, LogEntry, MAX_SUPPORTED_VALIDATORS, Output, PROPOSALS_PER_ROUND, ROUNDS_AHEAD,
         Refusal, Settings, Signer, StartError, Status, Step,
     },
+    attendance::{Absence, Absences, Attendance},
     core::Core,
     guard::{GuardError, VoteGuard},
     message::{

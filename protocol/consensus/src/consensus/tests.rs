@@ -119,6 +119,13 @@ impl Bench {
         self.step(Input::Message(message))
     }
 
+    /// The two validators before this one vote nil in both phases.
+    fn hear_nil(&mut self, round: u32) -> Vec<Output> {
+        let others = [self.me - 1, self.me - 2];
+        let votes = [Phase::Prevote, Phase::Precommit].map(|phase| others.map(|node| vote(node, phase, round, None)));
+        votes.into_iter().flatten().flat_map(|vote| self.hear(vote)).collect()
+    }
+
     fn fire(&mut self, round: u32, kind: TimerKind) -> Vec<Output> {
         self.step(Input::Timeout(Timer { height: HEIGHT, round: Round::new(round), kind }))
     }
@@ -225,6 +232,54 @@ fn prevote_timeout_ends_early_when_all_have_prevoted() {
         assert!(sent(&bench.hear(vote(node, Phase::Prevote, 0, Some(block(1))))).is_empty());
     }
     assert_eq!(sent(&bench.fire(0, TimerKind::Prevote)), [&precommit]);
+}
+
+#[test]
+fn round_of_an_absent_proposer_needs_no_timeout() {
+    let (mut bench, _) = Bench::new(2, ConsensusMode::Bft);
+    assert_eq!(bench.step(Input::Absent([id(1), id(2)].into())), [], "neither proposes in this round");
+    let outputs = bench.step(Input::Absent([id(0)].into()));
+    assert_eq!(sent(&outputs), [&vote(2, Phase::Prevote, 0, None)]);
+    assert!(!outputs.contains(&Output::Missed(id(0))), "it had no time");
+    bench.hear_nil(0);
+    let before = bench.core.status();
+    assert_eq!((before.round, before.step), (Round::new(1), Step::Propose));
+    assert_eq!(bench.restart().0.core.status(), before);
+}
+
+#[test]
+fn proposal_of_an_absent_proposer_counts_if_it_came_first() {
+    let (mut bench, _) = Bench::new(2, ConsensusMode::Bft);
+    bench.hear(proposal(0, block(1), None));
+    assert_eq!(bench.step(Input::Absent([id(0)].into())), []);
+    let outputs = bench.step(Input::Body { block: block(1), valid: true });
+    assert_eq!(sent(&outputs), [&vote(2, Phase::Prevote, 0, Some(block(1)))]);
+}
+
+#[test]
+fn proposer_that_lets_its_time_pass_is_reported() {
+    let (mut bench, _) = Bench::new(2, ConsensusMode::Bft);
+    assert!(bench.fire(0, TimerKind::Propose).contains(&Output::Missed(id(0))));
+    let (mut bench, _) = Bench::new(2, ConsensusMode::Bft);
+    bench.hear(proposal(0, block(1), None));
+    assert!(!bench.fire(0, TimerKind::Propose).contains(&Output::Missed(id(0))), "only its block is late");
+}
+
+#[test]
+fn rounds_that_keep_failing_wait_again() {
+    let (mut bench, _) = Bench::new(3, ConsensusMode::Bft);
+    bench.step(Input::Absent([id(0), id(1), id(2)].into()));
+    bench.hear_nil(0);
+    let outputs = bench.hear_nil(1);
+    let timer = Timer { height: HEIGHT, round: Round::new(2), kind: TimerKind::Propose };
+    assert!(outputs.contains(&Output::Schedule(timer, std::time::Duration::from_secs(2))), "{outputs:?}");
+    assert_eq!((bench.core.round(), bench.core.status().step), (Round::new(2), Step::Propose));
+    bench.fire(2, TimerKind::Propose);
+    bench.hear_nil(2);
+    assert_eq!(bench.core.round(), Round::new(2), "also after a quorum of nil");
+
+    let (mut bench, _) = Bench::new(3, ConsensusMode::FullConsent);
+    assert_eq!(bench.step(Input::Absent([id(0)].into())), [], "no round can do without it");
 }
 
 #[test]

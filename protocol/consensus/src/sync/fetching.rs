@@ -183,6 +183,16 @@ impl Synchroniser {
         self.outputs.push(Output::GetBlocks { peer, from, bytes });
     }
 
+    /// A validator that has committed all that it fetched asks at once what was decided meanwhile. Others wait for it as
+    /// soon as it is near, and claims come only twice a second. Each such question follows a new block.
+    pub(super) fn ask_for_the_rest(&mut self, now: Duration, responder: &Identity) {
+        let is_idle = self.fetching.asked.is_none() && self.fetching.accepted.is_empty();
+        let is_free = self.peers.get(responder).is_some_and(|peer| peer.connected && peer.answered);
+        if is_idle && is_free && self.settings.validators.get(&self.settings.me).is_some() {
+            self.ask(now, responder, None);
+        }
+    }
+
     /// Asks peers that claim to be at least two blocks ahead for a proof. Only then are blocks fetched from them. Also
     /// asks those that could not prove their last block before.
     fn ask_those_far_ahead(&mut self, now: Duration) {

@@ -61,7 +61,10 @@ mod participation;
 #[cfg(test)]
 mod tests;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
 
 use self::fetching::Fetching;
 pub use self::fetching::{ANSWER_BLOCKS, MOST_BYTES};
@@ -85,6 +88,9 @@ pub const UNANSWERED: Duration = Duration::from_secs(1);
 pub const REBROADCAST_INTERVAL: Duration = Duration::from_millis(500);
 /// Shortest time between two questions to a peer where it stands, whatever it claims.
 pub const ASK_AGAIN: Duration = Duration::from_millis(500);
+/// A validator is behind if it has not claimed the block that this node had so many ticks ago. One that is nearer is waited
+/// for at its turn, and so gets in step.
+pub const BEHIND_TICKS: usize = 4;
 /// A node without its vote log may have voted in this many heights after the highest proven one.
 pub const UNSAFE_HEIGHTS: u64 = 2;
 
@@ -252,8 +258,8 @@ pub struct Synchroniser {
     settings: Settings,
     peers: BTreeMap<Identity, Peer>,
     head: BlockId,
-    /// The head at the last tick. Being one block behind for a moment is no reason to ask.
-    head_at_tick: Height,
+    /// The head at the last tick, and at the [`BEHIND_TICKS`] before it. The oldest comes first.
+    heads_at_ticks: VecDeque<Height>,
     alive_said: Option<Duration>,
     fetching: Fetching,
     /// The lowest height in which this node may vote. `None` while it is not known.
@@ -271,7 +277,7 @@ impl Synchroniser {
         };
         Self {
             head: settings.head,
-            head_at_tick: settings.head.height,
+            heads_at_ticks: [settings.head.height; BEHIND_TICKS + 1].into(),
             settings,
             peers: BTreeMap::new(),
             alive_said: None,
@@ -376,11 +382,13 @@ impl Synchroniser {
         let due: Vec<_> =
             self.peers.iter().filter(|(_, peer)| peer.is_due(now)).map(|(name, _)| name.clone()).collect();
         due.iter().for_each(|peer| self.ask(now, peer, None));
-        if self.head_at_tick == self.head.height {
+        // Being one block behind for a moment is no reason to ask.
+        if self.heads_at_ticks.back() == Some(&self.head.height) {
             self.look(now);
             self.ask_those_just_ahead(now);
         }
-        self.head_at_tick = self.head.height;
+        self.heads_at_ticks.pop_front();
+        self.heads_at_ticks.push_back(self.head.height);
     }
 
     /// Asks a peer where it stands. Its answer will contain the proof.

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::{BlockId, Chain, Output, Synchroniser, UNSAFE_HEIGHTS};
+use crate::consensus::{Absence, Absences};
 use minidlt_core::{
     types::{Height, Identity},
     vote::{Synchronise, ValidatorSet},
@@ -65,8 +66,9 @@ impl Synchroniser {
             return;
         }
         self.head = place;
-        for peer in self.fetching.committed(place.height) {
-            if let Some(known) = self.peers.get_mut(&peer) {
+        let responders = self.fetching.committed(place.height);
+        for peer in &responders {
+            if let Some(known) = self.peers.get_mut(peer) {
                 known.invalid_blocks = 0;
             }
         }
@@ -81,6 +83,9 @@ impl Synchroniser {
             self.compare(&peer, shown, is_last, chain);
         }
         self.look(now);
+        if let Some(responder) = responders.last() {
+            self.ask_for_the_rest(now, responder);
+        }
     }
 
     /// Compares a proven block with this node's chain, if the chain is long enough. A different block proves a fork. Only
@@ -152,6 +157,17 @@ impl Synchroniser {
         // If there are so few that all may lie, the lowest claim counts.
         let claimed = claims.get(claims.len().saturating_sub(liars + 1)).copied();
         proven.max(claimed).unwrap_or_default()
+    }
+
+    /// The other validators that are not connected, or are behind by their own word.
+    pub fn absences(&self) -> Absences {
+        let absence = |peer: Option<&super::Peer>| match peer.filter(|peer| peer.connected) {
+            None => Some(Absence::Disconnected),
+            Some(peer) => (Some(&peer.claim?.height) < self.heads_at_ticks.front()).then_some(Absence::Behind),
+        };
+        let validators = self.settings.validators.as_slice().iter().map(|voter| &voter.identity);
+        let others = validators.filter(|name| **name != self.settings.me);
+        others.filter_map(|name| absence(self.peers.get(name)).map(|why| (name.clone(), why))).collect()
     }
 
     /// How many other validators must match.

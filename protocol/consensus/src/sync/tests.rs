@@ -4,6 +4,7 @@ use super::{
     fetching::{ANSWER_WITHIN, LEAST_BYTES, MOST_BYTES},
     *,
 };
+use crate::consensus::Absence;
 use minidlt_core::{
     crypto::SecretKey,
     vote::{ConsensusMode, Validator},
@@ -514,4 +515,32 @@ fn quorum_is_met_when_it_has_shown_blocks_that_are_here() {
     assert!(!world.core.has_met_quorum(), "two of them have more");
     world.commits(6);
     assert!(world.core.has_met_quorum());
+}
+
+#[test]
+fn validator_is_away_without_a_session_or_while_it_claims_an_old_block() {
+    let mut world = World::four(5);
+    (1..4).for_each(|n| drop(world.claims(n, at(5))));
+    world.input(Input::Gone(node(1)));
+    world.commits(6);
+    world.claims(2, at(6));
+    for _ in 0..=BEHIND_TICKS {
+        assert_eq!(world.core.absences(), [(node(1), Absence::Disconnected)].into());
+        world.after(TICK_EVERY, Input::Tick);
+    }
+    assert_eq!(world.core.absences(), [(node(1), Absence::Disconnected), (node(3), Absence::Behind)].into());
+    world.claims(3, at(6));
+    world.input(Input::Connected(node(1)));
+    assert_eq!(world.core.absences(), [].into());
+}
+
+#[test]
+fn validator_that_has_committed_what_it_fetched_asks_at_once_for_more() {
+    let question = Output::Synchronise { peer: node(1), at: None };
+    let mut world = World::four(0);
+    world.stands(1, at(2));
+    world.answers(1, 1, 2);
+    assert!(!world.commits(1).contains(&question));
+    assert!(world.commits(2).contains(&question));
+    assert_eq!(world.stands(1, at(2)), [], "there is no more");
 }

@@ -1,7 +1,10 @@
 //! Faults: messages that are lost or repeated, partitions, crashes, lies, and nodes that behave differently for a
 //! while.
 
-use minidlt_consensus::consensus::{ConsensusMessage, Core};
+use minidlt_consensus::{
+    consensus::{ConsensusMessage, Core},
+    sync::Input,
+};
 
 use super::{
     byzantine,
@@ -34,6 +37,16 @@ impl World {
         if self.faulty() {
             self.after(700, Event::Partition);
         }
+    }
+
+    /// A liar leaves one node, or comes back to it. So the nodes disagree on who is absent.
+    pub(super) fn flap(&mut self) {
+        let liar = identity(self.rng.below(self.plan.byzantine as u64) as usize);
+        let node = self.rng.below(self.plan.nodes as u64) as usize;
+        let input = if self.rng.chance(500) { Input::Gone(liar) } else { Input::Connected(liar) };
+        self.synchronise(node, input);
+        let wait = self.rng.between(1, 100);
+        self.after(wait, Event::Flap);
     }
 
     pub(super) fn crash(&mut self, node: usize) {
@@ -79,7 +92,9 @@ impl World {
             }
             for message in message.into_iter().chain(junk) {
                 match self.verified(node, &message) {
-                    Some(message) => self.carry(node, to, |to| Event::Message { to, message: message.clone() }),
+                    Some(message) => {
+                        self.carry(node, to, |to| Event::Message { from: node, to, message: message.clone() })
+                    }
                     None => self.report.rejected_messages += 1,
                 }
             }

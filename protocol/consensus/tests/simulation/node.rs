@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use minidlt_consensus::{
-    consensus::{Core, LogEntry, Signer, VerifiedMessage, VoteGuard},
+    consensus::{Absences, Attendance, Core, LogEntry, Signer, VerifiedMessage, VoteGuard},
     sync::{BlockId, Chain, Synchroniser, VoteRecord},
 };
 use minidlt_core::{
@@ -153,6 +153,9 @@ pub struct Node {
     /// Grows with every crash. Sessions and requests from before are not valid any more.
     pub boot: u64,
     pub sync: Option<Synchroniser>,
+    /// What the synchroniser told last.
+    pub absences: Absences,
+    pub attendance: Attendance,
     /// Fetched blocks that wait to be checked and committed, with their senders.
     pub fetched: VecDeque<(usize, (Block, Certificate))>,
     /// The node may take part from this height on. `None` while it may not.
@@ -176,6 +179,8 @@ impl Node {
             early_bodies: Vec::new(),
             boot: 0,
             sync: None,
+            absences: Absences::new(),
+            attendance: Attendance::default(),
             fetched: VecDeque::new(),
             votes_from: None,
         }
@@ -223,6 +228,7 @@ impl Node {
         self.early.clear();
         self.early_bodies.clear();
         self.sync = None;
+        (self.absences, self.attendance) = Default::default();
         self.fetched.clear();
         self.votes_from = None;
     }

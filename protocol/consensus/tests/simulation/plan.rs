@@ -51,6 +51,8 @@ pub struct Plan {
     pub changes: Vec<Vec<Change>>,
     /// The first `byzantine` nodes are Byzantine.
     pub byzantine: usize,
+    /// They begin and end their sessions at will, with each node by itself, also after the faults.
+    pub flapping: bool,
     pub shell: Shell,
     /// Until this time, messages are lost and nodes crash.
     pub faults_until: u64,
@@ -83,6 +85,7 @@ impl Plan {
             first_voters: nodes,
             changes: Vec::new(),
             byzantine: 0,
+            flapping: false,
             shell: Shell::Correct,
             faults_until: 0,
             drop_permille: 0,

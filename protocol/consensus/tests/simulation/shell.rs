@@ -67,6 +67,12 @@ impl World {
         for (from, block) in std::mem::take(&mut self.nodes[node].early_bodies) {
             self.on_body(from, node, block);
         }
+        self.tell_absent(node);
+    }
+
+    pub(super) fn tell_absent(&mut self, node: usize) {
+        let this = &self.nodes[node];
+        self.step(node, Input::Absent(this.attendance.absent(this.disk.height())));
     }
 
     pub(super) fn step(&mut self, node: usize, input: Input) {
@@ -131,6 +137,7 @@ impl World {
                 Output::NeedBody { proposer, block, .. } => self.find_body(node, life, proposer, block),
                 Output::Decided(certificate) => self.decided(node, certificate),
                 Output::Equivocation(_) => self.report.accusations += 1,
+                Output::Missed(proposer) => self.nodes[node].attendance.missed(proposer),
                 Output::Refused(_) => self.report.refused_inputs += 1,
                 Output::Fault(fault) => self.on_fault(node, fault),
             }
@@ -159,7 +166,7 @@ impl World {
             return self.checker.violations.push(Violation::Unsigned { node });
         };
         for to in (0..self.plan.nodes).filter(|to| *to != node) {
-            self.carry(node, to, |to| Event::Message { to, message: message.clone() });
+            self.carry(node, to, |to| Event::Message { from: node, to, message: message.clone() });
         }
     }
 
@@ -219,6 +226,9 @@ impl World {
             let validators = self.validators(node).clone();
             self.checker.committed(node, previous, &block, &certificate, &validators);
         }
+        if block.height.get() as usize > self.report.blocks.len() {
+            self.report.blocks.push((self.now, block.proposer));
+        }
         self.nodes[node].commit(block, certificate);
         self.timeouts.retain(|(of, _), _| *of != node);
         let (life, wait) = (self.nodes[node].life, self.rng.between(1, 60));
@@ -235,7 +245,7 @@ impl World {
         }
     }
 
-    pub(super) fn on_message(&mut self, to: usize, message: VerifiedMessage) {
+    pub(super) fn on_message(&mut self, from: usize, to: usize, message: VerifiedMessage) {
         let this = &mut self.nodes[to];
         let (current, height) = (this.disk.height(), message.get().height());
         if !this.up {
@@ -246,6 +256,7 @@ impl World {
             self.report.unknown_voters += 1;
             return;
         }
+        this.attendance.heard(&identity(from), message.get());
         let soon = height == current && this.core.is_none() || height == current.next();
         if soon && this.early.len() < 500 {
             this.early.push(message);

@@ -111,7 +111,7 @@ impl World {
         self.synchronise(node, Input::Committed(place));
     }
 
-    fn synchronise(&mut self, node: usize, input: Input) {
+    pub(super) fn synchronise(&mut self, node: usize, input: Input) {
         let now = Duration::from_millis(self.now);
         let this = &mut self.nodes[node];
         let Some(sync) = this.sync.as_mut().filter(|_| this.up) else { return };
@@ -121,6 +121,12 @@ impl World {
                 return;
             }
             self.carry_out(node, output);
+        }
+        let this = &mut self.nodes[node];
+        if let Some(absences) = this.sync.as_ref().map(Synchroniser::absences).filter(|now| *now != this.absences) {
+            this.attendance.follow(absences.clone());
+            this.absences = absences;
+            self.tell_absent(node);
         }
     }
 

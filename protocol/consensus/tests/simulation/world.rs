@@ -57,6 +57,7 @@ impl Block {
 
 pub(super) enum Event {
     Message {
+        from: usize,
         to: usize,
         message: VerifiedMessage,
     },
@@ -103,6 +104,7 @@ pub(super) enum Event {
     },
     Wipe,
     Partition,
+    Flap,
     SpellBegins,
     SpellEnds,
 }
@@ -112,6 +114,8 @@ pub(super) enum Event {
 pub struct Report {
     pub violations: Vec<Violation>,
     pub heights: usize,
+    /// When each block was first committed, and who made it.
+    pub blocks: Vec<(u64, usize)>,
     pub last_round: u32,
     pub crashes: u64,
     pub sent: u64,
@@ -203,6 +207,9 @@ impl World {
         if self.plan.partitions {
             self.after(500, Event::Partition);
         }
+        if self.plan.flapping {
+            self.after(100, Event::Flap);
+        }
         if let Some(spell) = self.plan.spell {
             self.after(spell.from, Event::SpellBegins);
             self.after(spell.until, Event::SpellEnds);
@@ -278,7 +285,7 @@ impl World {
         let now = self.now;
         self.trace(now);
         match event {
-            Event::Message { to, message } => self.on_message(to, message),
+            Event::Message { from, to, message } => self.on_message(from, to, message),
             Event::Body { from, to, block } => self.on_body(from, to, block),
             Event::Fire { node, life, timer } => {
                 if self.alive(node, life) && self.timeouts.get(&(node, timer)) == Some(&self.now) {
@@ -299,6 +306,7 @@ impl World {
             Event::Sync { from, to, said } => self.on_said(from, to, said),
             Event::Wipe => self.wipe(),
             Event::Partition => self.partition(),
+            Event::Flap => self.flap(),
             Event::SpellBegins => self.spell_begins(),
             Event::SpellEnds => self.spell_ends(),
         }

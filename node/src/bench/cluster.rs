@@ -81,6 +81,14 @@ impl Cluster {
         }
     }
 
+    /// Kills all nodes but the first ones. Nothing of the cluster is kept, so they need no clean shutdown.
+    pub fn keep_first(&mut self, count: usize) {
+        let mut others = self.nodes.split_off(count);
+        // Both fail only if the process has ended.
+        others.iter_mut().for_each(|node| drop(node.process.kill()));
+        others.iter_mut().for_each(|node| drop(node.process.wait()));
+    }
+
     /// Fails if a node has ended by itself.
     pub fn check_alive(&mut self) -> Result<(), BenchError> {
         first_ended(&mut self.nodes).map_or(Ok(()), |(at, how)| Err(self.ended(at, how)))
@@ -99,14 +107,7 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // Nothing of the cluster is kept, so the nodes need no clean shutdown. `kill` fails only if the process has
-        // ended.
-        for node in &mut self.nodes {
-            let _ = node.process.kill();
-        }
-        for node in &mut self.nodes {
-            let _ = node.process.wait();
-        }
+        self.keep_first(0);
         if let Err(error) = fs::remove_dir_all(&self.directory) {
             say::warn(format_args!("{}: cannot be removed: {error}", self.directory.display()));
         }

@@ -36,6 +36,7 @@ mod verify;
 
 use std::{path::PathBuf, thread, time::Duration};
 
+use futures_util::future::join_all;
 use minidlt_config::user;
 use minidlt_protocol::{crypto::KeyKind, vote::ConsensusMode};
 
@@ -47,7 +48,7 @@ use self::{
     reached::{Stage, Tracker},
 };
 use crate::{
-    client::{ClientError, connect},
+    client::{ClientError, NodeClient, connect},
     interrupt::Interrupts,
     say::note,
 };
@@ -63,6 +64,8 @@ const RESERVE: f64 = 1.1;
 #[derive(Debug, Clone)]
 pub struct Plan {
     pub nodes: usize,
+    /// How many of them are killed before the load.
+    pub down: usize,
     pub consensus: ConsensusMode,
     pub keys: KeyKind,
     pub duration: Duration,
@@ -111,6 +114,8 @@ async fn measure(mut plan: Plan, tracker: Tracker) -> Result<Report, BenchError>
     let session = connect::open(&users.join("trader"), None, &[])?;
     let (_, status) = session.first_alive().await?;
     let nodes = session.nodes.len();
+    let running = answering(&session.nodes).await;
+    let running = &running[..running.len().saturating_sub(plan.down)];
     let work = match plan.contract.clone() {
         None => Work::Records(plan.records_per_transaction),
         Some(contract) => {
@@ -119,7 +124,7 @@ async fn measure(mut plan: Plan, tracker: Tracker) -> Result<Report, BenchError>
         }
     };
     let signatures = work.signatures();
-    let bound_per_s = cores as f64 / (nodes as f64 * signatures * verify_time.as_secs_f64());
+    let bound_per_s = cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
 
     let pace = plan.rate_per_s.map_or(Pace::Closed { under_way: MAX_UNDER_WAY }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
@@ -129,9 +134,12 @@ async fn measure(mut plan: Plan, tracker: Tracker) -> Result<Report, BenchError>
     let presigned = Presigned::sign(&users, wanted.ceil() as usize, work, cores).await?;
 
     tracker.enter(Stage::Loading);
-    note(format_args!("loading {nodes} nodes for {seconds} s"));
+    note(format_args!("loading {} nodes for {seconds} s", running.len()));
     // Nodes close idle connections, and the first ones were idle while transactions were signed.
-    let session = connect::open(&users.join("trader"), None, &[])?;
+    let session = connect::open(&users.join("trader"), None, running)?;
+    if let Some(cluster) = &mut cluster {
+        cluster.keep_first(plan.nodes - plan.down);
+    }
     let processes = cluster.as_ref().map(Cluster::processes).unwrap_or_default();
     let load = load::Load { presigned, pace, duration: plan.duration, tracker, processes };
     let measured = load::run(session.nodes, status.height, load).await?;
@@ -146,6 +154,13 @@ async fn measure(mut plan: Plan, tracker: Tracker) -> Result<Report, BenchError>
         note(format_args!("all {sent} signed transactions were sent before the end, so the result is too low"));
     }
     let consensus = status.consensus.mode;
-    let facts = report::Facts { consensus, nodes, cores, verify_time, bound_per_s, plan: &plan, signatures };
+    let down = nodes - running.len();
+    let facts = report::Facts { consensus, nodes, down, cores, verify_time, bound_per_s, plan: &plan, signatures };
     Ok(Report::new(&facts, &measured))
+}
+
+/// The addresses of the nodes that answer.
+async fn answering(nodes: &[NodeClient]) -> Vec<String> {
+    let answers = join_all(nodes.iter().map(NodeClient::status)).await;
+    nodes.iter().zip(answers).filter(|(_, answer)| answer.is_ok()).map(|(node, _)| node.url().to_string()).collect()
 }

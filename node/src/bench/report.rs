@@ -15,6 +15,8 @@ use super::{
 pub struct Facts<'a> {
     pub consensus: String,
     pub nodes: usize,
+    /// Those of them that do not run.
+    pub down: usize,
     pub cores: usize,
     pub verify_time: Duration,
     pub bound_per_s: f64,
@@ -31,6 +33,7 @@ impl Report {
         let mut report = Self(Vec::new());
         report.add("version", json!(env!("CARGO_PKG_VERSION")));
         report.add("nodes", json!(facts.nodes));
+        report.add("down", json!(facts.down));
         report.add("consensus", json!(facts.consensus));
         report.add("cores", json!(facts.cores));
         report.add("load", json!(if facts.plan.rate_per_s.is_some() { "open-loop" } else { "closed-loop" }));
@@ -172,6 +175,7 @@ mod tests {
         };
         let plan = Plan {
             nodes: 1,
+            down: 0,
             keys: Default::default(),
             consensus: ConsensusMode::Bft,
             duration: at(2000),
@@ -183,6 +187,7 @@ mod tests {
         let facts = Facts {
             consensus: "bft".into(),
             nodes: 1,
+            down: 0,
             cores: 2,
             verify_time: Duration::from_micros(40),
             bound_per_s: 3.0,

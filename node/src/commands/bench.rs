@@ -10,6 +10,7 @@ use minidlt_protocol::{
     crypto::KeyKind,
     limits::{MAX_RECORDS, MAX_VALIDATORS},
     types::Name,
+    vote::ConsensusMode,
 };
 use thiserror::Error;
 
@@ -27,6 +28,9 @@ pub struct Bench {
     /// Run this many nodes in the throwaway cluster
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = node_count)]
     nodes: usize,
+    /// Kill this many of its nodes before the load begins, and load the others
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    down: usize,
     /// Use this consensus mode in the throwaway cluster
     #[arg(long, value_name = "MODE", default_value = "bft")]
     consensus: Consensus,
@@ -51,9 +55,9 @@ pub struct Bench {
     /// Also write the results to this file, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Load this running network, as its user trader, in place of a throwaway cluster; the transactions stay on its
-    /// ledger
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "consensus", "keys"])]
+    /// Load the nodes of this running network that answer, as its user trader, in place of a throwaway cluster; the
+    /// transactions stay on its ledger
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "down", "consensus", "keys"])]
     network: Option<PathBuf>,
 }
 
@@ -89,6 +93,16 @@ enum Unwritable {
     Directory(PathBuf),
 }
 
+#[derive(Debug, Error)]
+#[error(
+    "--down {down}: these {nodes} nodes go on without {most} at most; give more --nodes with bft, or a lower --down"
+)]
+struct TooManyDown {
+    down: usize,
+    nodes: usize,
+    most: usize,
+}
+
 fn check_writable(file: &Path) -> Result<(), Failure> {
     if file.is_dir() {
         return Err(Failure::usage(Unwritable::Directory(file.into())));
@@ -104,10 +118,16 @@ fn check_writable(file: &Path) -> Result<(), Failure> {
 impl Bench {
     pub fn run(self) -> Result<(), Failure> {
         self.json.as_deref().map_or(Ok(()), check_writable)?;
+        let (nodes, down, mode) = (self.nodes, self.down, ConsensusMode::from(self.consensus));
+        let most = nodes - mode.quorum(nodes);
+        if down > most {
+            return Err(Failure::usage(TooManyDown { down, nodes, most }));
+        }
         let contract = self.contract.map(|name| Contract::read(name, &self.modules)).transpose()?;
         let plan = Plan {
-            nodes: self.nodes,
-            consensus: self.consensus.into(),
+            nodes,
+            down,
+            consensus: mode,
             keys: self.keys,
             duration: self.duration,
             rate_per_s: self.rate,

@@ -25,7 +25,7 @@ fn bench(name: &str, duration: &str, extra: &[&str]) -> Value {
     serde_json::from_str(&json).expect("JSON")
 }
 
-fn figure(bench: &Value, key: &str) -> f64 {
+pub fn figure(bench: &Value, key: &str) -> f64 {
     bench[key].as_f64().unwrap_or_else(|| panic!("{key} is a figure: {bench}"))
 }
 

@@ -4,6 +4,7 @@
 //! `TEST_SPEED_TARGETS=1`, as in the long run, they fail at the targets, and do as much work as for the figures in
 //! `integration/docs/benchmarks.md`.
 
+mod absence;
 mod bench;
 mod fairness;
 mod large_state;

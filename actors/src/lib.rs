@@ -7,8 +7,8 @@
 #![forbid(unsafe_code)]
 
 pub use minidlt_api::{self as admin, readiness};
-pub use minidlt_shared::{clock, clocks, log_limit, members, messages, metrics, programs, shares, tls};
-pub use minidlt_storage::{fatal, fork, index, restore, vault, vote_log};
+pub use minidlt_shared::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, shares, tls};
+pub use minidlt_storage::{fatal, fork, index, panics, restore, vault, vote_log};
 
 mod checking;
 pub mod consensus;

@@ -11,7 +11,7 @@ use minidlt_protocol::{
     block::SharedTransaction,
     message::{Content, Message, MessageError},
     registry::Registry,
-    transaction::{Refusal, Transaction},
+    transaction::{Refusal, Transaction, TransactionBytes},
     types::{Hash, Identity, Timestamp},
     verified::Verified,
 };
@@ -24,6 +24,7 @@ use minidlt_shared::{
 use minidlt_storage::{
     fatal,
     ledger::reader::{ReadError, Reader},
+    panics,
 };
 
 /// Tells which transactions are already committed.
@@ -53,6 +54,21 @@ impl Verifier {
         SyncArbiter::start(threads, move || self.clone())
     }
 
+    fn open_contained(&self, open: &Open) -> Result<Opened, MessageError> {
+        panics::contain(|| self.open(open, clock::now())).unwrap_or(Ok(Opened::Panic))
+    }
+
+    /// After a panic each transaction is checked by itself, so that only the one which causes it is refused.
+    fn verify_contained(&self, request: VerifyTransactions) -> Vec<Result<SharedTransaction, Refusal>> {
+        let VerifyTransactions { transactions, gateway, rules } = request;
+        let verify = |transactions: &[TransactionBytes]| {
+            panics::contain(|| self.verify_all(transactions, gateway.as_ref(), rules))
+        };
+        let fault = |_| vec![Err(Refusal::Malformed("checking it meets a fault of the node's program".into()))];
+        verify(&transactions)
+            .unwrap_or_else(|_| transactions.chunks(1).flat_map(|one| verify(one).unwrap_or_else(fault)).collect())
+    }
+
     fn open(&self, Open { frame, connected }: &Open, now: Timestamp) -> Result<Opened, MessageError> {
         let (network, height) = (&self.network, self.members.head().height.next());
         let peers = self.members.peers();
@@ -77,15 +93,19 @@ impl Verifier {
         })
     }
 
-    fn verify_all(&self, request: VerifyTransactions) -> Vec<Result<SharedTransaction, Refusal>> {
-        let VerifyTransactions { transactions, gateway, rules } = request;
+    fn verify_all(
+        &self,
+        transactions: &[TransactionBytes],
+        gateway: Option<&Identity>,
+        rules: Rules,
+    ) -> Vec<Result<SharedTransaction, Refusal>> {
         let now = match rules {
             Rules::InBlock(created) => created,
             Rules::Submitted | Rules::Endorsing => self.members.ledger_clock().now,
         };
         let registry = self.members.registry();
         let parse = |bytes| Transaction::parse(bytes, &self.network);
-        let parsed: Vec<Result<Transaction, Refusal>> = transactions.into_iter().map(parse).collect();
+        let parsed: Vec<Result<Transaction, Refusal>> = transactions.iter().cloned().map(parse).collect();
         let ids: Vec<Hash> = parsed.iter().flatten().map(|transaction| transaction.id).collect();
         // If the ledger cannot be read, no answer would be true, so the node stops.
         let mut committed = (self.are_committed)(&ids).unwrap_or_else(|error| fatal::stop(error)).into_iter();
@@ -97,7 +117,7 @@ impl Verifier {
             if committed.next() == Some(true) {
                 return Err(Refusal::AlreadyCommitted);
             }
-            self.look(&transaction, gateway.as_ref(), rules, (&registry, now))?;
+            self.look(&transaction, gateway, rules, (&registry, now))?;
             fit.push(transaction);
             Ok(())
         };
@@ -146,7 +166,7 @@ impl Handler<Open> for Verifier {
     type Result = Result<Opened, MessageError>;
 
     fn handle(&mut self, open: Open, _: &mut Self::Context) -> Self::Result {
-        self.open(&open, clock::now())
+        self.open_contained(&open)
     }
 }
 
@@ -154,7 +174,7 @@ impl Handler<VerifyTransactions> for Verifier {
     type Result = Vec<Result<SharedTransaction, Refusal>>;
 
     fn handle(&mut self, request: VerifyTransactions, _: &mut Self::Context) -> Self::Result {
-        self.verify_all(request)
+        self.verify_contained(request)
     }
 }
 
@@ -170,7 +190,7 @@ impl Handler<Open> for NearVerifier {
     type Result = Result<Opened, MessageError>;
 
     fn handle(&mut self, open: Open, _: &mut Self::Context) -> Self::Result {
-        self.0.open(&open, clock::now())
+        self.0.open_contained(&open)
     }
 }
 
@@ -178,6 +198,6 @@ impl Handler<VerifyTransactions> for NearVerifier {
     type Result = Vec<Result<SharedTransaction, Refusal>>;
 
     fn handle(&mut self, request: VerifyTransactions, _: &mut Self::Context) -> Self::Result {
-        self.0.verify_all(request)
+        self.0.verify_contained(request)
     }
 }

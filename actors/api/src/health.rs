@@ -9,6 +9,7 @@ use std::{
 
 use actix_web::{App, HttpResponse, HttpServer, dev::ServerHandle, middleware, web};
 use minidlt_shared::metrics::Metrics;
+use minidlt_storage::panics;
 use serde_json::json;
 
 use super::routes;
@@ -45,6 +46,7 @@ pub fn start(health: Health, listener: TcpListener) -> io::Result<RunningHealth>
     }
     let health = web::Data::new(health);
     let server = HttpServer::new(move || {
+        panics::contain_thread();
         App::new()
             .app_data(health.clone())
             .wrap(middleware::from_fn(routes::head_as_get))
@@ -55,6 +57,8 @@ pub fn start(health: Health, listener: TcpListener) -> io::Result<RunningHealth>
     .workers(1)
     .max_connections(CONNECTIONS)
     .client_request_timeout(TIME)
+    // No port speaks HTTP/2: `minidlt_shared::tls` says why.
+    .auto_h2c(false)
     .disable_signals()
     .listen(listener)?
     .run();

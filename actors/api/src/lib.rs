@@ -105,7 +105,7 @@ use minidlt_shared::{
     shares::{Shares, share_of},
     tls::Live,
 };
-use minidlt_storage::{index::Index, ledger::reader::ReadError, proposals::ProposalStore, vault::Vault};
+use minidlt_storage::{index::Index, ledger::reader::ReadError, panics, proposals::ProposalStore, vault::Vault};
 use openssl::ssl::SslAcceptorBuilder;
 use socket2::SockRef;
 use tokio::sync::{Notify, Semaphore, oneshot, watch};
@@ -297,7 +297,8 @@ where
 {
     let (done, result) = oneshot::channel();
     // In a box, so that the runtime is not compiled again for each kind of work.
-    let work: Box<dyn FnOnce() + Send> = Box::new(move || drop(done.send(work())));
+    let work: Box<dyn FnOnce() + Send> =
+        Box::new(move || drop(done.send(panics::contain(work).unwrap_or_else(|_| Err(Problem::panic())))));
     drop(spawn_blocking(work));
     result.await.map_err(|_| Problem::not_ready("the node is stopping"))?
 }
@@ -337,6 +338,7 @@ pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> i
     actix_web::rt::spawn(activity::observe(state.clone()));
     let connected = state.clone();
     let server = HttpServer::new(move || {
+        panics::contain_thread();
         App::new()
             .app_data(state.clone())
             .wrap(middleware::from_fn(passage::inner))

@@ -262,6 +262,10 @@ impl Problem {
         Self::new("internal", "The node failed; its log says more", status, detail)
     }
 
+    pub fn panic() -> Self {
+        Self::internal("the node's program has a fault, and could not finish this request; tell the node's operator")
+    }
+
     /// A contract's function that was queried and failed.
     pub fn contract_failed(stop: &Stop, fuel: u64) -> Self {
         let (title, status) = ("The contract's function gave no answer", StatusCode::UNPROCESSABLE_ENTITY);
@@ -371,6 +375,9 @@ impl ResponseError for Problem {
         }
         if let Some(challenge) = self.challenge {
             builder.insert_header((header::WWW_AUTHENTICATE, challenge));
+        }
+        if self.status == StatusCode::INTERNAL_SERVER_ERROR {
+            builder.force_close();
         }
         let mut response = builder.content_type(CONTENT_TYPE).body(self.to_json().to_string());
         response.extensions_mut().insert(Kind(self.kind));

@@ -24,6 +24,7 @@ pub mod members;
 pub mod messages;
 pub mod metrics;
 pub mod pace;
+pub mod panic_hook;
 pub mod programs;
 pub mod shares;
 pub mod tls;

@@ -12,6 +12,8 @@ use prometheus_client::{
     registry::Registry,
 };
 
+use crate::panic_hook::PANICS;
+
 /// The label of a counter for each reason.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Reason {
@@ -160,6 +162,7 @@ impl Metrics {
         registry.register("endorsements_collecting", "Transactions being endorsed by others for this node", collecting);
         let lacking = "Contents of private records that this node must still get, at most 10,000";
         registry.register("private_lacking", lacking, self.private_lacking.clone());
+        registry.register("panics", "Faults of the program that ended a request or a connection", PANICS.clone());
         let by_reason = [
             ("endorsements_refused", "What this node was to endorse and did not", &self.endorsements_refused),
             ("submissions_refused", "Transactions refused", &self.submissions_refused),

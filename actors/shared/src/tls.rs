@@ -94,9 +94,8 @@ fn api_acceptor(credentials: &Credentials, authority: &Arc<Authority>) -> Result
     if let Some(names) = authority.names()? {
         acceptor.set_client_ca_list(names);
     }
-    // HTTP/2 is not offered. actix-http uses h2 0.3 for it, which gets no more fixes (RUSTSEC-2026-0258). It also
-    // limits neither the time for a request to arrive nor the number of requests at once. Clients that offer both fall
-    // back to HTTP/1.1 by themselves.
+    // HTTP/2 is not offered. actix-http uses h2 0.3 for it, which gets no more fixes (RUSTSEC-2026-0258). Clients that
+    // offer both fall back to HTTP/1.1 by themselves.
     acceptor.set_alpn_select_callback(|_, offered| select_next_proto(b"\x08http/1.1", offered).ok_or(AlpnError::NOACK));
     Ok(acceptor)
 }

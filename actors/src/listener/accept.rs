@@ -13,7 +13,7 @@ use tokio::{net::TcpListener, sync::watch, time::sleep};
 
 use super::{addresses::Known, limits::Room, refusals::Refusals};
 use crate::session::{
-    disconnect::DisconnectReason,
+    disconnect::{DisconnectReason, contained},
     handshake::{Established, Handshaker},
 };
 
@@ -93,7 +93,7 @@ pub async fn accept(
         };
         let (handshaker, to) = (handshaker.clone(), to.clone());
         actix_rt::spawn(async move {
-            let result = handshaker.accept(tcp, address).await.map_err(|why| (address, why));
+            let result = contained(handshaker.accept(tcp, address)).await.map_err(|why| (address, why));
             if to.send(Accepted { result, place }).await.is_err() {
                 log::debug!("{address} connected after the listener's end");
             }

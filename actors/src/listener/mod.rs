@@ -45,7 +45,7 @@ use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
 
 use crate::session::{
     Rank, Session, SessionEnded, Surroundings,
-    disconnect::DisconnectReason,
+    disconnect::{DisconnectReason, contained},
     handshake::{Established, Handshaker},
     queue::Part,
 };
@@ -285,7 +285,7 @@ impl Listener {
                     // Something else may answer at the first one.
                     let first = failed.checked_rem(addresses.len()).unwrap_or_default();
                     addresses.rotate_left(first);
-                    handshaker.dial(&peer, &addresses).await
+                    contained(handshaker.dial(&peer, &addresses)).await
                 }
                 Err(error) => Err(DisconnectReason::Unreachable(error)),
             };

@@ -9,6 +9,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, RulesVersion},
 };
 use minidlt_shared::{shares::Source, tls::TlsRefusal};
+use minidlt_storage::panics;
 use openssl::error::ErrorStack;
 use thiserror::Error;
 
@@ -60,6 +61,8 @@ pub enum DisconnectReason {
     Frame(#[from] FrameError),
     #[error("it connected anew")]
     Replaced,
+    #[error("this node's program has panicked on it")]
+    Panic,
     #[error("this node is shutting down")]
     ShuttingDown,
 }
@@ -91,6 +94,7 @@ impl DisconnectReason {
             Self::TooManyRefused(..) => "too-many-refused",
             Self::Frame(error) => error.kind(),
             Self::Replaced => "replaced",
+            Self::Panic => "panic",
             Self::ShuttingDown => "shutting-down",
         }
     }
@@ -106,6 +110,11 @@ impl DisconnectReason {
     pub fn is_silent(&self) -> bool {
         matches!(self, Self::Frame(FrameError::Closed | FrameError::Torn | FrameError::Io(_)))
     }
+}
+
+/// Runs a handshake, so that a panic ends only its connection.
+pub async fn contained<T>(work: impl Future<Output = Result<T, DisconnectReason>>) -> Result<T, DisconnectReason> {
+    panics::contain_future(work).await.unwrap_or(Err(DisconnectReason::Panic))
 }
 
 impl From<ErrorStack> for DisconnectReason {
@@ -193,6 +202,7 @@ mod tests {
             DisconnectReason::OtherBinding,
             DisconnectReason::TooManyRefused(16, CodecError::TooDeep.into()),
             DisconnectReason::Replaced,
+            DisconnectReason::Panic,
             DisconnectReason::ShuttingDown,
         ]
     }

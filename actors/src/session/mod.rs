@@ -35,6 +35,7 @@ use minidlt_shared::{
     },
     metrics::{Metrics, count},
 };
+use minidlt_storage::panics;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     sync::oneshot,
@@ -118,11 +119,14 @@ impl Session {
         };
         let outgoing = queue.clone();
         actix_rt::spawn(async move {
-            let why = tokio::select! {
-                why = receiving.run(alive, reader) => why,
-                why = write(&outgoing, &metrics, writer) => why.into(),
-                why = closed => why.unwrap_or(DisconnectReason::ShuttingDown),
+            let session = async {
+                tokio::select! {
+                    why = receiving.run(alive, reader) => why,
+                    why = write(&outgoing, &metrics, writer) => why.into(),
+                    why = closed => why.unwrap_or(DisconnectReason::ShuttingDown),
+                }
             };
+            let why = panics::contain_future(session).await.unwrap_or(DisconnectReason::Panic);
             if ended.send(SessionEnded { peer, id, why }).await.is_err() {
                 log::debug!("a session ended after the listener");
             }
@@ -209,6 +213,7 @@ impl Receiving {
         let (peer, routes) = (self.peer.clone(), &self.surroundings.routes);
         match opened {
             Opened::Ahead => {}
+            Opened::Panic => return Err(DisconnectReason::Panic),
             Opened::Consensus(content) => send_oneway(&routes.consensus, FromPeer { peer, content }).await?,
             Opened::Endorsement(content) => routes.endorsement.send(FromPeer { peer, content }).await?,
             Opened::Pool(content) => routes.pool.send(FromPeer { peer, content }).await?,

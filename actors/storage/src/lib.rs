@@ -22,6 +22,7 @@ pub mod index;
 pub mod ledger;
 pub mod observer;
 mod own_files;
+pub mod panics;
 pub mod proposals;
 pub mod restore;
 pub mod vault;

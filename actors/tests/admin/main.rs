@@ -10,6 +10,7 @@ mod http;
 mod members;
 mod network;
 mod node;
+mod panics;
 mod private;
 mod proposals;
 mod questions;

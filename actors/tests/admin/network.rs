@@ -230,6 +230,8 @@ pub struct Chain {
     pub stuck: AtomicU64,
     /// How many are reading it.
     pub reading: AtomicU64,
+    /// The name of the function that panics.
+    faulty: Mutex<&'static str>,
 }
 
 impl Chain {
@@ -243,7 +245,17 @@ impl Chain {
             heads,
             stuck: AtomicU64::new(0),
             reading: AtomicU64::new(0),
+            faulty: Mutex::default(),
         })
+    }
+
+    pub fn panic_in(&self, function: &'static str) {
+        *self.faulty.lock().unwrap() = function;
+    }
+
+    fn enter(&self, function: &str) {
+        let faulty = *self.faulty.lock().unwrap();
+        assert!(faulty != function, "{function} quotes private words");
     }
 
     pub fn commit(&self, transactions: Vec<TransactionBytes>) -> Head {
@@ -278,6 +290,7 @@ impl Ledger for Chain {
     }
 
     fn heads(&self) -> watch::Receiver<Head> {
+        self.enter("heads");
         self.heads.subscribe()
     }
 
@@ -335,6 +348,7 @@ impl Ledger for Chain {
     }
 
     fn height_of(&self, hash: &Hash) -> Result<Option<Height>, ReadError> {
+        self.enter("height_of");
         let blocks = self.blocks.lock().unwrap();
         let found = blocks.iter().find(|block| block.header.hash(&self.network) == *hash);
         Ok(found.map(|block| block.header.height))

@@ -1,12 +1,7 @@
 //! `minidlt start`: runs a node until SIGINT, SIGTERM or the API stops it. On SIGHUP, the node reads its certificate's
 //! files at once.
 
-use std::{
-    io::{self, Write},
-    path::PathBuf,
-    pin::pin,
-    process,
-};
+use std::{path::PathBuf, pin::pin};
 
 use actix_rt::{
     System,
@@ -16,7 +11,7 @@ use clap::Args;
 use futures_util::FutureExt;
 use log::{info, warn};
 use minidlt_actors::{
-    fatal,
+    fatal, panic_hook,
     wiring::{self, Running},
 };
 use minidlt_config::Settings;
@@ -47,7 +42,7 @@ impl Start {
     pub fn run(self) -> Result<(), Failure> {
         let settings = minidlt_config::load(&self.path, self.flags.into()).map_err(Failure::of_node)?;
         logging::to_stderr(settings.log_level);
-        abort_on_panic();
+        panic_hook::install();
         settings.warnings.iter().for_each(|warning| warn!("{warning}"));
         if settings.core_dumps {
             allow_core_dumps();
@@ -110,15 +105,4 @@ fn raise_descriptors(needed: u64) {
         ),
         Err(error) => warn!("the limit of open files cannot be raised to {needed}: {error}"),
     }
-}
-
-/// Makes a panic in any thread end the process: a node with a part missing is worse than none.
-#[expect(clippy::disallowed_methods, reason = "nothing is written")]
-fn abort_on_panic() {
-    let report = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |panic| {
-        report(panic);
-        let _nothing_left_to_do = io::stderr().flush();
-        process::abort();
-    }));
 }

@@ -18,6 +18,8 @@ use minidlt_protocol::{
 pub enum Opened {
     /// The height is so far ahead that this node does not know its validators. It will fetch the blocks up to there.
     Ahead,
+    /// Opening it has panicked.
+    Panic,
     Pool(PoolContent),
     Endorsement(EndorsementContent),
     Consensus(CheckedConsensus),

@@ -25,7 +25,7 @@ use minidlt_protocol::{
 use tokio::sync::oneshot;
 
 pub use self::compiled_modules::CompiledModules;
-use crate::fatal;
+use crate::{fatal, panics};
 
 /// Where a module comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -180,7 +180,8 @@ impl Compiler {
     fn answer(&self, transaction: &SharedTransaction) -> Result<(), ModuleRefused> {
         let Effect::Contract(change) = &transaction.effect else { return Ok(()) };
         let Some(module) = change.module() else { return Ok(()) };
-        match self.engine.check(module.hash(), module.as_slice()) {
+        let checked = panics::contain(|| self.engine.check(module.hash(), module.as_slice()));
+        match checked.map_err(|_| ModuleRefused::NotCompiled("it panics, and the node's log says where".into()))? {
             Ok(compiled) => compiled.check(),
             // Nobody knows whether the module compiles, so no answer would be true.
             Err(error) => fatal::stop(error),

@@ -26,7 +26,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::{
-        Mutex, MutexGuard, PoisonError,
+        Mutex, MutexGuard,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -50,7 +50,10 @@ use self::{
     room::Room,
     rows::{ENTRY, EXPIRY, Entry, Form, HELD, LACKING, REACHED, Rows as _, SEALED, WAITING},
 };
-use crate::ledger::{Trouble, check_list_of_files, open::CURRENT_FILE};
+use crate::{
+    fatal,
+    ledger::{Trouble, check_list_of_files, open::CURRENT_FILE},
+};
 
 /// The names in the data directory.
 const DIRECTORY: &str = "private";
@@ -250,7 +253,8 @@ impl Vault {
     }
 
     fn change(&self) -> MutexGuard<'_, Room> {
-        self.room.lock().unwrap_or_else(PoisonError::into_inner)
+        // Keys, rows and room change in several steps. Only a start makes them agree again.
+        self.room.lock().unwrap_or_else(|_| fatal::stop("a panic has interrupted a change of the private records"))
     }
 
     /// Keeps the contents of transactions that wait. They are on disk when this returns. Returns those for which there is

@@ -23,6 +23,7 @@ mod generated_clients;
 mod hostile_clients;
 mod hostile_modules;
 mod hostile_peers;
+mod hostile_requests;
 mod interfaces;
 mod keys;
 mod launch;

@@ -98,9 +98,10 @@ pub async fn certified(state: &web::Data<State>) {
 
 /// Looks up each missing transaction once. Returns all that were found so far, and those still missing.
 fn look(state: &State, mut found: Places, missing: Vec<Hash>) -> Result<(Places, Vec<Hash>), Problem> {
-    let mut still_missing = Vec::new();
+    // A block is in the database a moment before it is the head. Until then, the next request would not see its effects.
+    let (head, mut still_missing) = (state.api.ledger.head().height, Vec::new());
     for id in missing {
-        match state.api.ledger.locate(&id)? {
+        match state.api.ledger.locate(&id)?.filter(|located| located.height <= head) {
             Some(located) => drop(found.insert(id, located)),
             None => still_missing.push(id),
         }

@@ -259,6 +259,13 @@ impl Chain {
     }
 
     pub fn commit(&self, transactions: Vec<TransactionBytes>) -> Head {
+        let head = self.write(transactions);
+        self.heads.send_replace(head.clone());
+        head
+    }
+
+    /// Stores a block, and does not make it the head yet.
+    pub fn write(&self, transactions: Vec<TransactionBytes>) -> Head {
         let mut head = self.heads.borrow().clone();
         let header = Header {
             height: head.height.next(),
@@ -279,7 +286,6 @@ impl Chain {
             ..head
         };
         self.blocks.lock().unwrap().push(Block { header, transactions });
-        self.heads.send_replace(head.clone());
         head
     }
 }

@@ -160,6 +160,15 @@ async fn waiting_ends_with_the_commit_or_with_its_time() {
 }
 
 #[actix_web::test]
+async fn a_commit_is_told_only_when_the_next_request_sees_its_effects() {
+    let node = Node::start();
+    let signed = node.network.signed(TRADER, 1);
+    node.chain.write(vec![(&signed).into()]);
+    let early = submit(&node, "?wait=committed&timeout=10ms", CBOR, codec::encode(&signed)).await;
+    assert_eq!((early.status.as_u16(), &early.json()["status"]), (202, &json!("pending")));
+}
+
+#[actix_web::test]
 async fn a_sequence_is_taken_item_by_item() {
     let node = Node::start();
     let good: Vec<SignedTransaction> = (0..3).map(|nonce| node.network.signed(TRADER, nonce)).collect();

@@ -6,12 +6,12 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufWriter, Write},
+    io::{self, BufRead, BufWriter, Seek, Write},
 };
 
 use serde_json::Value;
 use thiserror::Error;
-use zip::{ZipWriter, write::SimpleFileOptions};
+use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
 
 /// Most rows of a sheet, the heading included.
 const MAX_ROWS: u64 = 1 << 20;
@@ -72,9 +72,13 @@ fn is_exact(number: &str) -> bool {
 }
 
 /// Writes the workbook. The first row is the heading.
-pub fn write(rows: impl BufRead, to: File) -> io::Result<()> {
+pub fn write(mut rows: impl BufRead + Seek, to: File) -> io::Result<()> {
+    // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known before it is written.
+    let mut size = Size(0);
+    write_sheet(&mut rows, &mut size)?;
+    rows.rewind()?;
     let mut zip = ZipWriter::new(to);
-    let options = SimpleFileOptions::default().large_file(true);
+    let options = SimpleFileOptions::default();
     for (name, content) in [
         ("[Content_Types].xml", content_types()),
         ("_rels/.rels", relations(&[("officeDocument", "xl/workbook.xml")])),
@@ -85,8 +89,26 @@ pub fn write(rows: impl BufRead, to: File) -> io::Result<()> {
         zip.start_file(name, options)?;
         write!(zip, "{HEAD}{content}")?;
     }
-    zip.start_file("xl/worksheets/sheet1.xml", options)?;
-    let mut sheet = BufWriter::new(&mut zip);
+    zip.start_file("xl/worksheets/sheet1.xml", options.large_file(size.0 >= ZIP64_BYTES_THR))?;
+    write_sheet(rows, BufWriter::new(&mut zip))?;
+    zip.finish()?.sync_all()
+}
+
+/// Counts the bytes that are written to it.
+struct Size(u64);
+
+impl Write for Size {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len() as u64;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn write_sheet(rows: impl BufRead, mut sheet: impl Write) -> io::Result<()> {
     // The heading stays in view, and columns are wide enough for a time.
     write!(
         sheet,
@@ -103,9 +125,7 @@ pub fn write(rows: impl BufRead, to: File) -> io::Result<()> {
         time = time.or_else(|| row.iter().position(|name| name == TIME));
     }
     sheet.write_all(b"</sheetData></worksheet>")?;
-    sheet.flush()?;
-    drop(sheet);
-    zip.finish()?.sync_all()
+    sheet.flush()
 }
 
 fn write_cell(sheet: &mut impl Write, value: &Value, is_time: bool) -> io::Result<()> {
@@ -131,6 +151,7 @@ fn escaped(text: &str) -> String {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),
             '>' => escaped.push_str("&gt;"),
+            '\r' => escaped.push_str("&#13;"),
             '\t' | '\n' => escaped.push(letter),
             '\0'..' ' | '\u{fffe}' | '\u{ffff}' => escaped.push_str(&format!("_x{:04X}_", u32::from(letter))),
             '_' if is_escape(&text.as_bytes()[at..]) => escaped.push_str("_x005F_"),
@@ -211,7 +232,7 @@ mod tests {
             "4006381333931000001",
             4006381333931000001_u64,
             true,
-            "a\u{7}<&>_x0007_ b",
+            "a\u{7}<&>_x0007_\r b",
             null,
             [1]
         ]);
@@ -222,14 +243,19 @@ mod tests {
         }
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.xlsx");
-        write(rows.as_slice(), File::create(&path).unwrap()).unwrap();
+        write(Cursor::new(&rows), File::create(&path).unwrap()).unwrap();
         let bytes = std::fs::read(&path).unwrap();
+        let mut zip = zip::ZipArchive::new(Cursor::new(&bytes)).unwrap();
+        for index in 0..zip.len() {
+            let header = usize::try_from(zip.by_index(index).unwrap().header_start()).unwrap();
+            assert_ne!(bytes[header + 18..][..4], [0xff; 4], "the size of a part says Zip64");
+        }
         let (looked, _) =
             look(&mut Cursor::new(&bytes), "t", Format::Workbook(Book::Xlsx), &Options::default()).unwrap();
         let records: Vec<Value> = looked.records(Cursor::new(bytes)).map(|record| record.unwrap().value).collect();
         let expected = json!({
             "created": "2026-12-21T10:07:42.186", "sku": "00123", "f": "=1+1", "price": 27.18,
-            "ean": "4006381333931000001", "long": "4006381333931000001", "open": true, "odd": "a\u{7}<&>_x0007_ b",
+            "ean": "4006381333931000001", "long": "4006381333931000001", "open": true, "odd": "a\u{7}<&>_x0007_\r b",
             "none": "", "list": "[1]",
         });
         assert_eq!(records, [expected]);

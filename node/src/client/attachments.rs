@@ -1,8 +1,10 @@
 //! Files that belong to private records: read before they are signed for, sent to a node, and fetched from one.
 
 use std::{
+    ffi::OsStr,
     fs::File,
     io::{self, Read, Write as _},
+    os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
 };
 
@@ -28,6 +30,29 @@ pub struct Attached {
 }
 
 impl Attached {
+    /// Reads the files that `--attach` names. Commas separate them, unless only the whole is the name of a file.
+    pub fn read_all(lists: &[PathBuf]) -> Result<Vec<Self>, ClientError> {
+        let mut attached = Vec::new();
+        for list in lists {
+            let parts = list.as_os_str().as_bytes().split(|byte| *byte == b',');
+            let parts: Vec<&Path> = parts.map(|part| Path::new(OsStr::from_bytes(part))).collect();
+            let paths = match parts.iter().find(|part| parts.len() > 1 && !part.exists()) {
+                None => parts,
+                Some(_) if list.exists() => vec![list.as_path()],
+                Some(missing) => {
+                    return Err(ClientError::Usage(format!(
+                        "--attach: there is no file {missing:?}, nor {list:?}; commas separate files, so give a file with \
+                         a comma in its name an --attach of its own"
+                    )));
+                }
+            };
+            for path in paths {
+                attached.push(Self::read(path)?);
+            }
+        }
+        Ok(attached)
+    }
+
     /// Reads a whole file, for its size and digest.
     pub fn read(path: &Path) -> Result<Self, ClientError> {
         let unreadable = |reason| ClientError::Unreadable { path: path.into(), reason };
@@ -125,5 +150,23 @@ impl NodeClient {
             return Err(self.unexpected("an attachment that is not the one in the record"));
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commas_separate_attachments_unless_they_are_in_a_name() {
+        let directory = tempfile::tempdir().unwrap();
+        let [a, b, comma] = ["a", "b", "Invoice 17, final.txt"].map(|name| directory.path().join(name));
+        [&a, &b, &comma].iter().for_each(|path| std::fs::write(path, "text").unwrap());
+        let list = |one: &Path, other: &Path| PathBuf::from(format!("{},{}", one.display(), other.display()));
+        let attached = Attached::read_all(&[list(&a, &b), comma.clone()]).unwrap();
+        let names: Vec<&str> = attached.iter().map(|one| one.attachment.name.as_str()).collect();
+        assert_eq!(names, ["a", "b", "Invoice 17, final.txt"]);
+        let said = Attached::read_all(&[list(&a, &comma)]).unwrap_err().to_string();
+        assert!(said.ends_with("a comma in its name an --attach of its own"), "{said}");
     }
 }

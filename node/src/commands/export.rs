@@ -1,11 +1,14 @@
 //! `minidlt export`: writes a chain, or a part of it, to a file for other programs.
 
-use std::{convert::Infallible, io::Write as _, path::PathBuf};
+use std::{io::Write as _, path::PathBuf};
 
 use minidlt_protocol::types::{Height, Timestamp};
 use thiserror::Error;
 
-use super::Failure;
+use super::{
+    Failure,
+    names::{Names, trimmed},
+};
 use crate::{
     client::{
         ClientError, NodeClient,
@@ -49,8 +52,8 @@ pub struct ExportCommand {
     until: Option<Timestamp>,
     /// Write these fields of records as columns of CSV, by name or as a path with dots [default: one column, content,
     /// with each record as JSON]
-    #[arg(long, value_name = "FIELD,…", value_delimiter = ',', value_parser = field)]
-    columns: Vec<String>,
+    #[arg(long, value_name = "FIELD,…", value_parser = trimmed)]
+    columns: Vec<Names>,
     /// Leave out private records that the node cannot show, and name them; they may be lost for good
     #[arg(long)]
     without_lost: bool,
@@ -89,7 +92,7 @@ impl ExportCommand {
                 head: status.height,
                 what: self.what,
                 format: self.format,
-                fields: self.columns,
+                fields: self.columns.concat(),
                 from: since.unwrap_or(Height::new(self.from)),
                 to: until.or(self.to.map(Height::new)),
                 until: self.until,
@@ -114,7 +117,8 @@ impl ExportCommand {
         if !empty.is_empty() {
             let fields = empty.join(", ");
             say::warn(format_args!(
-                "--columns: no exported record has a value for {fields}; write names as the records do, also their capitals"
+                "--columns: no exported record has a value for {fields}; write names as the records do, also their capitals, \
+                 and a comma in a name as \\,"
             ));
         }
         Ok(())
@@ -147,11 +151,6 @@ async fn blocks_between(
         return Err(ClientError::Usage("there is no block between these times".into()).into());
     }
     Ok((since.map(|_| first), until.map(|_| last).filter(|last| *last < head)))
-}
-
-/// The name of a field, without the spaces around it.
-pub(super) fn field(text: &str) -> Result<String, Infallible> {
-    Ok(text.trim().to_owned())
 }
 
 #[cfg(test)]
@@ -195,8 +194,11 @@ mod tests {
 
     #[test]
     fn spaces_around_names_of_columns_are_removed() {
-        let words = ["it", "records", "--as", "x", "--out", "x", "--columns", "Preis, unit price ,Menge"];
+        let words = ["it", "records", "--as", "x", "--out", "x", "--columns", r"Preis\, EUR, unit price ,Menge"];
         let given = ExportCommand::augment_args(clap::Command::new("it")).get_matches_from(words);
-        assert_eq!(ExportCommand::from_arg_matches(&given).unwrap().columns, ["Preis", "unit price", "Menge"]);
+        assert_eq!(
+            ExportCommand::from_arg_matches(&given).unwrap().columns.concat(),
+            ["Preis, EUR", "unit price", "Menge"]
+        );
     }
 }

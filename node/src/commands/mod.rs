@@ -34,6 +34,7 @@ mod keygen;
 mod look;
 mod manual;
 mod member;
+mod names;
 mod node;
 mod organisation;
 mod policy;

@@ -6,6 +6,7 @@ use std::{collections::BTreeMap, path::Path};
 use minidlt_protocol::limits::MAX_TRANSACTION_BYTES;
 use minidlt_records::{Decimal, Kind, Options, text};
 
+use super::names::{Names, trimmed};
 use crate::{
     client::{
         ClientError,
@@ -31,18 +32,21 @@ pub struct Reading {
     /// Read this sign in a table as the decimal separator: point or comma [default: detected]
     #[arg(long, value_name = "SIGN")]
     decimal: Option<Decimal>,
-    /// Read these lines of a table, from its heading to its last row, such as 3-562 or 3-
+    /// Read these lines of a table, from its heading (with --names, its first record) to its last row, such as 3-562 or 3-
     #[arg(long, value_name = "FIRST-LAST", value_parser = rows)]
     rows: Option<Rows>,
-    /// Read this sheet of a workbook [default: the only one that is not empty]
+    /// Give the columns of a table these names, in place of a heading; a comma in a name is written \,
+    #[arg(long, value_name = "NAME,…", value_parser = trimmed)]
+    names: Vec<Names>,
+    /// Read this sheet of a workbook [default: the only visible one that is not empty]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
     /// Read these columns of a table as text, whatever they look like
-    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
-    text: Vec<String>,
+    #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
+    text: Vec<Names>,
     /// Read these columns of a table as numbers, also if they are written as 1,234.50 or 007
-    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
-    number: Vec<String>,
+    #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
+    number: Vec<Names>,
 }
 
 type Encoding = &'static text::Encoding;
@@ -51,7 +55,8 @@ type Rows = (u64, Option<u64>);
 impl Reading {
     /// The options, with the types that a schema gives to fields.
     pub fn options(&self, schema: BTreeMap<String, Kind>) -> Result<Options, ClientError> {
-        if let Some(both) = self.text.iter().find(|name| self.number.contains(name)) {
+        let (text, number) = (self.text.concat(), self.number.concat());
+        if let Some(both) = text.iter().find(|name| number.contains(name)) {
             return Err(ClientError::Usage(format!("column {both:?} is named by --text and by --number; say which")));
         }
         let of = |names: &[String], kind| names.iter().map(move |name| (name.clone(), kind)).collect::<Vec<_>>();
@@ -60,8 +65,9 @@ impl Reading {
             separator: self.separator,
             decimal: self.decimal,
             rows: self.rows,
+            names: self.names.concat(),
             sheet: self.sheet.clone(),
-            kinds: of(&self.text, Kind::Text).into_iter().chain(of(&self.number, Kind::Number)).collect(),
+            kinds: of(&text, Kind::Text).into_iter().chain(of(&number, Kind::Number)).collect(),
             schema,
         })
     }
@@ -120,7 +126,7 @@ fn rows(text: &str) -> Result<Rows, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, ""));
     let line = |text: &str| text.parse::<u64>().ok().filter(|line| *line > 0).ok_or_else(expected);
     let (first, last) = (line(first)?, if last.is_empty() { None } else { Some(line(last)?) });
-    if last.is_none_or(|last| last > first) { Ok((first, last)) } else { Err(expected()) }
+    if last.is_none_or(|last| last >= first) { Ok((first, last)) } else { Err(expected()) }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     types::Hash,
 };
 
-use super::{Failure, fetching::Fetching};
+use super::{Failure, fetching::Fetching, names};
 use crate::{
     client::{
         ClientError,
@@ -27,8 +27,8 @@ pub struct ReceiptCommand {
     #[arg(value_name = "ID")]
     id: Hash,
     /// Add these fields of the transaction's private record, and the proof of them; the others stay secret
-    #[arg(long, value_name = "FIELD,…", value_delimiter = ',')]
-    disclose: Vec<String>,
+    #[arg(long, value_name = "FIELD,…", value_parser = names::exact)]
+    disclose: Vec<names::Names>,
     /// Wait this long for the block after the transaction's, without which there is no receipt
     #[arg(long, default_value = "10s", value_parser = parse_duration)]
     timeout: Duration,
@@ -43,7 +43,7 @@ impl ReceiptCommand {
                 return Ok(receipt);
             }
             let content = node.private(&self.id).await?.content;
-            let disclosed = disclose(&receipt, &content, &self.disclose, genesis);
+            let disclosed = disclose(&receipt, &content, &self.disclose.concat(), genesis);
             disclosed.map_err(|error| ClientError::Usage(format!("--disclose: {error}")))
         })
     }

@@ -26,6 +26,7 @@ use thiserror::Error;
 use super::{
     Failure,
     change::next_step,
+    names,
     proposals::propose,
     reading::{Reading, check, look},
 };
@@ -83,8 +84,8 @@ pub struct Submit {
     #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"])]
     propose: bool,
     /// Replace these fields by salted hashes before they leave this machine
-    #[arg(long, value_name = "FIELD,…", value_delimiter = ',')]
-    hash: Vec<String>,
+    #[arg(long, value_name = "FIELD,…", value_parser = names::exact)]
+    hash: Vec<names::Names>,
     /// Keep the salts and values behind the hashes in this file [default: FILE.openings.jsonl]
     #[arg(long, value_name = "FILE", requires = "hash")]
     openings: Option<PathBuf>,
@@ -93,7 +94,7 @@ pub struct Submit {
     #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', conflicts_with_all = ["records_per_transaction", "propose"])]
     private_to: Vec<Name>,
     /// Attach this file to the private record; the input must hold one record
-    #[arg(long, value_name = "FILE,…", value_delimiter = ',', requires = "private_to", conflicts_with = "out")]
+    #[arg(long, value_name = "FILE,…", requires = "private_to", conflicts_with = "out")]
     attach: Vec<PathBuf>,
     /// Have private records destroyed after this time, such as 90d or 12h
     #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for)]
@@ -184,7 +185,7 @@ impl Submit {
         // Errors in the input are reported before a node is asked. This also comes before signals are caught, because a
         // pipe may take long, and Ctrl-C must still end it.
         let input = records::open(&self.file, self.reading.format)?;
-        let attached = self.attach.iter().map(|path| Attached::read(path)).collect::<Result<Vec<_>, _>>()?;
+        let attached = Attached::read_all(&self.attach)?;
         let Some((records, mut seen)) = self.look(input, &session, &attached).await? else { return Ok(()) };
         let excused = seen.as_mut().map(|seen| std::mem::take(&mut seen.excused)).unwrap_or_default();
         let (signer, network, author) =
@@ -319,7 +320,7 @@ impl Submit {
             if signs_anew { None } else { signed_before(&self.file, &session.user.network, openings.as_deref()) };
         let wanted = Wanted {
             schema: schema.as_ref(),
-            hashed: &self.hash,
+            hashed: &self.hash.concat(),
             bytes,
             is_private: !self.private_to.is_empty(),
             attachments: &attachments,
@@ -352,7 +353,7 @@ impl Submit {
         let of =
             |digest: &Hash| Hash::from_bytes(sha256(format!("{} {} {digest}", user.network, user.identity).as_bytes()));
         let record_type = self.record_type.as_ref().map(ToString::to_string).unwrap_or_default();
-        let mut options = format!("{record_type} {} {}", self.records_per_transaction, self.hash.join(","));
+        let mut options = format!("{record_type} {} {}", self.records_per_transaction, self.hash.concat().join(","));
         if !self.private_to.is_empty() {
             let holders = self.holders(&user.identity).iter().map(ToString::to_string).collect::<Vec<_>>();
             options.push_str(&format!(" private to {} for {:?}", holders.join(","), self.keep_for));
@@ -478,7 +479,7 @@ impl Submit {
         }
         let path = self.openings();
         say::note(format_args!("salts and values behind the hashes go to {}; keep it safe and secret", path.display()));
-        Hider::new(self.hash.clone(), &path).map(Some)
+        Hider::new(self.hash.concat(), &path).map(Some)
     }
 }
 

@@ -88,8 +88,8 @@ pub struct Transactions {
     format: Format,
     /// Write these fields of records as columns, by name or as a path with dots [default: one column, content, with each
     /// record as JSON]
-    #[arg(long, value_name = "FIELD,…", value_delimiter = ',', requires = "out", value_parser = super::export::field)]
-    columns: Vec<String>,
+    #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = super::names::trimmed)]
+    columns: Vec<super::names::Names>,
 }
 
 #[derive(Debug, Error)]
@@ -142,7 +142,7 @@ impl Transactions {
             say::note(format_args!("{} is a node of {other}: it finds no private records of {own}", node.url()));
         }
         let mut file = match &self.out {
-            Some(out) => Some(FoundRecords::begin(out, self.format, self.columns.clone())?),
+            Some(out) => Some(FoundRecords::begin(out, self.format, self.columns.concat())?),
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });

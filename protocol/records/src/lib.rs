@@ -6,6 +6,7 @@
 
 pub mod exact;
 mod json;
+pub mod names;
 mod table;
 pub mod text;
 
@@ -20,7 +21,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 pub use self::table::{Book, Decimal, Kind, Options, kinds_of_schema};
-use self::text::Decoded;
+use self::{names::typed, text::Decoded};
 
 /// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make its text long.
 pub const MAX_VALUE_BYTES: usize = 1 << 20;
@@ -102,7 +103,11 @@ pub enum Note {
         line: u64,
         cell: String,
     },
-    /// The last record may be a total.
+    /// The first record of a table whose columns the user named may be a heading.
+    FirstRecord {
+        line: u64,
+    },
+    /// A record may be a total.
     Total {
         line: u64,
         cell: String,
@@ -121,6 +126,23 @@ pub enum Note {
         cell: String,
         decider: String,
     },
+    HiddenRows {
+        line: u64,
+        more: usize,
+    },
+    HiddenColumn {
+        column: String,
+    },
+    /// The results of formulas may not be those that a spreadsheet program would compute.
+    Formula {
+        line: u64,
+    },
+}
+
+impl Note {
+    /// Opening and saving is not enough: LibreOffice keeps the results that it finds.
+    const RECALCULATE: &str = "open the file in a spreadsheet program, have it recalculate all (Excel: Ctrl+Alt+F9, \
+                               LibreOffice: Ctrl+Shift+F9), and save it";
 }
 
 impl fmt::Display for Note {
@@ -131,19 +153,25 @@ impl fmt::Display for Note {
             }
             Self::Title { line, cell } => write!(f, "line {line} is passed over as a title: {cell:?}"),
             Self::Heading { line, cell } => {
-                write!(f, "line {line} is taken as the heading, with {cell:?} as a name; is the heading missing?")
+                write!(
+                    f,
+                    "line {line} is taken as the heading, with {cell:?} as a name; is the heading missing? Then say --names NAME,…"
+                )
+            }
+            Self::FirstRecord { line } => {
+                write!(f, "line {line} is taken as a record; if it is a heading, say --rows {}-", line + 1)
             }
             Self::Total { line, cell } => {
                 write!(
                     f,
-                    "line {line} is taken as a record, though it has the sum of those above; if {cell:?} is a total, say --rows"
+                    "line {line} is taken as a record; if {cell:?} is a total or a note, remove it, or say --rows"
                 )
             }
             Self::Text { column, line, cell, why } => {
                 write!(
                     f,
                     "column {column:?} is text, as line {line} has {cell:?}{why}; --number {} says otherwise",
-                    typed(column)
+                    typed(&[column])
                 )
             }
             Self::Fraction { column, line, cell, decider } => {
@@ -153,14 +181,25 @@ impl fmt::Display for Note {
                      --decimal comma reads it as a whole number"
                 )
             }
+            Self::HiddenRows { line, more: 0 } => {
+                write!(f, "line {line} is hidden, but is read like all others; delete it if it is not to be submitted")
+            }
+            Self::HiddenRows { line, more } => write!(
+                f,
+                "line {line} and {more} more are hidden, but are read like all others; delete them if they are not to be \
+                 submitted"
+            ),
+            Self::HiddenColumn { column } => {
+                write!(
+                    f,
+                    "column {column:?} is hidden, but is read like all others; delete it if it is not to be submitted"
+                )
+            }
+            Self::Formula { line } => {
+                write!(f, "formulas, as in line {line}, may not have been computed; to be sure, {}", Self::RECALCULATE)
+            }
         }
     }
-}
-
-/// A column's name as it is typed in a shell.
-fn typed(column: &str) -> String {
-    let is_plain = column.chars().all(|letter| letter.is_alphanumeric() || "_-.".contains(letter));
-    if is_plain { column.to_owned() } else { format!("'{}'", column.replace('\'', r"'\''")) }
 }
 
 /// Most refused records that are listed.
@@ -203,8 +242,6 @@ pub enum RecordError {
     Several { file: String, faults: Faults },
     #[error("{file}: {what}")]
     Unclear { file: String, what: String },
-    #[error("{file}: the heading names {name:?} twice, so one column would be lost; rename one")]
-    RepeatedColumn { file: String, name: String },
 }
 
 impl RecordError {

@@ -12,8 +12,10 @@ pub struct Reading {
     encoding: Option<String>,
     separator: Option<char>,
     decimal: Option<String>,
-    /// The line of the heading and, if given, of the last row.
+    /// The line of the first row and, if given, of the last.
     rows: Option<(u64, Option<u64>)>,
+    /// The names of the columns, in place of a heading.
+    names: Vec<String>,
     sheet: Option<String>,
     /// Columns that are text.
     text: Vec<String>,
@@ -33,6 +35,7 @@ impl Reading {
             separator: separator.transpose()?,
             decimal: self.decimal.map(|sign| sign.parse()).transpose()?,
             rows: self.rows,
+            names: self.names,
             sheet: self.sheet,
             kinds: of(self.text, Kind::Text).chain(of(self.number, Kind::Number)).collect(),
             schema,

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{
     Cell,
+    heading::pattern,
     number::{self, Decimal, Digits},
 };
 use crate::Note;
@@ -13,6 +14,10 @@ use crate::Note;
 /// Most numbers whose form is remembered, to find `3.1` and `3.10` in one column. Columns of versions and clauses have
 /// fewer values. Columns of measurements may have more, but need no such check.
 const MAX_SPELLINGS: usize = 1 << 20;
+/// The relative difference up to which a number counts as a sum, because printed sums are rounded.
+const SUM_TOLERANCE: f64 = 1e-6;
+/// The first cells of a column, so many, tell whether the row above them is like them.
+const COMPARED_WITH_HEADING: u64 = 100;
 
 /// The type of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -129,6 +134,15 @@ struct Reading {
     is_clear: bool,
     /// The first cell that, if it is a number, has this sign before its fraction: `41,20`, `1 234,50`.
     sign: Option<Seen>,
+    /// The sum of its numbers and amounts, to recognise a total below them.
+    sum: f64,
+}
+
+impl Reading {
+    /// Adds what is no plain number, if it `seems` one. Identifiers such as `007` do not, and no total sums them up.
+    fn add_amount(&mut self, text: &str, decimal: Decimal, seems: bool) {
+        self.sum += seems.then(|| amount_in(text, decimal)).flatten().unwrap_or_default();
+    }
 }
 
 /// What the survey has found out about a column.
@@ -139,16 +153,24 @@ pub struct Evidence {
     booleans: u64,
     /// Cells that look like numbers only to people.
     seeming: u64,
-    days: u64,
+    first: Likeness,
     pub filled: u64,
     /// The first cell that repeats a number in another form, such as `3.10` after `3.1`.
     respelled: Option<Seen>,
     /// The first cell that makes it a list of clauses or versions: `3.10` beside `3.9`.
     listed: Option<Seen>,
-    /// The sum of its numbers, to recognise a total below them.
-    pub sum: f64,
     /// Whether a cell is the name of the column. Then the heading may be a record.
     pub repeats_its_name: bool,
+}
+
+/// How many of the first cells of a column are of each sort.
+#[derive(Debug, Default)]
+struct Likeness {
+    dates: u64,
+    /// Numbers, however they are written.
+    amounts: u64,
+    /// Cells with the pattern of the column's name, if that has a digit.
+    patterned: u64,
 }
 
 /// The number of decimal places with which each number of a column was written first.
@@ -170,17 +192,25 @@ impl Spellings {
 }
 
 impl Evidence {
-    pub fn see(&mut self, cell: &Cell, line: u64, at: usize, spellings: &mut Spellings) {
+    pub fn see(&mut self, cell: &Cell, name: &str, line: u64, at: usize, spellings: &mut Spellings) {
         if cell.is_blank() {
             return;
         }
         self.filled += 1;
-        self.days += u64::from(cell.is_day());
+        self.repeats_its_name |= matches!(cell, Cell::Spelled(text) if text.trim() == name);
+        if self.filled <= COMPARED_WITH_HEADING {
+            let text = cell.text();
+            self.first.dates += u64::from(cell.is_date());
+            self.first.amounts += u64::from(Digits::of(text.trim()).is_some() || number::seems(text.trim()));
+            self.first.patterned +=
+                u64::from(pattern(name).any(|sign| sign == '9') && pattern(name).eq(pattern(&text)));
+        }
         match cell {
             Cell::Number(number) => {
-                self.sum += number.as_f64().unwrap_or_default();
-                self.point.numbers += 1;
-                self.comma.numbers += 1;
+                for reading in [&mut self.point, &mut self.comma] {
+                    reading.numbers += 1;
+                    reading.sum += number.as_f64().unwrap_or_default();
+                }
             }
             Cell::Spelled(text) => self.see_text(text, line, at, spellings),
             Cell::Text(_) | Cell::Bool(_) => {
@@ -193,26 +223,32 @@ impl Evidence {
     fn see_text(&mut self, text: &str, line: u64, at: usize, spellings: &mut Spellings) {
         let seen = || Seen { line, text: text.into() };
         let trimmed = text.trim();
-        self.seeming += u64::from(number::seems(trimmed));
+        let seems = number::seems(trimmed);
+        self.seeming += u64::from(seems);
         if let Some(sign) = number::sign_of(trimmed) {
             self.reading_mut(sign).sign.get_or_insert_with(seen);
         }
-        let Some(digits) = Digits::of(trimmed) else { return self.see_other(text, line) };
+        let Some(digits) = Digits::of(trimmed) else {
+            self.point.add_amount(trimmed, Decimal::Point, seems);
+            self.comma.add_amount(trimmed, Decimal::Comma, seems);
+            return self.see_other(text, line);
+        };
         let mut value = None;
         for (decimal, reading) in [(Decimal::Point, &mut self.point), (Decimal::Comma, &mut self.comma)] {
             let Some(number) = number::plain(trimmed, decimal) else {
                 reading.other.get_or_insert_with(seen);
+                reading.add_amount(trimmed, decimal, seems);
                 continue;
             };
             reading.numbers += 1;
             value = number.as_f64();
+            reading.sum += value.unwrap_or_default();
             if digits.decimal().is_some() {
                 reading.fraction.get_or_insert_with(seen);
                 reading.is_clear |= !digits.may_be_grouped();
             }
         }
         let Some(value) = value else { return };
-        self.sum += value;
         if self.respelled.is_none() && spellings.differs(at, value, digits.places()) {
             self.respelled = Some(seen());
         }
@@ -227,10 +263,43 @@ impl Evidence {
         }
     }
 
-    /// Whether all its values are dates (`days`) or all are numbers.
-    pub fn is_like(&self, days: bool) -> bool {
-        let numbers = self.point.numbers.max(self.comma.numbers);
-        self.filled > 0 && self.filled == if days { self.days } else { numbers }
+    /// Whether the sum of the column is this many times the number in a cell.
+    pub fn has_sum(&self, cell: &Cell, times: f64) -> bool {
+        [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| {
+            let value =
+                if let Cell::Number(number) = cell { number.as_f64() } else { amount_in(&cell.text(), decimal) };
+            let is_near = |value: f64| (times * value - self.reading(decimal).sum).abs() <= SUM_TOLERANCE * value.abs();
+            // With the other sign, the column has no numbers, or other ones.
+            self.reading(decimal.other()).sign.is_none() && value.is_some_and(|value| value != 0.0 && is_near(value))
+        })
+    }
+
+    pub fn has_only_numbers(&self) -> bool {
+        self.filled > 0 && self.filled == self.point.numbers.max(self.comma.numbers)
+    }
+
+    /// Among dates, there may be a `pending`, or the label of a total.
+    pub fn has_mostly_dates(&self) -> bool {
+        2 * self.first.dates > self.filled.min(COMPARED_WITH_HEADING)
+    }
+
+    /// Whether they are numbers, but not all plain ones.
+    pub fn has_only_amounts(&self) -> bool {
+        self.are_all_first(self.first.amounts) && (self.seeming > 0 || !self.has_only_numbers())
+    }
+
+    pub fn has_only_its_pattern(&self) -> bool {
+        self.are_all_first(self.first.patterned)
+    }
+
+    /// Whether all its first cells but one are dates or numbers.
+    pub fn has_one_stranger(&self) -> bool {
+        let values = self.first.dates + self.first.amounts;
+        values > 0 && self.are_all_first(values + 1)
+    }
+
+    fn are_all_first(&self, count: u64) -> bool {
+        count > 0 && count == self.filled.min(COMPARED_WITH_HEADING)
     }
 
     /// Whether all its values look like numbers, and those with one meaning have this decimal sign.
@@ -289,6 +358,10 @@ impl Evidence {
             .map(|(seen, why)| Note::Text { column: name.into(), line: seen.line, cell: seen.text.clone(), why });
         (column, note)
     }
+}
+
+fn amount_in(text: &str, decimal: Decimal) -> Option<f64> {
+    number::known(text, Some(decimal))?.as_f64()
 }
 
 #[cfg(test)]

@@ -10,11 +10,13 @@
 //! in memory.
 
 mod columns;
+mod heading;
 mod number;
 mod quotes;
 mod separated;
-mod sheet;
 mod survey;
+mod total;
+mod workbook;
 
 use std::{
     collections::BTreeMap,
@@ -29,13 +31,13 @@ use self::{
     columns::Column,
     quotes::QuoteError,
     separated::{Dialect, Rows},
-    sheet::Sheet,
     survey::survey,
+    workbook::Sheet,
 };
 pub use self::{
     columns::{Kind, kinds_of_schema},
     number::Decimal,
-    sheet::Book,
+    workbook::Book,
 };
 use crate::{Note, Place, Record, RecordError, RefusedCell, Sifted, SiftedRecords, text};
 
@@ -45,8 +47,10 @@ pub struct Options {
     pub encoding: Option<&'static encoding_rs::Encoding>,
     pub separator: Option<u8>,
     pub decimal: Option<Decimal>,
-    /// The line of the heading and, if given, of the last row.
+    /// The line of the first row and, if given, of the last. The first is the heading, unless there are `names`.
     pub rows: Option<(u64, Option<u64>)>,
+    /// The names of the columns, in place of a heading.
+    pub names: Vec<String>,
     pub sheet: Option<String>,
     /// The types of columns by name. Each of these columns must exist.
     pub kinds: BTreeMap<String, Kind>,
@@ -75,6 +79,12 @@ impl Cell {
         matches!(self, Self::Spelled(text) | Self::Text(text) if text.trim().is_empty())
     }
 
+    /// Whether it is a date or a time in any usual notation.
+    pub fn is_date(&self) -> bool {
+        matches!(self, Self::Spelled(text) | Self::Text(text) if heading::is_date(text))
+    }
+
+    /// Whether it is a date such as `2026-03-02`.
     pub fn is_day(&self) -> bool {
         let (Self::Spelled(text) | Self::Text(text)) = self else { return false };
         let is_of_day =
@@ -101,6 +111,11 @@ pub struct Row {
 impl Row {
     pub fn is_blank(&self) -> bool {
         self.cells.iter().all(Cell::is_blank)
+    }
+
+    /// The text of the first cell that is not empty.
+    pub fn first_text(&self) -> String {
+        self.cells.iter().find(|cell| !cell.is_blank()).map(Cell::text).unwrap_or_default()
     }
 
     pub fn filled(&self) -> usize {
@@ -150,10 +165,11 @@ pub fn look_at_sheet(
     file: &str,
     options: &Options,
 ) -> Result<(super::Plan, Vec<Note>), RecordError> {
-    let sheet = Arc::new(Sheet::open(source, book, options.sheet.as_deref(), file)?);
+    let sheet = Arc::new(workbook::open(source, book, options.sheet.as_deref(), file)?);
     let after = |last: Option<u64>| last.map_or(u64::MAX, |last| last.saturating_add(1));
     let lines = options.rows.map_or(0..u64::MAX, |(first, last)| first..after(last));
-    let (layout, notes) = survey(Sheet::rows(&sheet, lines), file, options, None)?;
+    let (layout, mut notes) = survey(Sheet::rows(&sheet, lines), file, options, None)?;
+    notes.extend(sheet.notes(&layout));
     Ok((super::Plan::Table(Plan { rows: Source::Sheet(sheet), layout: Arc::new(layout) }), notes))
 }
 

@@ -5,14 +5,14 @@ use std::collections::{BTreeSet, VecDeque};
 use super::{
     Cell, Layout, Options, Row,
     columns::{Column, Evidence, Kind, Seen, Spellings},
-    number::{self, Decimal, Digits},
+    heading::{check_first_record, check_heading, is_name, is_second_heading, proposed_names},
+    number::Decimal,
+    total,
 };
-use crate::{Faults, Note, Place, RecordError, typed};
+use crate::{Faults, Note, Place, RecordError, names::typed};
 
 /// Most rows above the heading that can be titles, and most rows at the end that can be totals or notes.
 const LOOKED_AT_FOR_TITLES: usize = 16;
-/// The relative difference up to which a number counts as a sum, because printed sums are rounded.
-const SUM_TOLERANCE: f64 = 1e-6;
 
 /// `separator` is the one between the cells of a text. `None` for workbooks.
 pub fn survey(
@@ -21,17 +21,34 @@ pub fn survey(
     options: &Options,
     separator: Option<u8>,
 ) -> Result<(Layout, Vec<Note>), RecordError> {
-    let mut survey = Survey { file, options, separator, notes: Vec::new(), names: Vec::new(), evidence: Vec::new() };
-    let from = options.rows.map_or(0, |(heading, _)| heading);
+    let mut survey = Survey::new(file, options, separator);
+    let from = options.rows.map_or(0, |(first, _)| first);
     let mut rows = rows.filter(|row| row.as_ref().map_or(true, |row| row.line >= from && !row.is_blank()));
     let mut first = rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<Row>, _>>()?;
-    let Some(heading) = survey.heading(&mut first)? else {
+    let has_heading = options.names.is_empty();
+    let Some(top) = (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() }) else {
         return Ok((Layout { lines: 0..0, columns: Vec::new() }, survey.notes));
     };
-    survey.take_heading(&heading)?;
-    let last = survey.take_rows(first.into_iter().map(Ok).chain(rows), &heading)?;
+    let names = if has_heading { top.cells.iter().map(Cell::text).collect() } else { options.names.clone() };
+    survey.names = names.iter().map(|name| name.trim().to_owned()).collect();
+    survey.evidence = names.iter().map(|_| Evidence::default()).collect();
+    let below = first.front().filter(|_| has_heading && options.rows.is_none()).cloned();
+    let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
+    survey.check_rows(&top, below, &end)?;
     let columns = survey.decide()?;
-    Ok((Layout { lines: heading.line + 1..last + 1, columns }, survey.notes))
+    Ok((Layout { lines: top.line + u64::from(has_heading)..end.line + 1, columns }, survey.notes))
+}
+
+/// The end of a table.
+#[derive(Default)]
+struct End {
+    /// The line of the last row.
+    line: u64,
+    /// Rows at the end that have no value in a column where all rows above have one. They may be totals or notes.
+    trailing: Vec<Row>,
+    /// The last row above these, and the number of rows up to it.
+    last: Option<Row>,
+    count: u64,
 }
 
 /// A fraction in a column.
@@ -49,9 +66,19 @@ struct Survey<'a> {
     notes: Vec<Note>,
     names: Vec<String>,
     evidence: Vec<Evidence>,
+    spellings: Spellings,
+    /// The first cell in a column without a name.
+    nameless: Option<Seen>,
+    /// The last row with the label of a total, and whether it has the sum of those above.
+    labelled: Option<(Row, bool)>,
 }
 
-impl Survey<'_> {
+impl<'a> Survey<'a> {
+    fn new(file: &'a str, options: &'a Options, separator: Option<u8>) -> Self {
+        let (notes, names, evidence, spellings) = Default::default();
+        Self { file, options, separator, notes, names, evidence, spellings, nameless: None, labelled: None }
+    }
+
     fn unclear(&self, what: String) -> RecordError {
         RecordError::Unclear { file: self.file.into(), what }
     }
@@ -64,8 +91,7 @@ impl Survey<'_> {
     fn heading(&mut self, first: &mut VecDeque<Row>) -> Result<Option<Row>, RecordError> {
         let titles = if self.options.rows.is_some() { 0 } else { self.titles(first.make_contiguous())? };
         for title in first.drain(..titles) {
-            let cell = title.cells.iter().find(|cell| !cell.is_blank()).map(Cell::text).unwrap_or_default();
-            self.notes.push(Note::Title { line: title.line, cell });
+            self.notes.push(Note::Title { line: title.line, cell: title.first_text() });
         }
         let heading = first.pop_front();
         match (self.options.rows, &heading) {
@@ -100,88 +126,124 @@ impl Survey<'_> {
         Err(self.at_line(last.line, format!("{what} {}-{column}", next.line)))
     }
 
-    fn take_heading(&mut self, heading: &Row) -> Result<(), RecordError> {
-        self.names = heading.cells.iter().map(|cell| cell.text().trim().to_owned()).collect();
-        let mut seen = BTreeSet::new();
-        if let Some(name) = self.names.iter().find(|name| !name.is_empty() && !seen.insert(name.as_str())) {
-            return Err(RecordError::RepeatedColumn { file: self.file.into(), name: name.clone() });
-        }
-        self.evidence = self.names.iter().map(|_| Evidence::default()).collect();
-        Ok(())
-    }
-
-    /// Surveys all rows below the heading. Returns the line of the last one.
-    fn take_rows(
-        &mut self,
-        rows: impl Iterator<Item = Result<Row, RecordError>>,
-        heading: &Row,
-    ) -> Result<u64, RecordError> {
-        let end = self.options.rows.and_then(|(_, last)| last).unwrap_or(u64::MAX);
-        let (mut count, mut spellings, mut faults) = (0, Spellings::default(), Faults::default());
-        // Rows at the end that have no value in a column where all rows above have one. They may be totals or notes.
-        let (mut trailing, mut last, mut last_seen) = (Vec::new(), heading.line, None);
+    /// Surveys all rows below the heading, and returns those at their end.
+    fn take_rows(&mut self, rows: impl Iterator<Item = Result<Row, RecordError>>) -> Result<End, RecordError> {
+        let last_line = self.options.rows.and_then(|(_, last)| last).unwrap_or(u64::MAX);
+        let (mut end, mut faults) = (End::default(), Faults::default());
         for row in rows {
             let row = row?;
-            if row.line > end {
+            if row.line > last_line {
                 break;
             }
-            last = row.line;
+            end.line = row.line;
             if let Err(what) = self.check_width(&row) {
                 faults.add(Place::Line(row.line), what);
                 continue;
             }
-            let lacks = count > 1 && self.lacks(&row, count) && trailing.len() < LOOKED_AT_FOR_TITLES;
-            trailing.push(row);
+            let lacks = end.count > 1 && self.lacks(&row, end.count) && end.trailing.len() < LOOKED_AT_FOR_TITLES;
+            end.trailing.push(row);
             if !lacks {
-                count += trailing.len() as u64;
-                for row in trailing.drain(..) {
-                    self.see(&row, &mut spellings);
-                    last_seen = Some(row);
+                end.count += end.trailing.len() as u64;
+                for row in end.trailing.drain(..) {
+                    self.see(&row);
+                    end.last = Some(row);
                 }
             }
         }
-        faults.into_result(self.file)?;
+        faults.into_result(self.file).map(|()| end)
+    }
+
+    /// Refuses a table that would lose a row or a column, or get a record that is none. `top` is the heading or, with
+    /// `--names`, the first record. `below` is the row below a heading that was not given by `--rows`.
+    fn check_rows(&mut self, top: &Row, below: Option<Row>, end: &End) -> Result<(), RecordError> {
+        let footing = self.footing(end);
+        if self.options.rows.is_none() {
+            let checked = match self.options.names.is_empty() {
+                true => check_heading(top, &self.evidence),
+                false => check_first_record(top, &self.names, &self.evidence),
+            };
+            let note = checked.map_err(|what| self.at_line(top.line, what))?;
+            self.notes.extend(note);
+        }
+        self.check_names(top.line)?;
+        if let Some(Row { line, .. }) = below.filter(|row| is_second_heading(row, &self.evidence)) {
+            let what = "looks like a second heading, such as a row of units; remove it, or say";
+            let without = format!("--rows {}- {}", line + 1, proposed_names(&self.names, &self.evidence));
+            return Err(self.at_line(line, format!("{what} {without} without it, --rows {}- with it", top.line)));
+        }
+        if let Some(line) = footing {
+            let what = "looks like a total or a note below the table; remove it, or say which rows count:";
+            let rows = format!("--rows {0}-{1} without it, --rows {0}- with it", top.line, line - 1);
+            return Err(self.at_line(line, format!("{what} {rows}")));
+        }
+        Ok(())
+    }
+
+    /// Surveys the rows at the end. Returns the total or note among them, if there is one, and notes what may be a total.
+    fn footing(&mut self, end: &End) -> Option<u64> {
+        let likely =
+            end.last.as_ref().filter(|row| end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count));
         let mut footing = None;
-        for row in &trailing {
+        for row in &end.trailing {
             // A total also counts the last records, some of which may lack a value, too. So the last total counts.
-            if self.is_total(row) || (footing.is_none() && self.is_note(row)) {
+            if total::has_sum(row, &self.evidence) || (footing.is_none() && self.is_note(row)) {
                 footing = Some(row);
             }
-            self.see(row, &mut spellings);
+            self.see(row);
         }
-        if let Some(row) = footing.filter(|_| self.options.rows.is_none()) {
-            let (first, without) = (heading.line, row.line - 1);
-            let what = "looks like a total or a note below the table; remove it, or say which rows count:";
-            let rows = format!("--rows {first}-{without} without it, --rows {first}- with it");
-            return Err(self.at_line(row.line, format!("{what} {rows}")));
+        let is_at_end = |row: &Row| end.last.as_ref().is_some_and(|last| row.line >= last.line);
+        let (mut footing, mut doubtful) = (footing.cloned(), likely.cloned());
+        match self.labelled.take() {
+            Some((row, true)) if is_at_end(&row) => footing = Some(row),
+            Some((row, _)) if is_at_end(&row) || row.cells.iter().any(Cell::is_blank) => doubtful = Some(row),
+            _ => {}
         }
-        if trailing.is_empty() && self.options.rows.is_none() {
-            let total = last_seen.filter(|_| count > 2).and_then(|row| self.likely_total(&row, count));
-            self.notes.extend(total);
+        // Who says where the rows begin may not have looked at their end.
+        match self.options.rows {
+            Some((_, Some(_))) => return None,
+            Some((_, None)) => doubtful = footing.take().or(doubtful),
+            None => {}
         }
-        self.check_heading(heading)?;
-        Ok(last)
+        self.notes.extend(doubtful.map(|row| Note::Total { line: row.line, cell: row.first_text() }));
+        footing.map(|row| row.line)
     }
 
     fn check_width(&self, row: &Row) -> Result<(), String> {
         let (has, columns) = (row.cells.len(), self.names.len());
         let too_many = row.cells.iter().skip(columns).any(|cell| !cell.is_blank());
         let too_few = self.names.iter().skip(has).any(|name| !name.is_empty());
-        if too_many || too_few {
-            return Err(format!("{has} cells where the heading has {columns} columns"));
-        }
-        let nameless = row.cells.iter().zip(&self.names).find(|(cell, name)| name.is_empty() && !cell.is_blank());
-        nameless.map_or(Ok(()), |(cell, _)| {
-            let what =
-                "stands in a column without a name; name it in the heading, or, if that is further down, say --rows";
-            Err(format!("{:?} {what}", cell.text()))
-        })
+        let names = if self.options.names.is_empty() { "the heading" } else { "--names" };
+        if too_many || too_few { Err(format!("{has} cells where {names} has {columns} columns")) } else { Ok(()) }
     }
 
-    fn see(&mut self, row: &Row, spellings: &mut Spellings) {
+    /// Refuses columns that would be lost. `top` is the line of the first row.
+    fn check_names(&self, top: u64) -> Result<(), RecordError> {
+        let mut seen = BTreeSet::new();
+        let repeated = self.names.iter().find(|name| !name.is_empty() && !seen.insert(name.as_str()));
+        let (line, what) = match (repeated, &self.nameless) {
+            (Some(name), _) => (top, format!("two columns have the name {name:?}, so one would be lost")),
+            (None, Some(Seen { line, text })) => (*line, format!("{text:?} stands in a column without a name")),
+            (None, None) => return Ok(()),
+        };
+        let names = proposed_names(&self.names, &self.evidence);
+        if !self.options.names.is_empty() {
+            return Err(self.at_line(line, format!("{what}; give each a name of its own, such as {names}")));
+        }
+        let last = self.options.rows.and_then(|(_, last)| last).map(|last| last.to_string()).unwrap_or_default();
+        let what =
+            format!("{what}. If the heading is not line {top}, say --rows. Otherwise, name each column there, or say");
+        Err(self.at_line(line, format!("{what} --rows {}-{last} {names}", top + 1)))
+    }
+
+    fn see(&mut self, row: &Row) {
+        if total::has_label(row) {
+            self.labelled = Some((row.clone(), total::has_sum(row, &self.evidence)));
+        }
         for (at, ((evidence, name), cell)) in self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate() {
-            evidence.see(cell, row.line, at, spellings);
-            evidence.repeats_its_name |= !name.is_empty() && matches!(cell, Cell::Spelled(text) if text.trim() == name);
+            evidence.see(cell, name, row.line, at, &mut self.spellings);
+            if name.is_empty() && !cell.is_blank() {
+                self.nameless.get_or_insert_with(|| Seen { line: row.line, text: cell.text() });
+            }
         }
     }
 
@@ -195,48 +257,12 @@ impl Survey<'_> {
         row.filled() == 1 && self.names.len() > 2
     }
 
-    /// Whether such a row is a total: it has the sum of all rows above in a column.
-    fn is_total(&self, row: &Row) -> bool {
-        self.evidence.iter().zip(&row.cells).any(|(evidence, cell)| is_sum(cell, evidence.sum))
-    }
-
-    /// A note if the last record has a text, and the sum of all above it. It may be a record, though: other ones lack a
-    /// value, too, or it has all values. In a short table, one sum may be a coincidence.
-    fn likely_total(&self, row: &Row, count: u64) -> Option<Note> {
-        let text = row.cells.iter().find(|cell| !cell.is_blank()).filter(|cell| !is_number(cell))?;
-        let is_sum =
-            |(evidence, cell): &(&Evidence, &Cell)| value(cell).is_some_and(|value| is_sum(cell, evidence.sum - value));
-        let sums = self.evidence.iter().zip(&row.cells).filter(is_sum).count();
-        let expected = if count > 3 || row.cells.iter().any(Cell::is_blank) { 1 } else { 2 };
-        (sums >= expected).then(|| Note::Total { line: row.line, cell: text.text() })
-    }
-
-    /// Refuses a table without a heading: its first row would be lost, and the values in it would become names.
-    fn check_heading(&mut self, heading: &Row) -> Result<(), RecordError> {
-        if self.options.rows.is_some() {
-            return Ok(());
-        }
-        let columns = || heading.cells.iter().zip(&self.evidence);
-        let is_value = |cell: &Cell| cell.is_day() || is_number(cell);
-        let stranger = columns()
-            .find(|(cell, evidence)| !is_name(cell) && evidence.is_like(cell.is_day()))
-            .or_else(|| columns().next().filter(|_| heading.cells.iter().all(is_value)));
-        if let Some((cell, _)) = stranger {
-            let what = "stands where the name of a column is expected; add a heading, or, if it is one, say --rows";
-            return Err(self.at_line(heading.line, format!("{:?} {what} {}-", cell.text(), heading.line)));
-        }
-        let is_doubtful = |cell: &Cell, evidence: &Evidence| {
-            (is_number(cell) && evidence.is_like(false)) || evidence.repeats_its_name
-        };
-        let number = columns().find(|(cell, evidence)| is_doubtful(cell, evidence));
-        let note = number.map(|(cell, _)| Note::Heading { line: heading.line, cell: cell.text() });
-        self.notes.extend(note);
-        Ok(())
-    }
-
     fn decide(&mut self) -> Result<Vec<Column>, RecordError> {
         if let Some(name) = self.options.kinds.keys().find(|name| !self.names.contains(name)) {
-            return Err(self.unclear(format!("it has no column {name:?}, for which a type was given")));
+            let whole = self.names.iter().find(|whole| whole.split(',').any(|part| part.trim() == name));
+            let hint =
+                whole.map(|whole| format!("; a name with a comma is written {}", typed(&[whole]))).unwrap_or_default();
+            return Err(self.unclear(format!("it has no column {name:?}, for which a type was given{hint}")));
         }
         let decimal = self.decimal()?;
         if may_have_commas(self.separator) && self.options.decimal.is_none() && decimal == Some(Decimal::Point) {
@@ -308,7 +334,7 @@ impl Survey<'_> {
     fn two_ways(&self, Fraction { column, seen: Seen { line, text }, .. }: &Fraction<'_>) -> RecordError {
         let what = format!(
             "{text:?} in column {column:?} can be read in two ways; say --decimal point or --decimal comma, or --text {}",
-            typed(column)
+            typed(&[column])
         );
         self.at_line(*line, what)
     }
@@ -317,27 +343,4 @@ impl Survey<'_> {
 /// Whether programs that write decimal commas separate cells in this way. They do not use commas or bars.
 fn may_have_commas(separator: Option<u8>) -> bool {
     matches!(separator, Some(b';' | b'\t'))
-}
-
-fn value(cell: &Cell) -> Option<f64> {
-    match cell {
-        Cell::Number(number) => number.as_f64(),
-        Cell::Spelled(text) => {
-            number::known(text, None).or_else(|| number::plain(text.trim(), Decimal::Point))?.as_f64()
-        }
-        _ => None,
-    }
-}
-
-fn is_sum(cell: &Cell, sum: f64) -> bool {
-    value(cell).is_some_and(|value| value != 0.0 && (value - sum).abs() <= SUM_TOLERANCE * value.abs())
-}
-
-fn is_number(cell: &Cell) -> bool {
-    Digits::of(cell.text().trim()).is_some()
-}
-
-/// Whether a cell can be the name of a column. Years and whole numbers can; dates and fractions are values.
-fn is_name(cell: &Cell) -> bool {
-    !cell.is_day() && Digits::of(cell.text().trim()).is_none_or(|digits| digits.decimal().is_none())
 }

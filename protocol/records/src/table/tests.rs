@@ -206,23 +206,100 @@ fn table_titles_are_skipped_and_totals_refused() {
         assert!(said.contains("line 4: ") || footing.starts_with('\n'), "the first of them: {said}");
     }
     // Where other records lack a value, too, the last one may be a record.
-    let lacking = "ticker,price,qty\nDEKA,4,100\nVOD,,50\nVOD,5,70\nTotal,,220\n";
+    let lacking = "ticker,price,qty\nDEKA,4,100\nVOD,,50\nVOD,5,70\nAll,,220\n";
     let (records, notes) = read_with_notes(lacking, &Options::default()).unwrap();
     assert_eq!((records.len(), notes.len()), (4, 1), "{notes:?}");
-    assert!(notes[0].contains("line 5 ") && notes[0].contains("\"Total\" is a total, say --rows"), "{notes:?}");
+    assert!(notes[0].contains("line 5 ") && notes[0].contains("if \"All\" is a total"), "{notes:?}");
     assert_eq!(read(&lacking.replace("220", "221")).len(), 4);
     // It may also have a value in each column.
-    let (_, notes) = read_with_notes("who,due\nA,5\nB,6\nC,7\nSum,18\n", &Options::default()).unwrap();
-    assert!(notes[0].contains("if \"Sum\" is a total, say --rows"), "{notes:?}");
-    let (_, notes) = read_with_notes("who,due,open\nA,5,1\nB,6,2\nSum,11,3\n", &Options::default()).unwrap();
-    assert!(notes[0].contains("\"Sum\" is a total"), "{notes:?}");
+    for text in ["who,due\nA,5\nB,6\nC,7\nAll,18\n", "who,due,open\nA,5,1\nB,6,2\nAll,11,3\n"] {
+        let (_, notes) = read_with_notes(text, &Options::default()).unwrap();
+        assert!(notes[0].contains("if \"All\" is a total"), "{notes:?}");
+    }
     assert_eq!(read("who,due\nA,1\nB,2\nC,3\n").len(), 3);
     let rows = Options { rows: Some((2, Some(4))), ..Options::default() };
     assert_eq!(read_with_notes(format!("Trades\n{table}Total,,150\n"), &rows).unwrap().0, read(table));
 }
 
 #[test]
+fn total_is_known_by_its_label_and_by_amounts() {
+    let broker = "Date,Action,Amount\n03/02/2026,Buy,\"-$1,200.00\"\n03/03/2026,,$2.50\n03/04/2026,Sell,$40.00\n";
+    for total in ["Total,,\"-$1,157.50\"\n", ",,\"($1,157.50)\"\n"] {
+        assert!(refused(&format!("{broker}{total}")).contains("line 5: looks like a total"), "{total}");
+    }
+    assert!(refused("wer;Betrag\nA;1.200,50\nB;2.000\nSumme:;3.200,50\n").contains("line 4: looks like a total"));
+    let notes = |text: &str, rows| read_with_notes(text, &Options { rows, ..Options::default() }).unwrap().1.concat();
+    // A firm may have this name, and rows may follow a subtotal.
+    assert!(notes("who,due\nA,5\nTotal SE,6\n", None).contains("if \"Total SE\" is a total"));
+    assert!(notes("who,lot,due\nA,x,5\nSubtotal,,5\nB,y,6\n", None).contains("line 3 is taken as a record"));
+    assert!(notes("who,due\nA,5\nTotal,5\n", Some((1, None))).contains("if \"Total\" is a total"));
+    assert_eq!(notes("who,due\nA,5\nTotal,5\n", Some((1, Some(3)))), "");
+    assert_eq!(read("lot,who,note\nx001,A,x\nx002,Total,y\nx003,C,\n").len(), 3);
+}
+
+#[test]
+fn columns_can_be_named_in_place_of_a_heading() {
+    let named = |text: &str, names: &str, rows| {
+        read_with_notes(text, &Options { names: crate::names::split(names), rows, ..Options::default() })
+    };
+    let bank = "02.03.2026;A-17;5\n03.03.2026;A-18;6\n";
+    let records =
+        vec![json!({"day": "02.03.2026", "no": "A-17", "kg": 5}), json!({"day": "03.03.2026", "no": "A-18", "kg": 6})];
+    assert_eq!(named(bank, "day,no,kg", None), Ok((records.clone(), Vec::new())));
+    assert!(named("a,b\n", "x", None).unwrap_err().ends_with("line 1: 2 cells where --names has 1 columns"));
+    assert!(named(bank, "day,no,no", None).unwrap_err().ends_with("such as --names 'day,no,no 3'"));
+    for heading in ["Datum;Nr;Menge\n", "DAY;1;2\n"] {
+        let headed = format!("{heading}{bank}");
+        assert!(
+            named(&headed, "day,no,kg", None).unwrap_err().ends_with("--rows 2- without this line, --rows 1- with it")
+        );
+        assert_eq!(named(&headed, "day,no,kg", Some((2, None))), Ok((records.clone(), Vec::new())));
+    }
+    assert!(named("a,b\nc,d\n", "x,y", None).unwrap().1[0].ends_with("if it is a heading, say --rows 2-"));
+
+    // As brokers export them. The refusal has the flags that read the file.
+    let broker = "\"Price, net\",,Cur.,Cur.,\n5,EUR,BTC,ETH,\n";
+    assert!(
+        refused(broker).ends_with(r"say --rows 2- --names 'Price\, net,column 2,Cur.,Cur. 4,'"),
+        "{}",
+        refused(broker)
+    );
+    let (records, _) = named(broker, r"Price\, net,column 2,Cur.,Cur. 4,", Some((2, None))).unwrap();
+    assert_eq!(records, [json!({"Price, net": 5, "column 2": "EUR", "Cur.": "BTC", "Cur. 4": "ETH"})]);
+    let half = Options { kinds: kinds(&[("Price", Kind::Number)]), ..Options::default() };
+    assert!(read_with_notes("\"Price, net\",b\n5,x\n", &half).unwrap_err().ends_with(r"is written 'Price\, net'"));
+}
+
+#[test]
+fn row_of_units_below_the_heading_is_refused() {
+    let rows = "A,39.81,9200\nB,36.35,7900\n";
+    let said = refused(&format!("lot,price,weight\n,$,kg\n{rows}"));
+    assert!(
+        said.contains("line 2: looks like a second heading") && said.contains("--rows 3- --names lot,price,weight"),
+        "{said}"
+    );
+    assert!(read_with_notes(format!("lot,price,weight\nC,n/a,n/a\n{rows}"), &Options::default()).is_ok());
+}
+
+#[test]
 fn table_without_a_heading_is_refused() {
+    for value in [
+        "02.03.2026",
+        "3/2/26 9:30 AM",
+        "2026-03-02T09:30:00Z",
+        "2-Mar-2026",
+        "Mar 2, 2026",
+        "09:30",
+        "$5.50",
+        "1.200,50",
+    ] {
+        let said = refused(&format!("Hamburg,\"{value}\"\nBremen,\"{value}\"\n"));
+        assert!(said.contains(&format!("line 1: {value:?} stands where")) && said.contains("--names"), "{said}");
+    }
+    assert!(refused("2.3.26;A;1\n3.3.26;B;2\n4.3.26;C;3\nSumme;;6\n").contains("add a heading"));
+    let (_, notes) = read_with_notes("A-17,Hamburg\nB-180,Kiel\n", &Options::default()).unwrap();
+    assert!(notes[0].contains("\"A-17\" as a name; is the heading missing?"), "{notes:?}");
+    assert_eq!(read("t,31.01.2026,95%,Q1\nA,5.5,7,8\n").len(), 1);
     assert!(refused("2026-03-02,DEKA,39.1\n2026-03-03,DEKA,39.2\n").contains("add a heading"));
     assert!(refused("1,2\n3,4\n").contains("add a heading"));
     // Years can be names, and so can dates above amounts.
@@ -239,14 +316,13 @@ fn malformed_table_is_refused_with_the_line() {
     for (text, said) in [
         ("a,b\n1,2\n3\n4,5\n", "f.csv: line 3: 1 cells where the heading has 2 columns"),
         ("a,b\n1,2,x\n", "f.csv: line 2: 3 cells where the heading has 2 columns"),
-        (
-            "a,b,\n1,2,x\n",
-            "f.csv: line 2: \"x\" stands in a column without a name; name it in the heading, or, if that is further down, say --rows",
-        ),
-        ("a,b,a\n1,2,3\n", "f.csv: the heading names \"a\" twice, so one column would be lost; rename one"),
     ] {
         assert_eq!(refused(text), said);
     }
+    assert!(refused("a,b,\n1,2,x\n").starts_with("f.csv: line 2: \"x\" stands in a column without a name. "));
+    assert!(
+        refused("a,b,a\n1,2,3\n").starts_with("f.csv: line 1: two columns have the name \"a\", so one would be lost. ")
+    );
     assert!(refused("name,note\nAnn,\"left open\nBob,x\nCat,y\n").starts_with("f.csv: line 2: the quotation"));
 }
 
@@ -271,33 +347,6 @@ fn titles_do_not_hide_the_separator() {
 }
 
 #[test]
-fn workbook_cells_without_a_result_are_refused() {
-    let read = |sheet: &str| {
-        let mut source = Cursor::new(&include_bytes!("samples/formats.xlsx")[..]);
-        let options = Options { sheet: Some(sheet.into()), ..Options::default() };
-        let (looked, _) =
-            crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
-        Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["sort"].clone()).collect::<Vec<_>>())
-    };
-    assert!(read("formula").unwrap_err().contains("line 2: a formula has no result"));
-    assert!(read("day").unwrap_err().contains("line 2: a date is 0"));
-    assert_eq!(read("codes").unwrap(), ["04-00-04", "123-45-67"], "as displayed");
-}
-
-#[test]
-fn rows_that_are_left_out_of_a_workbook_may_have_errors() {
-    let read = |rows| {
-        let mut source = Cursor::new(&include_bytes!("samples/average.xlsx")[..]);
-        let options = Options { rows, ..Options::default() };
-        let (looked, _) =
-            crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
-        Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["qty"].clone()).collect::<Vec<_>>())
-    };
-    assert!(read(None).unwrap_err().contains("line 4: a formula has no result"));
-    assert_eq!(read(Some((1, Some(3)))).unwrap(), [100, 50]);
-}
-
-#[test]
 fn refused_rows_are_listed_up_to_a_limit() {
     let text = format!("a,b\n1,2\n{}", "1\n".repeat(30));
     let mut source = Cursor::new(text);
@@ -306,50 +355,4 @@ fn refused_rows_are_listed_up_to_a_limit() {
         panic!("rows are refused")
     };
     assert_eq!((faults.listed.len(), faults.more, faults.listed[0].0), (20, 10, Place::Line(3)));
-}
-
-#[test]
-fn workbook_hours_and_midnight_are_read_as_displayed() {
-    for (format, bytes) in
-        [(Book::Xlsx, &include_bytes!("samples/hours.xlsx")[..]), (Book::Ods, include_bytes!("samples/hours.ods"))]
-    {
-        let mut source = Cursor::new(bytes);
-        let (looked, _) = crate::look(&mut source, "f", Format::Workbook(format), &Options::default()).unwrap();
-        let records: Vec<Value> = looked.records(source).map(|record| record.unwrap().value).collect();
-        let row = |who, balance, week, at, code| json!({"who": who, "balance": balance, "week": week, "read at": at, "code": code});
-        assert_eq!(
-            records,
-            [
-                row("Ann", "-02:30:00", "25:00:00", "2026-03-02T23:00:00", "D-01067"),
-                row("Bob", "24:00:00", "06:00:00", "2026-03-03T00:00:00", "D-80331"),
-            ],
-            "{format:?}"
-        );
-    }
-}
-
-#[test]
-fn workbook_cells_are_read_as_displayed() {
-    for (format, bytes, lot, open) in [
-        (Book::Xlsx, &include_bytes!("samples/trades.xlsx")[..], json!("00071"), json!(true)),
-        // For .ods, the library gives values without their format.
-        (Book::Ods, &include_bytes!("samples/trades.ods")[..], json!(71), json!(1)),
-    ] {
-        let mut source = Cursor::new(bytes);
-        let looked = crate::look(&mut source, "f", Format::Workbook(format), &Options::default());
-        let (looked, notes) = looked.unwrap_or_else(|error| panic!("{format:?}: {error}"));
-        let records: Vec<Value> = looked.records(source).map(|record| record.unwrap().value).collect();
-        let first = json!({
-            "day": "2026-03-02",
-            "time": "09:30:00",
-            "cusip": "92343E102",
-            "lot": lot,
-            "price": 41.2,
-            "qty": 100,
-            "open": open,
-            "at": "2026-03-02T09:30:15",
-        });
-        assert_eq!((records.len(), &records[0]), (2, &first), "{format:?}");
-        assert!(notes[0].to_string().contains("as a title: \"Trades of March\""), "{notes:?}");
-    }
 }

@@ -1,0 +1,119 @@
+//! Whether the first row of a table is its heading. If a record is taken for it, that record is lost, and its values become
+//! names. If it is taken for a record, the ledger gets one that is none.
+
+use std::collections::BTreeSet;
+
+use super::{
+    Cell, Row,
+    columns::Evidence,
+    number::{self, Digits},
+};
+use crate::{Note, names::typed};
+
+/// Refuses a heading that is a record, with the reason, or notes that it may be one.
+pub fn check_heading(heading: &Row, evidence: &[Evidence]) -> Result<Option<Note>, String> {
+    let columns = || heading.cells.iter().zip(evidence);
+    let is_plain_value = |cell: &Cell| cell.is_day() || is_number(cell);
+    let stranger = columns()
+        .find(|(cell, below)| is_one_of(cell, below))
+        .or_else(|| columns().next().filter(|_| heading.cells.iter().all(is_plain_value)));
+    if let Some((cell, _)) = stranger {
+        return Err(format!(
+            "{:?} stands where the name of a column is expected; add a heading, or name the columns with --names \
+             NAME,…; if it is the heading, say --rows {}-",
+            cell.text(),
+            heading.line
+        ));
+    }
+    let is_doubtful = |cell: &Cell, below: &Evidence| {
+        (is_number(cell) && below.has_only_numbers()) || below.repeats_its_name || below.has_only_its_pattern()
+    };
+    let doubtful = columns().find(|(cell, below)| is_doubtful(cell, below));
+    Ok(doubtful.map(|(cell, _)| Note::Heading { line: heading.line, cell: cell.text() }))
+}
+
+/// Where the user has named the columns: refuses a first record that is a heading, or notes that it may be one.
+pub fn check_first_record(first: &Row, names: &[String], evidence: &[Evidence]) -> Result<Option<Note>, String> {
+    let mut columns = first.cells.iter().zip(names).zip(evidence).filter(|((cell, _), _)| !cell.is_blank());
+    let name = columns.find(|((cell, name), column)| {
+        cell.text().trim().eq_ignore_ascii_case(name) || (!is_value(cell) && column.has_one_stranger())
+    });
+    let (line, next) = (first.line, first.line + 1);
+    match name {
+        Some(((cell, _), _)) => Err(format!(
+            "{:?} looks like the name of a column; say where the records begin: --rows {next}- without this line, \
+             --rows {line}- with it",
+            cell.text()
+        )),
+        None => Ok((!first.cells.iter().any(is_value)).then_some(Note::FirstRecord { line })),
+    }
+}
+
+/// Whether the first record has nothing but texts above columns of numbers or dates, as a row of units has.
+pub fn is_second_heading(first: &Row, evidence: &[Evidence]) -> bool {
+    let mut filled = first.cells.iter().zip(evidence).filter(|(cell, _)| !cell.is_blank());
+    evidence.len() > 1 && filled.all(|(cell, column)| !is_value(cell) && column.filled > 2 && column.has_one_stranger())
+}
+
+/// The flag that gives each column with values a name of its own.
+pub fn proposed_names(names: &[String], evidence: &[Evidence]) -> String {
+    let (given, mut taken): (BTreeSet<&String>, _) = (names.iter().collect(), BTreeSet::new());
+    let propose = |(number, (name, column)): (usize, (&String, &Evidence))| {
+        if if name.is_empty() { column.filled == 0 } else { taken.insert(name.clone()) } {
+            return name.clone();
+        }
+        let mut new = format!("{} {number}", if name.is_empty() { "column" } else { name });
+        while given.contains(&new) {
+            new.push('+');
+        }
+        new
+    };
+    format!("--names {}", typed(&(1..).zip(names.iter().zip(evidence)).map(propose).collect::<Vec<_>>()))
+}
+
+/// Whether a cell is a date above dates, a fraction above numbers, or an amount such as `$1,200.50` above amounts.
+fn is_one_of(cell: &Cell, below: &Evidence) -> bool {
+    let text = cell.text();
+    let is_amount = number::sign_of(text.trim()).is_some() && number::seems(text.trim());
+    match cell.is_date() {
+        true => below.has_mostly_dates(),
+        false => (!is_name(cell) && below.has_only_numbers()) || (is_amount && below.has_only_amounts()),
+    }
+}
+
+fn is_value(cell: &Cell) -> bool {
+    cell.is_date() || is_number(cell) || number::seems(cell.text().trim())
+}
+
+pub fn is_number(cell: &Cell) -> bool {
+    Digits::of(cell.text().trim()).is_some()
+}
+
+/// Whether a cell can be the name of a column. Years and whole numbers can; dates and fractions are values.
+pub fn is_name(cell: &Cell) -> bool {
+    !cell.is_day() && Digits::of(cell.text().trim()).is_none_or(|digits| digits.decimal().is_none())
+}
+
+/// A text with `9` for each run of digits, and `a` for each run of letters: `a-9` for `AB-17`.
+pub fn pattern(text: &str) -> impl Iterator<Item = char> {
+    let class = |sign: char| match sign {
+        '0'..='9' => '9',
+        _ if sign.is_alphabetic() => 'a',
+        _ => sign,
+    };
+    let mut before = None;
+    text.trim().chars().map(class).filter(move |class| before.replace(*class) != Some(*class))
+}
+
+/// Whether a text begins with a date or a time in a usual notation.
+pub fn is_date(text: &str) -> bool {
+    const PATTERNS: [&str; 11] =
+        ["9-9-9", "9.9.9", "9/9/9", "9. 9. 9", "9-a-9", "9 a 9", "9. a 9", "a 9, 9", "9a9a9a", "9:9", "9/a/9"];
+    let begins_with = |start: &str| {
+        let mut pattern = pattern(text);
+        start.chars().all(|sign| pattern.next() == Some(sign))
+            && matches!(pattern.next(), None | Some(' ' | 'a' | ':' | ','))
+    };
+    // `1.234.567` is a number.
+    PATTERNS.into_iter().any(begins_with) && !number::seems(text.trim())
+}

@@ -1,0 +1,90 @@
+//! The zip archive that a workbook is, and the XML of its parts.
+
+use std::io::{self, BufReader, Cursor};
+
+use quick_xml::{
+    XmlVersion,
+    events::{BytesStart, Event},
+};
+use zip::{ZipArchive, ZipWriter};
+
+use super::Refusal;
+
+/// How a compound file begins: the format of .xls, and of workbooks with a password.
+const COMPOUND_FILE: [u8; 4] = [0xd0, 0xcf, 0x11, 0xe0];
+
+/// The archive as calamine takes it, if no part is damaged.
+pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
+    if bytes.starts_with(&COMPOUND_FILE) {
+        return Err(Refusal::Unreadable("it has a password, or the old format .xls".into()));
+    }
+    let mut zip = ZipArchive::new(Cursor::new(&bytes))?;
+    // calamine stops before the end of a part, where its checksum is compared.
+    for index in 0..zip.len() {
+        let is_xml = zip.name_for_index(index).is_some_and(|name| name.is_ok_and(|name| name.ends_with(".xml")));
+        if is_xml {
+            io::copy(&mut zip.by_index(index)?, &mut io::sink())?;
+        }
+    }
+    if zip.validate_header_consistency().is_ok() {
+        return Ok(bytes);
+    }
+    // An entry has two headers. Spreadsheet programs go by the one in the directory; calamine wants both to agree.
+    let mut copy = ZipWriter::new(Cursor::new(Vec::new()));
+    for index in 0..zip.len() {
+        copy.raw_copy_file(zip.by_index_raw(index)?)?;
+    }
+    Ok(copy.finish()?.into_inner())
+}
+
+pub struct Archive<'a>(ZipArchive<Cursor<&'a [u8]>>);
+
+impl<'a> Archive<'a> {
+    pub fn new(bytes: &'a [u8]) -> Result<Self, Refusal> {
+        Ok(Self(ZipArchive::new(Cursor::new(bytes))?))
+    }
+
+    /// Visits the elements of a part in their order. Its name may have other capitals and slashes than the entry's.
+    pub fn visit(&mut self, part: &str, mut visit: impl FnMut(Element<'_>)) -> Result<(), Refusal> {
+        let plain = |name: &str| name.replace('\\', "/").trim_start_matches('/').to_ascii_lowercase();
+        let index = self.0.file_names().position(|name| name.is_ok_and(|name| plain(&name) == plain(part)));
+        let index = index.ok_or_else(|| Refusal::Unreadable(format!("it lacks the part {part:?}")))?;
+        let mut xml = quick_xml::Reader::from_reader(BufReader::new(self.0.by_index(index)?));
+        xml.config_mut().check_end_names = false;
+        let mut buffer = Vec::new();
+        loop {
+            match xml.read_event_into(&mut buffer)? {
+                Event::Start(tag) | Event::Empty(tag) => visit(Element(tag)),
+                Event::Eof => return Ok(()),
+                _ => {}
+            }
+            buffer.clear();
+        }
+    }
+}
+
+/// An element of XML. Names are given without their prefixes.
+pub struct Element<'a>(BytesStart<'a>);
+
+impl Element<'_> {
+    pub fn is(&self, name: &str) -> bool {
+        self.0.local_name().as_ref() == name
+    }
+
+    pub fn text(&self, attribute: &str) -> Option<String> {
+        let mut attributes = self.0.attributes();
+        let found = attributes
+            .with_checks(false)
+            .map_while(Result::ok)
+            .find(|one| one.key.local_name().as_ref() == attribute)?;
+        Some(found.normalized_value(XmlVersion::Implicit1_0).ok()?.into_owned())
+    }
+
+    pub fn number<T: std::str::FromStr>(&self, attribute: &str) -> Option<T> {
+        self.text(attribute)?.parse().ok()
+    }
+
+    pub fn flag(&self, attribute: &str) -> Option<bool> {
+        self.text(attribute).map(|text| text == "1" || text == "true")
+    }
+}

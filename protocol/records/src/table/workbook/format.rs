@@ -1,0 +1,173 @@
+//! Number formats (ISO/IEC 29500-1, 18.8.31). A workbook stores dates, times and identifiers as numbers: only the format
+//! of a cell tells what its number stands for.
+
+use std::collections::HashMap;
+
+use calamine::{NumberFormat, Style, StyleRange};
+
+use super::{Position, time::Epoch};
+
+/// What a format makes of a number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Shown {
+    Number,
+    Day,
+    DayAndTime,
+    Time,
+    Duration,
+}
+
+/// The formats of the cells of a sheet.
+#[derive(Default)]
+pub struct Formats {
+    styles: StyleRange,
+    by_id: HashMap<Option<u32>, Format>,
+    /// The format of cells that name no style.
+    usual: Option<NumberFormat>,
+    pub epoch: Epoch,
+}
+
+impl Formats {
+    pub fn new(styles: StyleRange, palette: &[Style], epoch: Epoch) -> Self {
+        let formats = palette.iter().filter_map(|style| style.number_format.as_ref());
+        let by_id = formats.map(|format| (format.format_id, Format::new(code(format)))).collect();
+        Self { styles, by_id, usual: palette.first().and_then(|style| style.number_format.clone()), epoch }
+    }
+
+    fn of(&self, at: Position) -> Option<&Format> {
+        let format = self.styles.get(at).map_or(self.usual.as_ref(), |style| style.number_format.as_ref());
+        self.by_id.get(&format?.format_id)
+    }
+
+    pub fn shown(&self, at: Position, number: f64) -> Shown {
+        self.of(at).map_or(Shown::Number, |format| format.shown(number))
+    }
+
+    /// An identifier with its leading zeros. The spreadsheet stores it as a number with a format such as `00000`.
+    pub fn identifier(&self, at: Position, number: u64) -> Option<String> {
+        with_zeros(number, &self.of(at)?.code)
+    }
+}
+
+/// The built-in formats of East Asia and Thailand have no code in the file, and none in calamine.
+fn code(format: &NumberFormat) -> &str {
+    match (format.format_id, format.format_code.as_str()) {
+        (Some(32..=35 | 75 | 76 | 78 | 80), "General") => "h:mm:ss",
+        (Some(79), "General") => "[h]:mm:ss",
+        (Some(27..=36 | 50..=58 | 71..=81), "General") => "yyyy-mm-dd",
+        (_, code) => code,
+    }
+}
+
+struct Format {
+    code: String,
+    sections: Vec<Section>,
+}
+
+/// A part of a format between semicolons. Each is for other numbers.
+struct Section {
+    /// The signs of a comparison, and the number to compare with: `[<=100]`.
+    condition: Option<(String, f64)>,
+    /// `None` if it shows the same text for every number.
+    shown: Option<Shown>,
+}
+
+impl Format {
+    fn new(code: &str) -> Self {
+        let mut sections = Vec::new();
+        let (mut codes, mut condition, mut is_elapsed) = (String::new(), None, false);
+        let mut signs = code.chars().map(|sign| sign.to_ascii_lowercase());
+        loop {
+            match signs.next() {
+                Some('"') => drop(signs.find(|sign| *sign == '"')),
+                // The next sign is shown as it is, gives the width of a space, or fills the cell.
+                Some('\\' | '_' | '*') => codes.extend(signs.next().filter(|sign| *sign == ':')),
+                // Besides these, brackets hold colours, currencies and languages.
+                Some('[') => {
+                    let within: String = signs.by_ref().take_while(|sign| *sign != ']').collect();
+                    is_elapsed |= matches!(within.as_str(), "h" | "hh" | "m" | "mm" | "s" | "ss");
+                    condition = condition.or_else(|| comparison(&within));
+                }
+                end @ (Some(';') | None) => {
+                    let shown = if is_elapsed { Some(Shown::Duration) } else { shown_by(&codes) };
+                    sections.push(Section { condition: condition.take(), shown });
+                    if end.is_none() {
+                        return Self { code: code.into(), sections };
+                    }
+                    (codes, is_elapsed) = (String::new(), false);
+                }
+                Some(sign) => codes.push(sign),
+            }
+        }
+    }
+
+    fn shown(&self, number: f64) -> Shown {
+        let count = self.sections.len();
+        let is_for_it = |(at, section): &(usize, &Section)| match (&section.condition, at) {
+            (Some((signs, limit)), _) => signs.contains(if number < *limit {
+                '<'
+            } else if number > *limit {
+                '>'
+            } else {
+                '='
+            }),
+            (None, 0) => number > 0.0 || (number == 0.0 && count < 3),
+            (None, 1) => number < 0.0 || count == 2,
+            (None, _) => true,
+        };
+        let own = self.sections.iter().enumerate().find(is_for_it).and_then(|(_, section)| section.shown);
+        own.or_else(|| self.sections.iter().find_map(|section| section.shown)).unwrap_or(Shown::Number)
+    }
+}
+
+fn comparison(text: &str) -> Option<(String, f64)> {
+    let (signs, limit) = text.split_at(text.find(|sign| !"<=>".contains(sign)).filter(|length| *length > 0)?);
+    Some((signs.into(), limit.trim().parse().ok()?))
+}
+
+/// What the codes of a section show. Programs leave out the quotation marks around units, whose letters are also the codes
+/// of dates: `0.00 USD`, `0 mm`. So letters count beside places for digits only where they can be nothing but a date.
+fn shown_by(codes: &str) -> Option<Shown> {
+    let is_clear =
+        ["yy", "mmm", "h:m", "m:s", "ss.0"].into_iter().any(|part| codes.contains(part)) || codes.starts_with("s.0");
+    let is_word = codes.contains(|sign: char| sign.is_ascii_alphabetic() && !"abdeghjmpstyz".contains(sign));
+    if !is_clear && (codes.contains(['0', '#', '?']) || is_word) {
+        return Some(Shown::Number);
+    }
+    match (codes.contains(['d', 'y']), codes.contains(['h', 's'])) {
+        (true, true) => Some(Shown::DayAndTime),
+        (false, true) => Some(Shown::Time),
+        // Months, years of eras, and days of the week.
+        _ => (codes.contains(['d', 'y', 'm', 'e', 'g', 'b']) || codes.contains("aaa")).then_some(Shown::Day),
+    }
+}
+
+/// A whole number in a format of zeros, with a text before or between them: `04-00-04` for 40004 in `00-00-00`, `D-01067`
+/// for 1067 in `"D-"00000`. `None` for other formats.
+fn with_zeros(number: u64, format: &str) -> Option<String> {
+    let (mut places, mut shown) = (0, Vec::new());
+    let mut signs = format.chars();
+    while let Some(sign) = signs.next() {
+        match sign {
+            '0' => {
+                places += 1;
+                shown.push(None);
+            }
+            '"' => shown.extend(signs.by_ref().take_while(|sign| *sign != '"').map(Some)),
+            '\\' => shown.push(Some(signs.next()?)),
+            '-' | '/' | ' ' => shown.push(Some(sign)),
+            // What follows is for negative numbers.
+            ';' => break,
+            _ => return None,
+        }
+    }
+    // A text after the number is a unit.
+    if places < 2 || shown.last() != Some(&None) {
+        return None;
+    }
+    let digits = format!("{number:0places$}");
+    // The first place takes the digits for which there is no other.
+    let (first, others) = digits.split_at(digits.len() - places + 1);
+    let mut parts = std::iter::once(first.to_owned()).chain(others.chars().map(String::from));
+    shown.into_iter().map(|sign| sign.map_or_else(|| parts.next(), |sign| Some(sign.into()))).collect()
+}

@@ -1,0 +1,83 @@
+//! What the XML of a workbook says about a sheet, and calamine does not tell.
+
+use std::ops::Range;
+
+use super::{
+    Refusal,
+    archive::{Archive, Element},
+};
+
+#[derive(Debug, Default)]
+pub struct Markup {
+    /// From 0. A filter hides rows, too.
+    pub hidden_rows: Vec<Range<u32>>,
+    pub hidden_columns: Vec<Range<u32>>,
+    /// Whether the program that wrote it leaves the formulas to be computed by the one that opens it.
+    pub is_uncomputed: bool,
+    pub is_by_libreoffice: bool,
+}
+
+impl Markup {
+    /// Office Open XML is ISO/IEC 29500.
+    pub fn of_xlsx(archive: &mut Archive<'_>, sheet: &str) -> Result<Self, Refusal> {
+        let is_workbook =
+            |relation: &Element<'_>| relation.text("Type").is_some_and(|is| is.ends_with("/officeDocument"));
+        let workbook = related(archive, "", is_workbook)?;
+        let (mut markup, mut id) = (Self::default(), None);
+        archive.visit(&workbook, |element| {
+            if element.is("sheet") && element.text("name").as_deref() == Some(sheet) {
+                id = element.text("id");
+            } else if element.is("calcPr") {
+                markup.is_uncomputed =
+                    element.flag("fullCalcOnLoad") == Some(true) || element.flag("calcOnSave") == Some(false);
+            } else if element.is("fileVersion") {
+                markup.is_by_libreoffice = element.text("appName").as_deref() == Some("Calc");
+            }
+        })?;
+        let part = related(archive, &workbook, |relation| relation.text("Id") == id)?;
+        let mut line: u32 = 0;
+        archive.visit(&part, |element| {
+            let is_hidden = |size| element.flag("hidden") == Some(true) || element.number(size) == Some(0.0);
+            if element.is("row") {
+                line = element.number("r").unwrap_or(line.saturating_add(1));
+                markup.hidden_rows.extend(is_hidden("ht").then(|| line.saturating_sub(1)..line));
+            } else if element.is("col") && is_hidden("width") {
+                let [first, last] = ["min", "max"].map(|end| element.number::<u32>(end).unwrap_or_default());
+                markup.hidden_columns.push(first.saturating_sub(1)..last);
+            }
+        })?;
+        Ok(markup)
+    }
+
+    /// OpenDocument is ISO/IEC 26300.
+    pub fn of_ods(archive: &mut Archive<'_>, sheet: &str) -> Result<Self, Refusal> {
+        let (mut markup, mut is_within, mut rows, mut columns) = (Self::default(), false, 0, 0);
+        archive.visit("content.xml", |element| {
+            let pass = |count: &mut u32, repeated, hidden: &mut Vec<Range<u32>>| {
+                let first = *count;
+                *count = first.saturating_add(element.number(repeated).unwrap_or(1));
+                hidden.extend(element.text("visibility").filter(|is| is != "visible").map(|_| first..*count));
+            };
+            if element.is("table") {
+                is_within = element.text("name").as_deref() == Some(sheet);
+            } else if is_within && element.is("table-row") {
+                pass(&mut rows, "number-rows-repeated", &mut markup.hidden_rows);
+            } else if is_within && element.is("table-column") {
+                pass(&mut columns, "number-columns-repeated", &mut markup.hidden_columns);
+            }
+        })?;
+        Ok(markup)
+    }
+}
+
+/// The part to which a relation of the part `from` leads. The empty name stands for the whole archive.
+fn related(archive: &mut Archive<'_>, from: &str, is_wanted: impl Fn(&Element<'_>) -> bool) -> Result<String, Refusal> {
+    let (folder, name) = from.split_at(from.rfind('/').map_or(0, |slash| slash + 1));
+    let mut target = String::new();
+    archive.visit(&format!("{folder}_rels/{name}.rels"), |relation| {
+        if relation.is("Relationship") && is_wanted(&relation) {
+            target = relation.text("Target").unwrap_or_default();
+        }
+    })?;
+    Ok(if target.starts_with('/') { target } else { format!("{folder}{target}") })
+}

@@ -1,0 +1,221 @@
+use std::io::{Cursor, Write as _};
+
+use serde_json::{Value, json};
+use zip::{CompressionMethod, ZipWriter, write::SimpleFileOptions};
+
+use super::Book;
+use crate::{Format, Options};
+
+fn zipped(parts: &[(&str, &str)]) -> Vec<u8> {
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, content) in parts {
+        zip.start_file(*name, SimpleFileOptions::default().compression_method(CompressionMethod::Stored)).unwrap();
+        zip.write_all(content.as_bytes()).unwrap();
+    }
+    zip.finish().unwrap().into_inner()
+}
+
+/// A workbook whose only sheet has the heading `a`, and the rows below it. Style 1 has the format.
+fn xlsx(settings: &str, format: &str, rows: &str) -> Vec<u8> {
+    let relation = |kind, target| {
+        format!(
+            r#"<Relationships><Relationship Id="r" Type="/relationships/{kind}" Target="{target}"/></Relationships>"#
+        )
+    };
+    let format = quick_xml::escape::escape(format);
+    let formats = format!(r#"<numFmts><numFmt numFmtId="164" formatCode="{format}"/></numFmts>"#);
+    let heading = r#"<row><c t="str"><v>a</v></c></row>"#;
+    zipped(&[
+        ("_rels/.rels", &relation("officeDocument", "xl/workbook.xml")),
+        ("xl/_rels/workbook.xml.rels", &relation("worksheet", "s.xml")),
+        ("xl/workbook.xml", &format!(r#"<workbook>{settings}<sheet name="S" r:id="r"/></workbook>"#)),
+        (
+            "xl/styles.xml",
+            &format!(r#"<styleSheet>{formats}<cellXfs><xf/><xf numFmtId="164"/></cellXfs></styleSheet>"#),
+        ),
+        ("xl/s.xml", &format!("<worksheet><sheetData>{heading}{rows}</sheetData></worksheet>")),
+    ])
+}
+
+/// The records of a sheet, and the notes about it.
+fn read(bytes: &[u8], book: Book, sheet: Option<&str>) -> Result<(Value, String), String> {
+    let options = Options { sheet: sheet.map(Into::into), ..Options::default() };
+    let looked = crate::look(&mut Cursor::new(bytes), "f", Format::Workbook(book), &options);
+    let (looked, notes) = looked.map_err(|error| error.to_string())?;
+    let records = looked.records(std::io::empty()).map(|record| record.unwrap().value).collect();
+    Ok((records, notes.iter().map(|note| format!("{note}\n")).collect()))
+}
+
+fn value(settings: &str, format: &str, number: f64) -> Result<Value, String> {
+    let book = xlsx(settings, format, &format!(r#"<row><c s="1"><v>{number}</v></c></row>"#));
+    read(&book, Book::Xlsx, None).map(|(records, _)| records[0]["a"].clone())
+}
+
+#[test]
+fn unit_in_a_format_makes_no_date() {
+    let units = ["#,##0.00 EUR", "0.00 USD", "CHF #,##0", "0 mm", "0.0 kg", "0 days", "Rs.0.00", "General h"];
+    for format in units.into_iter().chain(["Standard", "0.0E+00", r#"[Red]0" h""#, "[$SEK-41D] 0", "[>100]0;yyyy", "@"])
+    {
+        assert_eq!(value("", format, 1234.5), Ok(json!(1234.5)), "{format}");
+    }
+}
+
+#[test]
+fn dates_and_times_are_those_that_spreadsheets_show() {
+    for (format, number, shown) in [
+        ("yyyy-mm-dd", -4623.0, "1887-05-04"),
+        ("yyyy-mm-dd", -693_593.0, "0001-01-01"),
+        ("d.m.yy h:mm", -4623.25, "1887-05-03T18:00:00"),
+        ("yyyy-mm-dd", 1.0, "1900-01-01"),
+        ("yyyy-mm-dd", 59.0, "1900-02-28"),
+        ("mmm", 61.0, "1900-03-01"),
+        ("d/m;@", 2_958_465.0, "9999-12-31"),
+        ("yyyy-mm-ddThh:mm:ss.000+00:00", 46_083.5, "2026-03-02T12:00:00"),
+        (r#"[=0]"";yyyy-mm-dd"#, 46_083.0, "2026-03-02"),
+        ("[<1]0.0;yyyy-mm-dd", 46_083.0, "2026-03-02"),
+        ("hh:mm", 46_083.25, "2026-03-02T06:00:00"),
+        ("hh:mm", 1.25, "30:00:00"),
+        ("h:mm AM/PM", -0.25, "-06:00:00"),
+        ("[h]", 2_000.0, "48000:00:00"),
+    ] {
+        assert_eq!(value("", format, number), Ok(json!(shown)), "{number} as {format}");
+    }
+    let of_1904 = r#"<workbookPr date1904="1"/>"#;
+    assert_eq!([41.0, -1.0].map(|day| value(of_1904, "d-m-yy", day).unwrap()), ["1904-02-11", "1903-12-31"]);
+}
+
+#[test]
+fn number_that_is_no_date_is_refused() {
+    let libreoffice = r#"<fileVersion appName="Calc"/>"#;
+    for (settings, number) in [("", 20_260_302.0), ("", 2_958_466.0), ("", -693_594.0), ("", 60.0), (libreoffice, 42.0)]
+    {
+        assert!(value(settings, "yyyy-mm-dd", number).unwrap_err().starts_with("f: line 2: "), "{number}");
+    }
+    assert!(value("", "[h]:mm", 1e300).unwrap_err().contains("too large"));
+}
+
+#[test]
+fn formula_that_nobody_computed_is_refused() {
+    let with = |settings: &str, results: [&str; 2]| {
+        let rows = results.map(|result| format!("<row><c><f>B1*2</f><v>{result}</v></c></row>"));
+        read(&xlsx(settings, "0", &rows.concat()), Book::Xlsx, None)
+    };
+    let on_load = r#"<calcPr fullCalcOnLoad="1"/>"#;
+    assert!(with(on_load, ["0", "0"]).unwrap_err().starts_with("f: line 2: a formula has no result that was computed"));
+    assert!(with("", ["4", ""]).unwrap_err().starts_with("f: line 3: a formula has no result"), "below all values");
+    // The program has computed them itself; or another one has converted the file, and kept its zeros.
+    for (settings, results) in [(on_load, ["0", "4"]), ("", ["0", "0"])] {
+        let (records, notes) = with(settings, results).unwrap();
+        assert!(records[0]["a"] == 0 && notes.contains("as in line 2, may not have been computed"), "{notes}");
+    }
+    assert_eq!(with("", ["0", "4"]), Ok((json!([{"a": 0}, {"a": 4}]), String::new())));
+}
+
+#[test]
+fn hidden_sheet_is_read_only_by_its_name() {
+    let book = xlsx("", "0", "<row><c><v>1</v></c></row>");
+    assert!(read(&book, Book::Xlsx, Some("T")).unwrap_err().ends_with("say --sheet NAME, of: S"));
+    for (book, bytes) in [
+        (Book::Xlsx, &include_bytes!("../samples/hidden.xlsx")[..]),
+        (Book::Ods, include_bytes!("../samples/hidden.ods")),
+    ] {
+        let said = read(bytes, book, None).unwrap_err();
+        assert_eq!(
+            said,
+            "f: no visible sheet has cells; to submit a hidden one, say --sheet NAME, of: Orders, Rates (hidden)"
+        );
+        let (records, notes) = read(bytes, book, Some("Rates")).unwrap();
+        assert_eq!(records[1], json!({"partner": "Birch", "discount": 0.2, "place": "Kiel"}));
+        let notes: Vec<&str> = notes.lines().map(|note| note.split(',').next().unwrap()).collect();
+        assert_eq!(notes, ["line 4 and 1 more are hidden", "column \"discount\" is hidden"], "{book:?}");
+    }
+}
+
+#[test]
+fn archive_is_read_by_its_directory_unless_a_part_is_damaged() {
+    let mut book = xlsx("", "0", "<row><c><v>71</v></c></row>");
+    // The time in the header of the first entry.
+    book[10] ^= 1;
+    assert_eq!(read(&book, Book::Xlsx, None).unwrap().0, json!([{"a": 71}]));
+    let digit = book.windows(5).position(|bytes| bytes == b"<v>71").unwrap() + 3;
+    book[digit] = b'8';
+    for (bytes, why) in [(&book[..], "checksum"), (b"a,b\n1,2\n", "Zip"), (b"\xd0\xcf\x11\xe0", "the old format .xls")]
+    {
+        let said = read(bytes, Book::Xlsx, None).unwrap_err();
+        assert!(said.contains(why) && said.ends_with("save it as .xlsx, .ods or CSV"), "{said}");
+    }
+}
+
+#[test]
+fn workbook_cells_without_a_result_are_refused() {
+    let read = |sheet: &str| {
+        let mut source = Cursor::new(&include_bytes!("../samples/formats.xlsx")[..]);
+        let options = Options { sheet: Some(sheet.into()), ..Options::default() };
+        let (looked, _) =
+            crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
+        Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["sort"].clone()).collect::<Vec<_>>())
+    };
+    assert!(read("formula").unwrap_err().contains("line 2: a formula has no result"));
+    assert!(read("day").unwrap_err().contains("line 2: a date is 0"));
+    assert_eq!(read("codes").unwrap(), ["04-00-04", "123-45-67"], "as displayed");
+}
+
+#[test]
+fn rows_that_are_left_out_of_a_workbook_may_have_errors() {
+    let read = |rows| {
+        let mut source = Cursor::new(&include_bytes!("../samples/average.xlsx")[..]);
+        let options = Options { rows, ..Options::default() };
+        let (looked, _) =
+            crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
+        Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["qty"].clone()).collect::<Vec<_>>())
+    };
+    assert!(read(None).unwrap_err().contains("line 4: a formula has no result"));
+    assert_eq!(read(Some((1, Some(3)))).unwrap(), [100, 50]);
+}
+
+#[test]
+fn workbook_hours_and_midnight_are_read_as_displayed() {
+    for (format, bytes) in [
+        (Book::Xlsx, &include_bytes!("../samples/hours.xlsx")[..]),
+        (Book::Ods, include_bytes!("../samples/hours.ods")),
+    ] {
+        let mut source = Cursor::new(bytes);
+        let (looked, _) = crate::look(&mut source, "f", Format::Workbook(format), &Options::default()).unwrap();
+        let records: Vec<Value> = looked.records(source).map(|record| record.unwrap().value).collect();
+        let row = |who, balance, week, at, code| json!({"who": who, "balance": balance, "week": week, "read at": at, "code": code});
+        assert_eq!(
+            records,
+            [
+                row("Ann", "-02:30:00", "25:00:00", "2026-03-02T23:00:00", "D-01067"),
+                row("Bob", "24:00:00", "06:00:00", "2026-03-03T00:00:00", "D-80331"),
+            ],
+            "{format:?}"
+        );
+    }
+}
+
+#[test]
+fn workbook_cells_are_read_as_displayed() {
+    for (format, bytes, lot, open) in [
+        (Book::Xlsx, &include_bytes!("../samples/trades.xlsx")[..], json!("00071"), json!(true)),
+        // For .ods, the library gives values without their format.
+        (Book::Ods, &include_bytes!("../samples/trades.ods")[..], json!(71), json!(1)),
+    ] {
+        let mut source = Cursor::new(bytes);
+        let looked = crate::look(&mut source, "f", Format::Workbook(format), &Options::default());
+        let (looked, notes) = looked.unwrap_or_else(|error| panic!("{format:?}: {error}"));
+        let records: Vec<Value> = looked.records(source).map(|record| record.unwrap().value).collect();
+        let first = json!({
+            "day": "2026-03-02",
+            "time": "09:30:00",
+            "cusip": "92343E102",
+            "lot": lot,
+            "price": 41.2,
+            "qty": 100,
+            "open": open,
+            "at": "2026-03-02T09:30:15",
+        });
+        assert_eq!((records.len(), &records[0]), (2, &first), "{format:?}");
+        assert!(notes[0].to_string().contains("as a title: \"Trades of March\""), "{notes:?}");
+    }
+}

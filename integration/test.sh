@@ -292,6 +292,11 @@ long_typescript_versions() {
 # The first time it also builds the programs of earlier releases.
 long_upgrade() { integration/upgrade.sh; }
 
+long_workbooks() {
+    command -v localc >/dev/null || install_packages libreoffice-calc
+    "$TEST_PYTHON" integration/tests/long/workbooks.py "$CARGO_TARGET_DIR/release/minidlt"
+}
+
 long_speed() {
     TEST_SPEED_TARGETS=1 tests --test speed -- --nocapture --test-threads 1
     TEST_SPEED_TARGETS=1 tests --test network -- fair:: --nocapture --test-threads 1

@@ -10,8 +10,10 @@ export interface Reading {
   readonly encoding?: string;
   readonly separator?: string;
   readonly decimal?: string;
-  /** The line of the heading, and of the last row. */
+  /** The lines of the first and the last row. The first is the heading, unless there are `names`. */
   readonly rows?: readonly [number, number | null];
+  /** The names of the columns, in place of a heading. */
+  readonly names?: readonly string[];
   readonly sheet?: string;
   readonly text?: readonly string[];
   readonly number?: readonly string[];

@@ -13,6 +13,7 @@ import { faultsOf, keyOf, launch, shut, open, openBeside, skip } from "./browser
 import { directory, part, setRecordType } from "./people.mjs";
 
 const WORKBOOK = new URL("../../../protocol/records/src/table/samples/trades.xlsx", import.meta.url);
+const HIDDEN = new URL("hidden.xlsx", WORKBOOK);
 const TRADE = {
   type: "object",
   required: ["price", "qty"],
@@ -261,6 +262,28 @@ describe("the screen Submit", { skip }, () => {
     await drop(page, "none.csv", "price,qty\n");
     await question.getByRole("button", { name: "Read the file" }).click();
     await page.getByText("none.csv: there is no record in it.").waitFor();
+    assert.deepEqual(faultsOf(page), []);
+    await shut(page);
+  });
+
+  test("a file is refused and noted as by the command, and its choices are named as on the page", async () => {
+    const page = await open(browser, directory, "submit");
+    const choose = async (choices) => {
+      for (const [label, text] of Object.entries(choices)) await page.getByLabel(label, { exact: true }).fill(text);
+      await page.getByRole("button", { name: "Read it again" }).click();
+    };
+    await drop(page, "hidden.xlsx", await readFile(HIDDEN));
+    await page.getByText("to submit a hidden one, say “Sheet” NAME, of: Orders, Rates (hidden)").waitFor();
+    await choose({ Sheet: "Rates" });
+    await page.getByText("line 4 and 1 more are hidden").waitFor();
+    await page.getByText('column "discount" is hidden').waitFor();
+
+    await drop(page, "broker.csv", '"Price, net",,Fee\n5,EUR,1\n6,USD,2\n');
+    const names = String.raw`Price\, net,column 2,Fee`;
+    await page.getByText(`say “Rows” 2- and “Names of columns” ${names}`).waitFor();
+    await choose({ Rows: "2-", "Names of columns": names });
+    await page.getByText("2 records ready").waitFor();
+    await page.getByRole("columnheader", { name: "Price, net" }).waitFor();
     assert.deepEqual(faultsOf(page), []);
     await shut(page);
   });

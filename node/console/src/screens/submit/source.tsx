@@ -100,6 +100,7 @@ const CHOICES = {
   number: { label: "Columns of numbers", hint: "price, volume" },
   text: { label: "Columns of text", hint: "lot, account" },
   rows: { label: "Rows", hint: "3-562, or 3- for all from there on" },
+  names: { label: "Names of columns", hint: "date, lot, price" },
   sheet: { label: "Sheet", hint: "Trades" },
   separator: { label: "Separator", hint: "; or tab" },
   encoding: { label: "Encoding", hint: "windows-1252" },
@@ -107,10 +108,12 @@ const CHOICES = {
 
 type Choice = keyof typeof CHOICES;
 
+/** Names the choices by their labels, and gives their values without the quotation marks that a shell needs. */
 function inWordsOfThePage(text: string): string {
-  return text.replace(/--([a-z]+)/g, (flag, name: string) =>
-    name in CHOICES ? `“${CHOICES[name as Choice].label}”` : flag,
-  );
+  return text
+    .replace(/(?<=--rows \S+) (?=--names)/, " and ")
+    .replace(/(?<=(?:--[a-z]+|is written) )'((?:[^']|'\\'')*)'/g, (_, value: string) => value.replaceAll("'\\''", "'"))
+    .replace(/--([a-z]+)/g, (flag, name: string) => (name in CHOICES ? `“${CHOICES[name as Choice].label}”` : flag));
 }
 
 function Choices({ read }: { readonly read: (reading: Reading) => void }) {
@@ -146,15 +149,16 @@ function Choices({ read }: { readonly read: (reading: Reading) => void }) {
 }
 
 function readingOf(texts: Partial<Record<Choice, string>>): Reading {
-  const { rows, number, text, separator, ...others } = texts;
+  const { rows, names, number, text, separator, ...others } = texts;
   const [first, last] = rows?.split("-") ?? [];
-  const names = (list: string) => list.split(",").flatMap((name) => name.trim() || []);
+  const split = (list: string) => list.split(/(?<!\\),/).map((name) => name.replaceAll("\\,", ",").trim());
   const given = Object.entries(others).flatMap(([name, value]) => (value.trim() ? [[name, value.trim()]] : []));
   return {
     ...(Object.fromEntries(given) as Reading),
     ...(separator && { separator: separator === "tab" ? "\t" : separator }),
     ...(first && { rows: [Number(first), last ? Number(last) : null] }),
-    ...(number && { number: names(number) }),
-    ...(text && { text: names(text) }),
+    ...(names?.trim() && { names: split(names) }),
+    ...(number && { number: split(number).filter(Boolean) }),
+    ...(text && { text: split(text).filter(Boolean) }),
   };
 }

@@ -123,6 +123,8 @@ pub struct Consensus {
     committing: bool,
     seal: Option<SpawnHandle>,
     empty_block: Option<EmptyBlock>,
+    /// `Work` has come since the Mempool was last asked for transactions.
+    has_new_work: bool,
     pause: Pause,
     attendance: Attendance,
     attempts: Attempts,
@@ -176,6 +178,7 @@ impl Consensus {
             committing: false,
             seal: None,
             empty_block: None,
+            has_new_work: false,
             pause: Pause::new(timeouts.propose),
             attendance: Attendance::default(),
             attempts: Attempts::default(),

@@ -34,11 +34,15 @@ impl Consensus {
             return;
         }
         let created = self.links.members.ledger_clock().now.max(self.head.created);
+        self.has_new_work = false;
         let picked =
             self.links.pick.send(SelectTransactions { created }).into_actor(self).map(move |picked, actor, ctx| {
                 let transactions = picked.unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
                 if actor.height() != height || actor.core.is_none() {
                     return;
+                }
+                if transactions.is_empty() && actor.has_new_work && Instant::now() < due {
+                    return actor.build(round, due, ctx);
                 }
                 let rules = actor.choose_rules(round);
                 // The first block of a version is empty.
@@ -60,6 +64,7 @@ impl Consensus {
 
     /// The votes that began the height may have overtaken the transactions.
     pub(super) fn fill_empty_block(&mut self, ctx: &mut Context<Self>) {
+        self.has_new_work = true;
         if let Some(EmptyBlock { round, due, timer }) = self.empty_block.take() {
             ctx.cancel_future(timer);
             self.build(round, due, ctx);

@@ -229,7 +229,7 @@ pub fn why_not_shown(state: &State, id: &Hash, private: PrivateRecord) -> Result
     let is_searched = vault.searched() >= head;
     let content = ContentId { record: *id, root: private.root };
     let is_ours = private.holders.contains(own) || vault.is_lacking(&content)? || vault.is_held(&content)?;
-    let others = [private.holders, vault.shared_with(id)?].concat();
+    let others = [private.holders, vault.shared_with(id)?, vault.claimed_by(id)?].concat();
     let others: Vec<String> = others.iter().filter(|one| *one != own).map(ToString::to_string).collect();
     Ok(match (is_ours, others.join(", ")) {
         // They may share it with this organisation.

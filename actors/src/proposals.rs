@@ -44,7 +44,10 @@ pub use minidlt_storage::proposals::ProposalStore;
 use minidlt_storage::{fatal, ledger::reader::Reader};
 use tokio::sync::watch;
 
-use crate::checking::{Amount, Checking, Whose};
+use crate::{
+    checking::{Amount, Checking, Whose},
+    verifier::contained,
+};
 
 /// How often other nodes are told everything, and what is over is forgotten.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -98,7 +101,7 @@ impl Proposals {
 
     /// Checks proposals, and keeps them.
     fn take(&mut self, whose: Whose, proposals: &[TransactionBytes]) -> ResponseActFuture<Self, Taken> {
-        let divided: Vec<_> = proposals.iter().map(divide).collect();
+        let divided: Vec<_> = proposals.iter().map(|proposal| contained(|| divide(proposal))).collect();
         let transactions: Vec<TransactionBytes> = divided.iter().flatten().map(|(bytes, _)| bytes.clone()).collect();
         let (checked, amount) = (self.checking.check(&whose, &transactions, None), Amount::of(&transactions));
         let (store, registry) = (self.links.store.clone(), self.links.members.registry());
@@ -109,10 +112,12 @@ impl Proposals {
                 let each = divided.into_iter().map(|divided| {
                     let (_, endorsements) = divided?;
                     let transaction = checked.next().unwrap_or(Err(Refusal::AlreadyPending))?;
-                    if is_of_user {
-                        store.check_new(&transaction, &endorsements, &registry)?;
-                    }
-                    store.take(&transaction, endorsements, &registry)
+                    contained(|| {
+                        if is_of_user {
+                            store.check_new(&transaction, &endorsements, &registry)?;
+                        }
+                        store.take(&transaction, endorsements, &registry)
+                    })
                 });
                 each.collect()
             };

@@ -44,6 +44,15 @@ pub struct Verifier {
     are_committed: AreCommitted,
 }
 
+/// For a check of what others sent that runs elsewhere than in a Verifier: a panic refuses it.
+pub fn contained<T, E: From<Refusal>>(check: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    panics::contain(check).unwrap_or_else(|_| Err(fault().into()))
+}
+
+fn fault() -> Refusal {
+    Refusal::Malformed("checking it meets a fault of the node's program".into())
+}
+
 impl Verifier {
     pub fn new(me: Identity, network: Hash, members: Members, are_committed: AreCommitted) -> Self {
         Self { me, network, members, are_committed }
@@ -64,9 +73,9 @@ impl Verifier {
         let verify = |transactions: &[TransactionBytes]| {
             panics::contain(|| self.verify_all(transactions, gateway.as_ref(), rules))
         };
-        let fault = |_| vec![Err(Refusal::Malformed("checking it meets a fault of the node's program".into()))];
-        verify(&transactions)
-            .unwrap_or_else(|_| transactions.chunks(1).flat_map(|one| verify(one).unwrap_or_else(fault)).collect())
+        verify(&transactions).unwrap_or_else(|_| {
+            transactions.chunks(1).flat_map(|one| verify(one).unwrap_or_else(|_| vec![Err(fault())])).collect()
+        })
     }
 
     fn open(&self, Open { frame, connected }: &Open, now: Timestamp) -> Result<Opened, MessageError> {

@@ -28,6 +28,7 @@ use minidlt_shared::{
     members::Members,
     messages::{network::Routes, signer::SignFrame},
 };
+use minidlt_storage::panics;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::disconnect::DisconnectReason;
@@ -108,11 +109,12 @@ impl ProofRequest<'_> {
     async fn check(&self, content: Vec<u8>, place: Arc<Place>) -> Result<ProvenMembers, DisconnectReason> {
         let (network, known) = (self.network, self.members.registry());
         let checked = spawn_blocking(move || {
-            let proven_members = decode_membership_proof(&content)?.verify(&network, &known);
+            let proven_members = panics::contain(|| decode_membership_proof(&content)?.verify(&network, &known));
             drop(place);
             proven_members
         });
-        checked.await.map_err(|_| DisconnectReason::ShuttingDown)?.map_err(DisconnectReason::MembershipProof)
+        let checked = checked.await.map_err(|_| DisconnectReason::ShuttingDown)?;
+        checked.map_err(|_| DisconnectReason::Panic)?.map_err(DisconnectReason::MembershipProof)
     }
 
     fn take(&self, proven_members: ProvenMembers) -> Result<(), DisconnectReason> {

@@ -225,6 +225,11 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     assert!(said.contains("warning: the signature may be wrong") && said.contains("give --key"), "{said}");
     assert!(!done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]).contains("warning"));
     refused(&cluster, "trader", &["endorse", &later, "--signature", &wrong, "--key", &key]);
+    // A key of before, which is still in the user's directory.
+    fs::copy(make_key(&cluster, "p256", "trader-old"), cluster.user("trader").join("user.key")).expect("copied");
+    let said = refused(&cluster, "trader", &["endorse", &later, "--signature", &right]);
+    assert!(said.contains("give its public key with --key"), "{said}");
+    done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]);
 }
 
 /// A signature that another program made may have a high S, which the program lowers by the kind of the signer's key.

@@ -136,7 +136,7 @@ impl Endorse {
 #[derive(Debug, Error)]
 #[error(
     "--signature does not hold for this transaction and the key of {signer}, {key}; the file is as before. Have the token \
-     sign what --message writes, with this key"
+     sign what --message writes, with this key. If your key was replaced and no node tells so, give its public key with --key"
 )]
 struct WrongSignature {
     signer: Identity,

@@ -50,7 +50,7 @@ impl Proxy {
         // The value is not shown: it may have a password.
         let wrong = || {
             ClientError::Usage(format!(
-                "{name} is not a proxy's address; write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special \
+                "{name} is not a proxy's address with http://; write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special \
                  characters as %XX, or name {host} in NO_PROXY"
             ))
         };
@@ -107,14 +107,15 @@ async fn status(stream: &mut TcpStream) -> io::Result<u16> {
     status.ok_or_else(|| io::Error::other("its answer is not HTTP"))
 }
 
-/// Whether a host is this machine, or one of `exceptions`: `*`, names, domains and addresses, each with or without a port.
+/// Whether a host is this machine, or one of `exceptions`: `*`, names, domains, addresses and ranges, each with or without a
+/// port.
 fn is_direct(host: &str, port: u16, exceptions: &str) -> bool {
     let plain = |host: &str| host.trim_matches(['[', ']', '.']).to_ascii_lowercase();
     let host = plain(host);
     let address = host.parse::<IpAddr>().ok();
     let is_meant = |name: &str| match (address, plain(name.strip_prefix("*.").unwrap_or(name))) {
         (_, name) if name == "*" => true,
-        (Some(address), name) => name.parse() == Ok(address),
+        (Some(address), range) => is_in(address, &range) || is_in(address.to_canonical(), &range),
         (None, name) => host == name || host.ends_with(&format!(".{name}")),
     };
     let is_exception = |exception: &str| match exception.rsplit_once(':') {
@@ -122,8 +123,19 @@ fn is_direct(host: &str, port: u16, exceptions: &str) -> bool {
         Some((name, only)) if !name.contains(':') || name.ends_with(']') => only.parse() == Ok(port) && is_meant(name),
         _ => is_meant(exception),
     };
-    let is_loopback = address.map_or(host == "localhost", |address| address.to_canonical().is_loopback());
-    is_loopback || exceptions.split([',', ' ']).any(is_exception)
+    let exceptions = exceptions.split(',').flat_map(str::split_whitespace);
+    ["localhost", "127.0.0.0/8", "::1"].into_iter().chain(exceptions).any(is_exception)
+}
+
+/// Whether an address is in a range, `ADDRESS/BITS`, or is this `ADDRESS`.
+fn is_in(address: IpAddr, range: &str) -> bool {
+    let (first, bits) = range.split_once('/').map_or((range, None), |(first, bits)| (first, Some(bits)));
+    let (common, all) = match (address, first.parse::<IpAddr>()) {
+        (IpAddr::V4(one), Ok(IpAddr::V4(other))) => ((one.to_bits() ^ other.to_bits()).leading_zeros(), u32::BITS),
+        (IpAddr::V6(one), Ok(IpAddr::V6(other))) => ((one.to_bits() ^ other.to_bits()).leading_zeros(), u128::BITS),
+        _ => return false,
+    };
+    bits.map_or(Ok(all), str::parse::<u32>).is_ok_and(|bits| common >= bits)
 }
 
 #[cfg(test)]
@@ -137,24 +149,18 @@ mod tests {
 
     #[test]
     fn proxy_is_left_out_for_this_machine_and_for_exceptions() {
-        for host in ["localhost", "LocalHost.", "127.0.0.1", "127.8.0.2", "[::1]", "[::ffff:127.0.0.1]"] {
-            assert!(is_direct(host, 3401, ""), "{host}");
+        #[derive(serde::Deserialize)]
+        struct Case {
+            no_proxy: Vec<String>,
+            direct: Vec<String>,
+            proxied: Vec<String>,
         }
-        let cases = [
-            (
-                "a.example",
-                &["*", "a.example", "A.Example.", "example", ".example", "*.example", "x, example:3401"][..],
-                true,
-            ),
-            ("a.example", &["", ",", ".", "ample", "b.a.example", "a.example:443", "a.example:x", "a"], false),
-            ("192.0.2.7", &["*", "192.0.2.7", "192.0.2.7:3401"], true),
-            ("192.0.2.7", &["2.7", "192.0.2.70", "192.0.2.7:1"], false),
-            ("[2001:db8::7]", &["2001:db8:0::7", "[2001:db8::7]", "[2001:db8::7]:3401"], true),
-            ("[2001:db8::7]", &["2001:db8::7:3401", "[2001:db8::7]:1"], false),
-        ];
-        for (host, all, expected) in cases {
-            for exceptions in all {
-                assert_eq!(is_direct(host, 3401, exceptions), expected, "{host} with {exceptions:?}");
+        let cases: Vec<Case> = serde_json::from_str(include_str!("../../clients/proxy-cases.json")).unwrap();
+        for Case { no_proxy, direct, proxied } in cases {
+            for exceptions in no_proxy {
+                let mut found = [direct.clone(), proxied.clone()].concat();
+                found.retain(|host| is_direct(host, 3401, &exceptions));
+                assert_eq!(found, direct, "with {exceptions:?}");
             }
         }
     }

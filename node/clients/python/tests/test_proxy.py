@@ -1,6 +1,7 @@
 """Requests and streams go through the proxy that the environment names."""
 
 import asyncio
+import json
 import os
 import socket
 import traceback
@@ -8,6 +9,8 @@ import unittest
 from base64 import b64encode
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import product
+from pathlib import Path
 from select import select
 from threading import Thread
 from unittest import mock
@@ -122,19 +125,17 @@ class Proxies(unittest.TestCase):
         self.assertEqual(self.proxy.asked, [])
 
     def test_which_nodes_are_exempt(self):
-        for no_proxy, direct, proxied in (
-            ("", ["localhost", "127.0.0.2", "[::1]"], ["bank.test", "192.0.2.1", "notlocalhost"]),
-            ("a.test, *", ["bank.test", "192.0.2.1"], []),
-            ("Bank.test", ["bank.test", "node.BANK.test"], ["databank.test", "bank.test.example"]),
-            (".bank.test,*.fund.test", ["bank.test", "node.bank.test", "node.fund.test"], ["databank.test"]),
-            ("bank.test:3401,fund.test:443", ["bank.test"], ["fund.test"]),
-            ("192.0.2.1,2.7,198.51.100.0/24", ["192.0.2.1", "198.51.100.9"], ["192.0.2.10", "192.0.2.7"]),
-            ("2001:db8::1,[2001:db8::2]:3401,[2001:db8::3]:1", ["[2001:db8::1]", "[2001:db8::2]"], ["[2001:db8::3]"]),
-        ):
-            for name in "no_proxy", "NO_PROXY":
+        for case in json.loads((Path(__file__).parents[2] / "proxy-cases.json").read_text()):
+            for no_proxy, name in product(case["no_proxy"], ["no_proxy", "NO_PROXY"]):
                 with self.subTest(no_proxy), environment(HTTPS_PROXY=self.address, **{name: no_proxy}):
-                    found = [host for host in direct + proxied if Proxy.of(f"https://{host}:3401") is None]
-                    self.assertEqual(found, direct)
+                    hosts = case["direct"] + case["proxied"]
+                    found = [host for host in hosts if Proxy.of(f"https://{host}:3401") is None]
+                    self.assertEqual(found, case["direct"])
+
+    def test_proxy_with_tls_is_refused_only_where_it_would_be_used(self):
+        with environment(HTTPS_PROXY="https://proxy.test", NO_PROXY="bank.test"):
+            self.assertIsNone(Proxy.of("https://bank.test:3401"))
+            self.assertRaisesRegex(ValueError, "must be http://", Proxy.of, "https://fund.test:3401")
 
 
 if __name__ == "__main__":

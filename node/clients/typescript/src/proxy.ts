@@ -1,13 +1,12 @@
 /** Connections through the proxy that `HTTPS_PROXY` names, in Node.js. The proxy sees only TLS. */
 
-import { request as plainRequest } from "node:http";
-import { request as tlsRequest } from "node:https";
-import type { Socket } from "node:net";
+import { request as httpRequest } from "node:http";
+import { BlockList, type Socket, isIP } from "node:net";
 
 import { LedgerError, Unreachable } from "./errors.js";
 import { CONNECT_TIMEOUT_MS } from "./platform.js";
 
-const LOOPBACK = /^(127(\.\d+){3}|\[::1\]|\[::ffff:7f\w\w:\w+\]|(.+\.)?localhost\.?)$/;
+const THIS_MACHINE = ["localhost", "127.0.0.0/8", "::1"];
 
 /** The way to one node through a proxy. */
 export class Tunnel {
@@ -21,7 +20,7 @@ export class Tunnel {
     try {
       const { origin, href, username, password } = new URL(proxy.includes("://") ? proxy : `http://${proxy}`);
       // An @ behind the host means that a part of the password was taken for the host.
-      if (!/^https?:\/\/[^/]+\/$/.test(href)) throw new TypeError();
+      if (!/^http:\/\/[^/]+\/$/.test(href)) throw new TypeError();
       this.#proxy = origin;
       const credentials = Buffer.from(decodeURIComponent(`${username}:${password}`));
       this.#authorisation = username || password ? `Basic ${credentials.toString("base64")}` : undefined;
@@ -36,20 +35,18 @@ export class Tunnel {
   static to(url: string, variables: NodeJS.ProcessEnv = process.env): Tunnel | undefined {
     const node = new URL(url);
     const proxy = variables.https_proxy || variables.HTTPS_PROXY;
-    if (!proxy || node.protocol !== "https:" || LOOPBACK.test(node.hostname)) return undefined;
+    if (!proxy || node.protocol !== "https:") return undefined;
     const exceptions = (variables.no_proxy || variables.NO_PROXY || "").toLowerCase().split(/[\s,]+/);
-    return exceptions.some((exception) => covers(exception, node)) ? undefined : new Tunnel(node, proxy);
+    return [...THIS_MACHINE, ...exceptions].some((exception) => covers(exception, node))
+      ? undefined
+      : new Tunnel(node, proxy);
   }
 
   /** Returns a connection with the node. Throws `Unreachable` if the proxy gives none. */
   open(): Promise<Socket> {
     const target = `${this.#node.hostname}:${portOf(this.#node)}`;
     const headers = { host: target, ...(this.#authorisation && { "proxy-authorization": this.#authorisation }) };
-    const { protocol, hostname } = new URL(this.#proxy);
-    // Else the proxy's certificate would be checked against the name of the node. An address is no name.
-    const servername = /^[\d.]+$|^\[/.test(hostname) ? "" : hostname;
-    const options = { method: "CONNECT", path: target, headers, servername, agent: false };
-    const request = (protocol === "https:" ? tlsRequest : plainRequest)(this.#proxy, options);
+    const request = httpRequest(this.#proxy, { method: "CONNECT", path: target, headers, agent: false });
     const timer = setTimeout(() => request.destroy(new Error("no answer came in time")), CONNECT_TIMEOUT_MS);
     return new Promise<Socket>((resolve, reject) => {
       const fail = (reason: string) => {
@@ -67,14 +64,30 @@ export class Tunnel {
   }
 }
 
-/** Whether an entry of `NO_PROXY` means this node: `*`, or a host, a domain or an address, with a port or without. */
+/** Whether an entry of `NO_PROXY` means this node: `*`, a domain, an address or a range, with a port or without. */
 function covers(exception: string, node: URL): boolean {
-  if (exception === "*") return true;
   const isBareIpv6 = /^[^[]*:.*:/.test(exception);
-  const [, host = "", port] = /^(?:\*?\.)?(.*?)(?::(\d+))?$/.exec(isBareIpv6 ? `[${exception}]` : exception) ?? [];
-  const isAddress = /^[\d.]+$/.test(node.hostname);
-  const isHost = node.hostname === host || (host !== "" && !isAddress && node.hostname.endsWith(`.${host}`));
-  return isHost && (port === undefined || port === portOf(node));
+  const [, name = "", port] = /^(?:\*\.)?(.*?)(?::(\d+))?$/.exec(isBareIpv6 ? `[${exception}]` : exception) ?? [];
+  if (port !== undefined && port !== portOf(node)) return false;
+  const [host, meant] = [plain(node.hostname), plain(name)];
+  return meant === "*" || (isIP(host) ? isIn(host, meant) : `.${host}`.endsWith(`.${meant}`));
+}
+
+function plain(host: string): string {
+  return host.replace(/^[[.]+|[\].]+$/g, "");
+}
+
+/** Whether an address is in a range, `ADDRESS/BITS`, or is this `ADDRESS`. */
+function isIn(address: string, range: string): boolean {
+  const [, first = "", given] = /^([^/]*)(?:\/(\d+))?$/.exec(range) ?? [];
+  const familyOf = (one: string) => (isIP(one) === 4 ? "ipv4" : "ipv6");
+  const all = isIP(first) === 4 ? 32 : 128;
+  const bits = Number(given ?? all);
+  // An address of IPv6 may stand for one of IPv4, but no range of IPv6 has those of IPv4.
+  if (isIP(first) === 0 || isIP(first) > isIP(address) || bits > all) return false;
+  const list = new BlockList();
+  list.addSubnet(first, bits, familyOf(first));
+  return list.check(address, familyOf(address));
 }
 
 function portOf(node: URL): string {

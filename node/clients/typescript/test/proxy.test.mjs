@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { connect } from "node:net";
 import { pipeline } from "node:stream";
@@ -84,32 +85,21 @@ describe("the variables", () => {
     assert.ok(!Tunnel.to(url, { HTTPS_PROXY: "" }) && !Tunnel.to(url, { HTTPS_PROXY, no_proxy: "*" }));
   });
 
-  test("never lead this machine through the proxy", () => {
-    for (const host of ["localhost", "LOCALHOST", "node.localhost", "127.0.0.1", "127.8.0.2", "[::1]"]) {
-      assert.ok(!Tunnel.to(`https://${host}:3401`, { HTTPS_PROXY }), host);
+  test("except this machine, and what NO_PROXY says", () => {
+    const cases = JSON.parse(readFileSync(new URL("../../proxy-cases.json", import.meta.url)));
+    for (const { no_proxy, direct, proxied } of cases) {
+      for (const NO_PROXY of no_proxy) {
+        const isDirect = (host) => !Tunnel.to(`https://${host}:3401`, { HTTPS_PROXY, NO_PROXY });
+        assert.deepEqual([...direct, ...proxied].filter(isDirect), direct, NO_PROXY);
+      }
     }
-    assert.ok(Tunnel.to("https://127.0.0.1.test", { HTTPS_PROXY }));
+    assert.ok(!Tunnel.to("https://bank.test", { HTTPS_PROXY: "https://not.even.read", NO_PROXY: "bank.test:443" }));
   });
-
-  for (const [host, covering, others] of [
-    [
-      "a.bank.test:3401",
-      ["*", "a.bank.test", "BANK.test", ".bank.test", "*.bank.test", "x, bank.test:3401"],
-      ["", ",", "ank.test", "bank.test:443"],
-    ],
-    ["bank.test", ["bank.test:443", ".bank.test"], ["a.bank.test"]],
-    ["192.0.2.1:3401", ["192.0.2.1", "192.0.2.1:3401"], ["2.1", "192.0.2.10", "192.0.2.1:1"]],
-    ["[2001:db8::1]:3401", ["2001:db8::1", "[2001:db8::1]", "[2001:db8::1]:3401"], ["2001:db8::2", "[2001:db8::1]:1"]],
-  ]) {
-    test(`except ${host} as NO_PROXY says`, () => {
-      const isDirect = (NO_PROXY) => !Tunnel.to(`https://${host}`, { HTTPS_PROXY, NO_PROXY });
-      assert.deepEqual([...covering, ...others].filter(isDirect), covering);
-    });
-  }
 
   test("are refused without their password if they name no proxy", () => {
     for (const start of [
       "socks5://a:4711",
+      "https://a:4711",
       "http://a:4711/x",
       "http://a:4711#x",
       "http://a:x4711/",

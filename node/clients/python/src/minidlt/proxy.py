@@ -23,7 +23,7 @@ class Proxy:
     def of(cls, url: str) -> Proxy | None:
         """Return the proxy for the node with this URL, or `None` if it is reached directly."""
         node, named = urlsplit(url), _variable("https_proxy")
-        host, port = node.hostname or "", node.port or 443
+        host, port = (node.hostname or "").rstrip("."), node.port or 443
         exempt = _variable("no_proxy").lower().replace(",", " ").split()
         if not named or any(_covers(one, host, port) for one in ["localhost", "127.0.0.0/8", "::1", *exempt]):
             return None
@@ -72,8 +72,9 @@ def _covers(entry: str, host: str, port: int) -> bool:
     try:
         address = ip_address(host)
     except ValueError:
-        return f".{host.rstrip('.')}".endswith("." + entry.lstrip("*").strip("."))
+        return f".{host}".endswith("." + entry.removeprefix("*.").strip("."))
     try:
-        return address in ip_network(entry.strip("[]"), strict=False)
+        network = ip_network(entry.strip("[]"), strict=False)
     except ValueError:
         return False
+    return address in network or (getattr(address, "ipv4_mapped", None) or address) in network

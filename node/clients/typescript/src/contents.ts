@@ -47,11 +47,8 @@ export class Contents {
    *
    * Throws if no node of the organisation shows one of them in time.
    */
-  async complete(
-    node: string,
-    transactions: api.Transaction[],
-    completing: Completing = {},
-  ): Promise<api.Transaction[]> {
+  async complete(node: string, told: api.Transaction[], completing: Completing = {}): Promise<api.Transaction[]> {
+    const transactions = await this.believed(node, told);
     const isPrivate = transactions.some(({ operation }) => operation.private);
     if (!isPrivate || this.#areAsTheyCome) return transactions;
     const own = new Set((await this.areHiddenBy(node)) ? await this.ownOf(transactions) : []);
@@ -64,6 +61,18 @@ export class Contents {
     };
     await Promise.all(Array.from({ length: AT_ONCE }, fetchSome));
     return complete;
+  }
+
+  /** Returns transactions without what another organisation's node says of private records: it may have made it up. */
+  async believed(node: string, transactions: api.Transaction[]): Promise<api.Transaction[]> {
+    const isTold = transactions.some((one) => "content" in one || "attachments" in one);
+    if (!isTold || !(await this.areHiddenBy(node))) return transactions;
+    return transactions.map((one) => {
+      const bare = { ...one };
+      delete bare.content;
+      delete bare.attachments;
+      return bare;
+    });
   }
 
   /** Whether a node that has answered shows no private records to this user. */

@@ -321,7 +321,9 @@ export class Ledger {
    */
   async transaction(transaction: string): Promise<Transaction> {
     const { node, found, place } = await this.#found(transaction);
-    const [complete = found] = place ? await this.#contents.complete(node, [found]) : [];
+    const [complete = found] = await (place
+      ? this.#contents.complete(node, [found])
+      : this.#contents.believed(node, [found]));
     return transactionOf(complete, place);
   }
 

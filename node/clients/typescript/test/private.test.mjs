@@ -46,6 +46,32 @@ const READERS = {
   },
 };
 
+test("what another organisation's node makes up is dropped", async () => {
+  const madeUp = { content, attachments: [{ name: "invoice" }] };
+  for (const operation of [others.operation, { record: { contents: [{ price: 1 }] } }]) {
+    for (const state of ["committed", "pending"]) {
+      const transaction = { ...secret, operation, ...madeUp };
+      const one = await node(({ path }) => {
+        if (path === "/v1/status") return status();
+        if (path.includes("custody.share")) return found();
+        return path.includes("?") ? found(placed(transaction)) : { body: { status: state, height: 7, transaction } };
+      }, "Org02");
+      stream(one, [{ ...block(7), content: [transaction] }]);
+      const ledger = open([one]);
+      for (const { records, json } of [
+        await ledger.transaction("aa"),
+        (await ledger.transactions().next()).value.transaction,
+        (await ledger.blocks({ start: 7 }).next()).value.transactions[0],
+      ]) {
+        assert.deepEqual(
+          [records, json.content, json.attachments],
+          [operation.record?.contents ?? [], undefined, undefined],
+        );
+      }
+    }
+  }
+});
+
 for (const [name, read] of Object.entries(READERS)) {
   describe(`a private record that is read by ${name}`, () => {
     const readBehind = async (answer, options) => {

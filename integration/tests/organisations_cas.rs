@@ -17,6 +17,8 @@ use minidlt_protocol::{
 };
 use serde_json::json;
 
+use crate::clients::python_client;
+
 const ADMINS: [&str; 3] = ["admin", "admin-Org02", "admin-Org03"];
 
 fn openssl(directory: &Path, words: &str) {
@@ -169,6 +171,17 @@ fn users_who_name_the_new_ca_notice_no_change_of_it() {
         let said = done(&cluster, user, &["status", "--node", &first]);
         assert!(said.starts_with("node       node0@Org01"), "{said}");
     }
+    // The node proves that its CA is that of Org01 to a member whose certificate is from the former one.
+    let record = cluster.directory.path().join("private.json").display().to_string();
+    fs::write(&record, r#"{"price": "27.18"}"#).expect("written");
+    done(&cluster, "trader", &["submit", &record, "--private-to", "Org02", "--node", &first]);
+    let submit =
+        "import sys, minidlt; minidlt.Ledger.open(sys.argv[1]).submit({'price': 1}, private_to=[]).committed()";
+    let python = python_client(&cluster).args(["-c", submit, &at]).output().expect("Python");
+    assert!(python.status.success(), "{python:?}");
+    until("its own node is believed", || {
+        done(&cluster, "trader", &["transactions", "--json", "--node", &first]).contains("27.18")
+    });
     // Whoever does not know the new CA reaches the other nodes, and learns why not this one.
     let (code, said) = minidlt(&cluster, "admin-Org03", &["status", "--node", &first]);
     assert!(code == 1 && said.contains("is not trusted"), "{said}");

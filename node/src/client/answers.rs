@@ -383,6 +383,17 @@ pub struct HistoryEntry {
 #[derive(Debug, Clone, Deserialize)]
 pub struct BlocksPage {
     pub blocks: Vec<ToldBlock>,
+    /// Set if no node of the user's organisation gave it.
+    #[serde(skip)]
+    pub stranger: Option<Stranger>,
+}
+
+/// A node that is not of the user's organisation.
+#[derive(Debug, Clone)]
+pub struct Stranger {
+    pub url: String,
+    /// Whose it is, in words.
+    pub owner: String,
 }
 
 /// A block with all that the API says about it.

@@ -4,6 +4,7 @@ use std::{
     cell::{Cell, LazyCell},
     fmt,
     rc::Rc,
+    slice,
     time::Duration,
 };
 
@@ -20,6 +21,7 @@ use awc::{
 use futures_util::future::LocalBoxFuture;
 use minidlt_actors::admin::limits::BLOCKS_ANSWER_BYTES;
 use minidlt_protocol::{
+    genesis::Genesis,
     private::PrivateRecord,
     registry::EntryKey,
     types::{Hash, Height, Identity, Name},
@@ -32,9 +34,10 @@ use tokio::time::timeout;
 use super::{
     answers::{
         BlocksPage, Explained, Found, History, PrivateAnswer, QueryAnswer, Simulation, StateEntry, StatePage, Status,
-        Submitted, TransactionOutcome, TransactionStatus,
+        Stranger, Submitted, TransactionOutcome, TransactionStatus,
     },
     error::ClientError,
+    ownership,
     problem::Problem,
     proxy::{Proxy, TUNNEL_TIMEOUT},
     tls::{Distrust, Verdict},
@@ -77,12 +80,19 @@ pub fn http_client_through(proxy: Proxy, tls: SslConnector) -> Client {
 type Made = Result<Client, ErrorStack>;
 type Another = dyn Fn() -> LocalBoxFuture<'static, Result<NodeClient, ClientError>>;
 
+/// What tells whether a node is of the user's own organisation.
+pub struct Asker {
+    pub organisation: Name,
+    pub genesis: Genesis,
+}
+
 /// A client for one node.
 #[derive(Clone)]
 pub struct NodeClient {
     http: Rc<LazyCell<Made, Box<dyn FnOnce() -> Made>>>,
     url: NodeUrl,
     verdict: Verdict,
+    asker: Option<Rc<Asker>>,
     /// How many seconds this machine's clock was ahead of the node's at its last answer.
     clock: Rc<Cell<Option<i64>>>,
     /// Finds the node that is asked if this one fails.
@@ -98,13 +108,36 @@ impl NodeClient {
     pub fn new(url: NodeUrl, make: impl FnOnce() -> Made + 'static) -> Self {
         let make: Box<dyn FnOnce() -> Made> = Box::new(make);
         let http = Rc::new(LazyCell::new(make));
-        Self { http, url, verdict: Verdict::default(), clock: Rc::default(), another: None }
+        Self { http, url, verdict: Verdict::default(), asker: None, clock: Rc::default(), another: None }
     }
 
     /// Sets the [`Verdict`] in which the client's TLS handshakes note why they refuse the node's certificate.
     pub fn with_verdict(mut self, verdict: Verdict) -> Self {
         self.verdict = verdict;
         self
+    }
+
+    /// Believes what is said of private records only if the node is of this user's organisation.
+    pub fn asked_by(self, asker: Rc<Asker>) -> Self {
+        Self { asker: Some(asker), ..self }
+    }
+
+    pub(super) fn verdict(&self) -> &Verdict {
+        &self.verdict
+    }
+
+    /// Whose the node is that has answered, unless it is of the user's organisation.
+    pub(super) async fn stranger(&self) -> Result<Option<Stranger>, ClientError> {
+        let Some(Asker { organisation: own, genesis }) = self.asker.as_deref() else { return Ok(None) };
+        if self.verdict.doubts(own) {
+            self.verdict.believe(ownership::proven(self, own, genesis).await?);
+        }
+        if self.verdict.is_of(slice::from_ref(own)) == Some(true) {
+            return Ok(None);
+        }
+        let other = self.identity().map(|node| node.organisation).filter(|other| other != own);
+        let owner = other.map_or_else(|| "an organisation that it does not prove".into(), |other| other.to_string());
+        Ok(Some(Stranger { url: self.url.to_string(), owner }))
     }
 
     /// Repeats a read that fails at this node at the one that `another` finds.
@@ -147,18 +180,32 @@ impl NodeClient {
 
     /// `which` is a height, a hash or `latest`.
     pub async fn block<T: DeserializeOwned>(&self, which: &str) -> Result<T, ClientError> {
-        self.get(&format!("/v1/blocks/{which}")).await
+        let block = self
+            .told(&format!("/v1/blocks/{which}"), |block: &mut Value, _| {
+                drop_contents_of(block);
+            })
+            .await?;
+        serde_json::from_value(block).map_err(|error| self.unexpected(&error.to_string()))
     }
 
     /// Answers `{blocks: […], next}`.
     pub async fn blocks(&self, from: Option<Height>, limit: usize) -> Result<Value, ClientError> {
         let from = from.map(|from| format!("from={from}&")).unwrap_or_default();
-        self.get(&format!("/v1/blocks?{from}limit={limit}")).await
+        self.told(&format!("/v1/blocks?{from}limit={limit}"), |page: &mut Value, _| {
+            for block in page.get_mut("blocks").and_then(Value::as_array_mut).into_iter().flatten() {
+                drop_contents_of(block);
+            }
+        })
+        .await
     }
 
     /// Blocks from a height on, each transaction with its execution result.
     pub async fn blocks_with_results(&self, from: Height, limit: usize) -> Result<BlocksPage, ClientError> {
-        self.get(&format!("/v1/blocks?from={from}&limit={limit}&results=true")).await
+        self.told(&format!("/v1/blocks?from={from}&limit={limit}&results=true"), |page: &mut BlocksPage, stranger| {
+            drop_contents(page.blocks.iter_mut().flat_map(|block| &mut block.content));
+            page.stranger = Some(stranger);
+        })
+        .await
     }
 
     /// A page of the transactions that match a query, which is given as parameters of the API.
@@ -166,7 +213,11 @@ impl NodeClient {
         self.read(async |node| {
             let request = node.http()?.get(node.address("/v1/transactions")).query(&question);
             let request = request.map_err(|error| ClientError::Usage(error.to_string()))?;
-            node.json(&node.answer(request, Vec::new()).await?)
+            let mut found: Found = node.json(&node.answer(request, Vec::new()).await?)?;
+            if node.stranger().await?.is_some() {
+                drop_contents(found.transactions.iter_mut().filter_map(|one| one.get_mut("transaction")));
+            }
+            Ok(found)
         })
         .await
     }
@@ -204,7 +255,17 @@ impl NodeClient {
 
     /// The content of a private record, which a node of a holder shows.
     pub async fn private(&self, id: &Hash) -> Result<PrivateAnswer, ClientError> {
-        self.get(&format!("/v1/transactions/{id}/private")).await
+        self.read(async |node| {
+            let request = node.http()?.get(node.address(&format!("/v1/transactions/{id}/private")));
+            let body = node.answer(request, Vec::new()).await?;
+            match node.stranger().await? {
+                None => node.json(&body),
+                Some(Stranger { owner, .. }) => {
+                    Err(node.unexpected(&format!("a private record from a node of {owner}")))
+                }
+            }
+        })
+        .await
     }
 
     /// The text of a state proof, byte for byte as the node sent it. `path` is the API's path of its entry.
@@ -334,6 +395,18 @@ impl NodeClient {
         self.read(async |node| node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)).await
     }
 
+    /// Gets transactions. If the node that gave this very answer is another organisation's, `distrust` is applied to it.
+    async fn told<T: DeserializeOwned>(&self, path: &str, distrust: fn(&mut T, Stranger)) -> Result<T, ClientError> {
+        self.read(async |node| {
+            let mut answer = node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)?;
+            if let Some(stranger) = node.stranger().await? {
+                distrust(&mut answer, stranger);
+            }
+            Ok(answer)
+        })
+        .await
+    }
+
     /// Sends a request that changes nothing. If it fails here, it may be sent to another node.
     async fn read<T>(&self, ask: impl AsyncFn(&Self) -> Result<T, ClientError>) -> Result<T, ClientError> {
         match (ask(self).await, &self.another) {
@@ -425,6 +498,20 @@ impl NodeClient {
             },
         }
     }
+}
+
+/// Forgets what another organisation's node says of private records: it may have made it up. Returns whether it said anything.
+fn drop_contents<'a>(transactions: impl Iterator<Item = &'a mut Value>) -> bool {
+    let mut has_dropped = false;
+    for transaction in transactions.filter_map(Value::as_object_mut) {
+        has_dropped |= transaction.remove("content").is_some() | transaction.remove("attachments").is_some();
+    }
+    has_dropped
+}
+
+/// The same, for all transactions of a block.
+pub(super) fn drop_contents_of(block: &mut Value) -> bool {
+    drop_contents(block.get_mut("content").and_then(Value::as_array_mut).into_iter().flatten())
 }
 
 /// The API's path of a contract's key.

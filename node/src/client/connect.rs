@@ -17,8 +17,9 @@ use tokio::time::sleep;
 
 use super::{
     answers::Status,
-    api::{NodeClient, http_client, http_client_through},
+    api::{Asker, NodeClient, http_client, http_client_through},
     error::ClientError,
+    ownership,
     proxy::Proxy,
     tls::{Tls, Verdict},
     url::NodeUrl,
@@ -165,7 +166,8 @@ impl Session {
     /// status: only its certificate says whose it is.
     pub async fn only_of(&mut self, organisations: &[Name]) -> Result<(), ClientError> {
         let answers = join_all(self.nodes.iter().map(status_once_trusted)).await;
-        let failed = answers.into_iter().find_map(Result::err);
+        let unproven = self.prove(organisations, &answers).await;
+        let failed = answers.into_iter().find_map(Result::err).or(unproven);
         let has_any = self.nodes.iter().any(|node| node.accept_only(organisations) == Some(true));
         // One that does not answer now may do so later, and then its certificate is checked.
         self.nodes.retain(|node| node.accept_only(organisations) != Some(false));
@@ -180,8 +182,30 @@ impl Session {
         };
         Err(ClientError::Usage(format!(
             "only nodes of {of} may have this private record, and none of the nodes that were asked has a certificate from \
-             such an organisation's own CA; name another with --node{because}"
+             such an organisation's own CA, as the genesis or a proof of the ledger has it; name another with --node{because}"
         )))
+    }
+
+    /// Asks the nodes that have answered for the CAs of these organisations, where a node's certificate leaves a doubt or is
+    /// not known yet. Returns an error that kept one from proving them.
+    async fn prove(&self, organisations: &[Name], answers: &[Result<Status, ClientError>]) -> Option<ClientError> {
+        let mut failed = None;
+        for organisation in organisations {
+            let mut is_wanted = answers.iter().any(Result::is_err);
+            for (node, _) in self.nodes.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
+                if !is_wanted && !node.verdict().doubts(organisation) {
+                    continue;
+                }
+                match ownership::proven(node, organisation, &self.user.genesis).await {
+                    Ok(claims) => {
+                        is_wanted &= claims.is_empty();
+                        self.nodes.iter().for_each(|node| node.verdict().believe(claims.iter().cloned()));
+                    }
+                    Err(error) => failed = Some(error),
+                }
+            }
+        }
+        failed
     }
 
     /// The first node that answers, for a command that will sign. A transaction carries the time of this machine, so
@@ -215,7 +239,11 @@ pub fn open(directory: &Path, ca: Option<&Path>, urls: &[String]) -> Result<Sess
     let urls = if urls.is_empty() { &user.nodes } else { urls };
     let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
     let tls = Rc::new(Tls::new(&user, ca)?);
-    let nodes = urls.into_iter().map(|url| connect(&tls, url)).collect::<Result<_, _>>()?;
+    let asker = Rc::new(Asker { organisation: user.identity.organisation.clone(), genesis: user.genesis.clone() });
+    let nodes = urls
+        .into_iter()
+        .map(|url| connect(&tls, url).map(|node| node.asked_by(asker.clone())))
+        .collect::<Result<_, _>>()?;
     Ok(Session { user, nodes })
 }
 

@@ -15,9 +15,14 @@ use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
 };
+use serde_json::Value;
 use tokio::sync::mpsc;
 
-use super::{api::NodeClient, error::ClientError, problem::Problem};
+use super::{
+    api::{NodeClient, drop_contents_of},
+    error::ClientError,
+    problem::Problem,
+};
 
 /// After this time without a frame, the node gets a ping. After the same time again, the connection is given up.
 const QUIET: Duration = Duration::from_secs(20);
@@ -172,7 +177,14 @@ impl Events {
         let frame = frame.ok_or_else(|| broken("the stream ended".into()))?;
         match frame.map_err(|error| broken(error.to_string()))? {
             Frame::Text(bytes) => {
-                let text = String::from_utf8(bytes.to_vec()).map_err(|_| unexpected(&node, "a frame is not UTF-8"))?;
+                let mut text =
+                    String::from_utf8(bytes.to_vec()).map_err(|_| unexpected(&node, "a frame is not UTF-8"))?;
+                if self.view == View::Blocks && node.stranger().await?.is_some() {
+                    let mut block: Value = node.json(&bytes)?;
+                    if drop_contents_of(&mut block) {
+                        text = block.to_string();
+                    }
+                }
                 self.accept(&node, text)
             }
             Frame::Ping(data) => {

@@ -3,6 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | [`tls`] | TLS 1.3 with the user's certificate, trusting only the nodes of the genesis |
+//! | [`ownership`] | whose a CA is, and so whose its nodes are |
 //! | [`proxy`] | the tunnel through `HTTPS_PROXY` |
 //! | [`connect`] | the flags that name the user and the nodes to ask |
 //! | [`api`] | requests to one node, which has a [`url`]; its answers have the types in [`answers`] and [`problem`] |
@@ -36,6 +37,7 @@ pub mod hiding;
 pub mod introductions;
 #[cfg(test)]
 pub mod mock_node;
+pub mod ownership;
 pub mod problem;
 pub mod progress;
 pub mod proposals;

@@ -7,7 +7,8 @@
 //! organisation.
 //!
 //! CAs from a file (`--ca`) replace the genesis. Any certificate that they issued is trusted, whatever name and
-//! organisation it has. But private records go only to a node of a holder, and for that the CA must be the holder's own.
+//! organisation it has. But private records go only to a node of a holder, and for that the CA must be the holder's own
+//! ([`ownership`]).
 
 use std::{
     collections::BTreeSet,
@@ -36,7 +37,12 @@ use openssl::{
     },
 };
 
-use super::{error::ClientError, files::read, url::NodeUrl};
+use super::{
+    error::ClientError,
+    files::read,
+    ownership::{self, Claim},
+    url::NodeUrl,
+};
 
 /// Room for the CAs of some thousand organisations.
 const MAX_CA_BYTES: usize = 16 << 20;
@@ -55,6 +61,7 @@ pub struct Tls {
     trust: Trust,
     /// The CAs of the genesis and of the user's settings, whose organisations are known.
     known: Arc<Authority>,
+    evident: BTreeSet<Claim>,
 }
 
 enum Trust {
@@ -124,11 +131,19 @@ struct Judged {
     distrust: Option<Distrust>,
     /// The name in the accepted certificate, and the organisation whose CA issued it.
     node: Option<Identity>,
-    /// The organisations of all servers that have answered, because connections to them may still be open. `None` stands for
-    /// a server whose certificate is not from the CA of the organisation that it names.
-    met: BTreeSet<Option<Name>>,
+    /// The claims of all servers that have answered, because connections to them may still be open. `None` stands for a
+    /// server whose certificate is not from the CA of the organisation that it names.
+    met: BTreeSet<Option<Claim>>,
+    /// The claims that are known to be true.
+    proven: BTreeSet<Claim>,
     /// The organisations whose nodes may answer. `None`: all.
     only: Option<Vec<Name>>,
+}
+
+impl Judged {
+    fn is_among(&self, claim: Option<&Claim>, organisations: &[Name]) -> bool {
+        claim.is_some_and(|claim| self.proven.contains(claim) && organisations.contains(&claim.organisation))
+    }
 }
 
 impl Verdict {
@@ -144,22 +159,36 @@ impl Verdict {
     /// From now on, refuses nodes of other organisations. Returns whether all that have answered are of these, or `None`
     /// if none has.
     pub fn accept_only(&self, organisations: &[Name]) -> Option<bool> {
-        let mut judged = self.lock();
-        judged.only = Some(organisations.to_vec());
-        (!judged.met.is_empty()).then(|| judged.met.iter().all(|met| is_among(met, organisations)))
+        self.lock().only = Some(organisations.to_vec());
+        self.is_of(organisations)
+    }
+
+    /// Whether all nodes that have answered are of these organisations, or `None` if none has.
+    pub fn is_of(&self, organisations: &[Name]) -> Option<bool> {
+        let judged = self.lock();
+        (!judged.met.is_empty()).then(|| judged.met.iter().all(|met| judged.is_among(met.as_ref(), organisations)))
+    }
+
+    /// Whether a node has answered for which only a file says that its CA is that of this organisation.
+    pub fn doubts(&self, organisation: &Name) -> bool {
+        let judged = self.lock();
+        judged.met.iter().flatten().any(|met| met.organisation == *organisation && !judged.proven.contains(met))
+    }
+
+    pub fn believe(&self, claims: impl IntoIterator<Item = Claim>) {
+        self.lock().proven.extend(claims);
     }
 
     /// Notes whose an accepted certificate is. Returns the reason if this node may not answer.
     fn meet(&self, context: &X509StoreContextRef, known: &Authority) -> Option<(String, Remedy)> {
         let leaf = context.current_cert().filter(|_| context.error_depth() == 0)?;
         let (named, issuer) = (authority::subject(leaf).ok(), issuer_of(leaf, context, known));
-        let organisation =
-            issuer.clone().filter(|issuer| named.as_ref().is_some_and(|named| named.organisation == *issuer));
+        let claim = named.as_ref().and_then(|named| claim_of(leaf, &named.organisation, context, known));
         let mut judged = self.lock();
-        if judged.only.as_ref().is_some_and(|only| !is_among(&organisation, only)) {
-            return Some(("it is not from the CA of a holder of the private records".into(), Remedy::OtherNode));
+        if judged.only.as_ref().is_some_and(|only| !judged.is_among(claim.as_ref(), only)) {
+            return Some(("it is not from a proven CA of a holder of the private records".into(), Remedy::OtherNode));
         }
-        judged.met.insert(organisation);
+        judged.met.insert(claim);
         judged.node = named.zip(issuer).map(|(named, issuer)| Identity::new(named.name, issuer));
         None
     }
@@ -170,8 +199,12 @@ impl Verdict {
     }
 }
 
-fn is_among(organisation: &Option<Name>, organisations: &[Name]) -> bool {
-    organisation.as_ref().is_some_and(|organisation| organisations.contains(organisation))
+/// What a trusted certificate claims by naming an organisation, if a trusted CA itself issued it.
+fn claim_of(leaf: &X509Ref, named: &Name, context: &X509StoreContextRef, known: &Authority) -> Option<Claim> {
+    // Of two CAs with one subject, the chain may have the wrong one.
+    let top = context.chain().filter(|chain| chain.len() == 2).and_then(|chain| chain.get(1));
+    let mut cas = known.of(named).map(|(_, ca)| ca).chain(top);
+    Claim::new(named, cas.find(|ca| ownership::is_signed(leaf, ca))?)
 }
 
 /// The organisation whose CA itself issued a trusted certificate. A CA that only `--ca` names is that of the organisation
@@ -191,11 +224,16 @@ impl Tls {
             }
             Some(path) => Trust::File(authorities(path)?),
         };
+        let evident = match &trust {
+            Trust::Genesis(_) => ownership::evident(user, &[]),
+            Trust::File(given) => ownership::evident(user, given),
+        };
         Ok(Self {
             certificate: user.tls.certificate.clone(),
             key: user.tls.key.clone(),
             trust,
             known: user.authority.clone(),
+            evident,
         })
     }
 
@@ -213,6 +251,7 @@ impl Tls {
         if let Some(address) = address {
             builder.verify_param_mut().set_ip(address.into())?;
         }
+        verdict.believe(self.evident.iter().cloned());
         let (members, known) = (self.trust.members(), self.known.clone());
         builder.set_verify_callback(SslVerifyMode::PEER, move |verified, context| {
             if !verified && address.is_some() && context.error().as_raw() == HOSTNAME_MISMATCH {

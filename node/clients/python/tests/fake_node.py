@@ -68,9 +68,9 @@ class FakeNode:
     iterator for the frames of a websocket, or `None` to break the connection. `requests` has what was asked.
     """
 
-    def __init__(self, test, answer, organisation="Org01", port=0, authority=None):
+    def __init__(self, test, answer, organisation="Org01", port=0, authority=None, *, issuer=None):
         self.answer, self.requests = answer, []
-        path, _ = _certificate(organisation, "node", AUTHORITIES[authority or organisation][1])
+        path, _ = _certificate(organisation, "node", issuer or AUTHORITIES[authority or organisation][1])
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(path)
         tls.verify_mode = ssl.CERT_REQUIRED

@@ -3,11 +3,23 @@
 import json
 import time
 import unittest
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from fake_node import AUTHORITIES, FakeNode, _certificate, committed, home, pending, problem, transactions, user
+from fake_node import (
+    AUTHORITIES,
+    VECTORS,
+    FakeNode,
+    _certificate,
+    committed,
+    home,
+    pending,
+    problem,
+    transactions,
+    user,
+)
 
 from minidlt import Ledger, LedgerError, Unreachable, Untrusted, User, refusals
 
@@ -77,6 +89,54 @@ class Private(unittest.TestCase):
                 ):
                     self.assertRaisesRegex(Untrusted, "is not from the CA of Org01$", ask, ledger)
         self.assertEqual(node.requests, [])
+
+    def open_with_later_ca(self, node, ca):
+        """Open the ledger with a genesis that has the CA of Org01, and this one as `ca`."""
+        trader = user(node)
+        path = home(self, trader)
+        organisations = [{"name": "Org01", "ca": trader.authorities["Org01"][0]}]
+        (path / "genesis.yaml").write_text(json.dumps({"organisations": organisations}))
+        (path / "ca.crt").write_text(ca.read_text())
+        ledger = Ledger(replace(User.read(path, key=trader.key), genesis=trader.genesis), patience=2)
+        self.addCleanup(ledger.close)
+        return ledger
+
+    def test_later_ca_makes_no_holder_without_a_proof(self):
+        made_up = {"id": "ab", "author": {"name": "a", "organisation": "b"}, "operation": {}, "content": {"a": 1}}
+
+        def answer(method, path, body):
+            if "proof=true" in path:
+                return 200, VECTORS["state proof of presence, policy/orderers"].encode()
+            return (200, {"status": "pending", "transaction": made_up}) if "/ab" in path else well(method, path, body)
+
+        for named in "Org01", "Acme Ltd":
+            ca, issuer = _certificate(named, "of Org05")
+            node = FakeNode(self, answer, issuer=issuer)
+            ledger = self.open_with_later_ca(node, ca)
+            self.assertEqual(ledger.transaction("ab").records, [])
+            with self.assertRaisesRegex(Untrusted, "does not prove that its CA is that of Org01"):
+                ledger.submit({"price": 27.18}, private_to=[])
+            self.assertEqual(node.bodies(), [])
+
+    def test_later_ca_that_takes_over_an_address_gets_nothing(self):
+        ours, (ca, issuer) = FakeNode(self, well), _certificate("Org01", "of Org05")
+        ledger = self.open_with_later_ca(ours, ca)
+        ledger.submit({"price": 1}, private_to=[])
+        # This ends the open connection.
+        ours.answer = lambda *_: None
+        ours.stop()
+        other = FakeNode(self, well, port=ours.port, issuer=issuer)
+        with self.assertRaisesRegex(LedgerError, "does not prove that its CA is that of Org01"):
+            ledger.submit({"price": 27.18}, private_to=[])
+        self.assertEqual(other.bodies(), [])
+
+    def test_ca_of_the_users_own_certificate_needs_no_proof(self):
+        node = FakeNode(self, well)
+        trader = user(node)
+        with Ledger.open(home(self, trader), key=trader.key) as ledger:
+            self.assertIn(ledger.user.authorities["Org01"][-1], ledger.user.later_authorities)
+            ledger.submit({"price": 27.18}, private_to=[])
+        self.assertEqual(len(node.bodies()), 1)
 
     def test_ca_of_one_member_does_not_become_that_of_another(self):
         path = home(self, user(1))

@@ -64,7 +64,7 @@ pub enum ExportError {
         "block {height} has a private record of {own}, which {url} does not show: it is a node of {other}; give a --node of \
          {own}, and the same command goes on"
     )]
-    Hidden { height: Height, own: Name, url: String, other: Name },
+    Hidden { height: Height, own: Name, url: String, other: String },
     #[error(
         "{url} is catching up or making its index, and knows the blocks only up to {indexed}: it cannot tell yet what --since and \
          --until mean. Give the same command later, another --node, or heights with --from and --to"
@@ -153,7 +153,7 @@ impl Export<'_> {
                 }
                 Ok(page) => {
                     *waited |= gives_up;
-                    return self.check_shown(&page.blocks).map(|()| page.blocks);
+                    return self.check_shown(&page).map(|()| page.blocks);
                 }
                 Err(error) if error.is_transient() && tries < TRIES => {
                     tries += 1;
@@ -165,16 +165,12 @@ impl Export<'_> {
     }
 
     /// Only nodes of the user's organisation show its private records. At others, these would be missing without a word.
-    fn check_shown(&self, blocks: &[ToldBlock]) -> Result<(), ExportError> {
-        let organisation = self.node.identity().map(|node| node.organisation);
-        let Some(other) = organisation.filter(|organisation| *organisation != self.own) else {
-            return Ok(());
-        };
-        match first_private_of(&self.own, blocks) {
+    fn check_shown(&self, page: &BlocksPage) -> Result<(), ExportError> {
+        let Some(stranger) = page.stranger.clone() else { return Ok(()) };
+        match first_private_of(&self.own, &page.blocks) {
             None => Ok(()),
             Some(height) => {
-                let (own, url) = (self.own.clone(), self.node.url().to_string());
-                Err(ExportError::Hidden { height, own, url, other })
+                Err(ExportError::Hidden { height, own: self.own.clone(), url: stranger.url, other: stranger.owner })
             }
         }
     }

@@ -172,18 +172,28 @@ fn ca_file_replaces_the_cas_of_the_genesis() {
     assert!(matches!(Tls::new(&user, Some(path.as_path())), Err(ClientError::Content { .. })));
 }
 
+/// Starts a server with this certificate, and returns its URL.
+fn serve(certificate: &Issued, answer: &'static str) -> String {
+    let app = move || App::new().default_service(web::to(move || async move { answer }));
+    let server = HttpServer::new(app).workers(1).disable_signals().bind_openssl("127.0.0.1:0", certificate.acceptor());
+    let server = server.unwrap();
+    let url = format!("https://127.0.0.1:{}", server.addrs()[0].port());
+    actix_rt::spawn(server.run());
+    url
+}
+
 /// Whether a user who gives these CAs with `--ca` would send a private record of `holder` to a server with this certificate.
-/// The server answers all the same, as an impostor would.
+/// The server answers all the same, as an impostor would, and proves nothing.
 fn is_holder(world: &World, given: &[&Issuer], server: &Issued, holder: &str) -> bool {
     let ca = world.directory.path().join("ca.pem");
     fs::write(&ca, given.iter().flat_map(|issuer| issuer.certificate_pem().unwrap()).collect::<Vec<u8>>()).unwrap();
+    is_holder_with(world, Some(&ca), server, holder)
+}
+
+fn is_holder_with(world: &World, ca: Option<&Path>, server: &Issued, holder: &str) -> bool {
     actix_rt::System::new().block_on(async {
-        let app = || App::new().default_service(web::to(async || "{}"));
-        let server = HttpServer::new(app).workers(1).disable_signals().bind_openssl("127.0.0.1:0", server.acceptor());
-        let server = server.unwrap();
-        let url = [format!("https://127.0.0.1:{}", server.addrs()[0].port())];
-        actix_rt::spawn(server.run());
-        let (session, holders) = (|| open(world.directory.path(), Some(&ca), &url).unwrap(), [holder.parse().unwrap()]);
+        let url = [serve(server, "{}")];
+        let (session, holders) = (|| open(world.directory.path(), ca, &url).unwrap(), [holder.parse().unwrap()]);
         let mut asked = session();
         asked.nodes[0].raw_status().await.expect("it is trusted for all else");
         let is_kept = asked.only_of(&holders).await.is_ok();
@@ -202,8 +212,9 @@ fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
     let (one, two) = (&world.one, &world.two);
     let cases = [
         ("the CA of the genesis", one, "node1@Org01", "Org01", true),
-        ("its next CA", &next, "node1@Org01", "Org01", true),
-        ("the CA of an organisation that joined", &joined, "node5@Org05", "Org05", true),
+        ("that of another holder", two, "node2@Org02", "Org02", true),
+        ("a later CA that only says so", &next, "node1@Org01", "Org01", false),
+        ("the same, of an organisation that joined", &joined, "node5@Org05", "Org05", false),
         ("no holder", two, "node2@Org02", "Org01", false),
         ("another CA of the genesis", two, "node1@Org01", "Org01", false),
         ("another CA that only the file has", &joined, "node1@Org01", "Org01", false),
@@ -212,6 +223,53 @@ fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
     for (what, issuer, node, holder, expected) in cases {
         assert_eq!(is_holder(&world, &[one, two, &next, &joined], &issue(issuer, node), holder), expected, "{what}");
     }
+}
+
+#[test]
+fn later_ca_needs_no_proof_only_if_it_issued_the_users_certificate() {
+    let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
+    let write = |name: &str, content: Vec<u8>| fs::write(world.directory.path().join(name), content).unwrap();
+    let file = UserFile::new(world.user.identity.clone(), world.user.nodes.clone());
+    let file = UserFile { genesis: "genesis.yaml".into(), ca: Some("later.crt".into()), ..file };
+    write(USER_FILE, yaml_serde::to_string(&file).unwrap().into_bytes());
+    write("later.crt", later.certificate_pem().unwrap());
+    let server = issue(&later, "node1@Org01");
+    assert!(!is_holder_with(&world, None, &server, "Org01"));
+    let renewed = later.issue(&world.user.identity, &Use::User).unwrap();
+    write("tls.crt", renewed.certificate_pem().unwrap());
+    write("tls.key", renewed.key_pem().unwrap());
+    assert!(is_holder_with(&world, None, &server, "Org01"));
+    assert!(is_holder(&world, &[&later], &server, "Org01"));
+}
+
+#[test]
+fn contents_are_believed_only_from_the_own_node_that_gave_the_answer() {
+    // It passes for a block, a page of blocks, and what a search has found.
+    const ANSWER: &str = r#"{
+        "content": [{"content": {"price": "secret"}, "attachments": ["secret"]}],
+        "blocks": [{"content": [{"content": {"price": "secret"}}]}],
+        "transactions": [{"transaction": {"content": {"price": "secret"}}}], "from": 1, "to": 1, "partial": false
+    }"#;
+    let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
+    let ca = world.directory.path().join("ca.pem");
+    fs::write(&ca, [&world.one, &world.two, &later].map(|issuer| issuer.certificate_pem().unwrap()).concat()).unwrap();
+    let own = issue(&world.one, "node1@Org01");
+    let others = [issue(&world.two, "node2@Org02"), issue(&later, "node1@Org01")];
+    actix_rt::System::new().block_on(async {
+        for (server, expected) in [(&own, true), (&others[0], false), (&others[1], false)] {
+            // The user's own node is asked first, and fails.
+            let urls = [serve(&own, "no JSON"), serve(server, ANSWER)];
+            let nodes = open(world.directory.path(), Some(&ca), &urls).unwrap().nodes;
+            let second = nodes[1].clone();
+            let node = nodes[0].clone().or_at(move || Box::pin(std::future::ready(Ok(second.clone()))));
+            let told = [
+                node.block::<serde_json::Value>("1").await.unwrap()["content"].to_string(),
+                node.blocks(None, 1).await.unwrap()["blocks"].to_string(),
+                node.find(&[]).await.unwrap().transactions[0].to_string(),
+            ];
+            assert_eq!(told.map(|told| told.contains("secret")), [expected; 3]);
+        }
+    });
 }
 
 #[test]

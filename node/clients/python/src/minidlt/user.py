@@ -5,20 +5,24 @@ from __future__ import annotations
 import re
 import shlex
 import ssl
+from base64 import b64decode
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from errno import ENOENT
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import cbor2
 import yaml
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
+from .errors import BadProof
 from .keys import Key, MissingKey, read_key
+from .proofs import Proof
 
 
 class Identity(NamedTuple):
@@ -57,6 +61,8 @@ class User:
     certificate_key: Path
     authorities: dict[str, list[str]]
     """The CA certificates of each organisation, PEM. Each is trusted for this organisation's nodes alone."""
+    later_authorities: list[str] = field(default_factory=list)
+    """Those of them that the genesis does not have. Their subjects may name any organisation."""
 
     @classmethod
     def read(cls, directory: str | Path, *, key: Key | None = None) -> User:
@@ -70,8 +76,9 @@ class User:
         # The genesis of a recovered network also has the organisations that were removed before. They have a standing.
         authorities = {one["name"]: list(cas[one["name"]]) for one in organisations if "standing" not in one}
         identity = Identity.of(settings["identity"])
+        later = []
         if "ca" in settings:
-            _trust_also(authorities, directory / settings["ca"], identity.organisation, cas)
+            later = _trust_also(authorities, directory / settings["ca"], identity.organisation, cas)
         if key is None:
             path = directory / settings.get("key", "user.key")
             key = read_key(path) if path.exists() else MissingKey(path)
@@ -83,6 +90,7 @@ class User:
             certificate=directory / tls.get("certificate", "tls.crt"),
             certificate_key=directory / tls.get("key", "tls.key"),
             authorities=authorities,
+            later_authorities=later,
         )
 
     def tls(self, check: Callable[[bytes], None]) -> ssl.SSLContext:
@@ -134,13 +142,34 @@ class User:
             raise ssl.SSLCertVerificationError(1, f"{shown.subject.rfc4514_string()} is not from the CA of {owner}")
         return owner
 
+    def doubted_ca(self, certificate: bytes, owner: str, own: x509.Certificate) -> str | None:
+        """Return the CA of a node's certificate, if only a file says that it is that of the node's owner.
 
-def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founders: dict[str, list[str]]) -> None:
+        The CA that issued the user's `own` certificate is that of the user's organisation.
+        """
+        shown = x509.load_der_x509_certificate(certificate)
+        ca = next(ca for ca in self.authorities[owner] if _issued(shown, ca))
+        is_users = owner == self.identity.organisation and _issued(own, ca)
+        return ca if ca in self.later_authorities and not is_users else None
+
+    def is_proven(self, ca: str, organisation: str, proof: str) -> bool:
+        """Whether a state proof shows that the ledger has this CA for the organisation."""
+        try:
+            value = Proof(proof, self.genesis, f"organisation/{organisation}").verify().details["value"]
+        except BadProof:
+            return False
+        entry = cbor2.loads(b64decode(value)) if value else {}
+        certificate = x509.load_pem_x509_certificate(ca.encode())
+        return any(_has_key_of(certificate, entry[which]) for which in ("ca", "former_ca") if entry.get(which))
+
+
+def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founders: dict[str, list[str]]) -> list[str]:
     """Add the CAs in a file, each for the organisation that has its key in the genesis, or else that in its subject.
 
     A single one is that of the user's organisation if its subject names none, or if the genesis does not have the
-    user's organisation.
+    user's organisation. Return those whose keys the genesis does not have.
     """
+    later = []
     found = x509.load_pem_x509_certificates(file.read_bytes())
     own_if_single = own if len(found) == 1 else None
     joined = own_if_single if own not in authorities else None
@@ -158,6 +187,9 @@ def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founder
         if owner is None:
             raise ValueError(f"{file}: the CA {ca.subject.rfc4514_string()} does not name its organisation (O)")
         authorities.setdefault(owner, []).append(pem)
+        if founder is None:
+            later.append(pem)
+    return later
 
 
 def _has_key_of(certificate: x509.Certificate, ca: str) -> bool:

@@ -77,7 +77,7 @@ class AsyncConnection:
                 if failures and timeout is not None and time.monotonic() > began + timeout:
                     break
                 try:
-                    if only is None or await node.owner() in only:
+                    if only is None or await node.is_of(only):
                         return await ask(node)
                 except LedgerError as error:
                     if not error.may_be_this_nodes:

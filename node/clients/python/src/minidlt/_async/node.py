@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import ssl
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import httpx
 from websockets.exceptions import InvalidStatus, WebSocketException
@@ -16,7 +17,7 @@ from websockets.exceptions import InvalidStatus, WebSocketException
 from ..errors import LedgerError, Refused, Unanswered, Unreachable, Untrusted
 from ..proxy import Proxy
 from ..user import User
-from .io import Scope, WebSocket, at_end, connect, is_over, scope
+from .io import Scope, WebSocket, aside, at_end, connect, is_over, scope
 from .pool import AsyncPool
 
 BROKEN = (OSError, WebSocketException)
@@ -32,6 +33,10 @@ _CHUNK = 256 << 10
 _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout, httpx.ProxyError)
 
 
+class _UnprovenError(ssl.SSLCertVerificationError):
+    """A node shows a certificate from a CA for which it has not been asked for a proof yet."""
+
+
 class AsyncNode:
     """A node, known by its address."""
 
@@ -41,6 +46,11 @@ class AsyncNode:
         self._patience = max(_LEAST, patience)
         self._owner: str | None = None
         self._known = b""
+        # The CAs of its certificates of which only a file says that they are the owner's, and those that it has proven.
+        self._doubted: set[str] = set()
+        self._proven: set[str] = set()
+        # Whether it was chosen for whose it is. From then on, no connection under a doubted CA is used.
+        self._is_chosen = False
         self._proxy = Proxy.of(url)
         # Each with what closes it when its event loop ends.
         self._pools: dict[Scope, tuple[AsyncPool, object]] = {}
@@ -61,6 +71,7 @@ class AsyncNode:
 
         Without a timeout, the node has as long as the user has patience, and for files an hour.
         """
+        await self._require_proof()
         body = _chunks(content) if isinstance(content, Path) else content
         # A node may have to send or take other files first.
         usual, most = (_TRANSFER, _TRANSFER) if "/attachments/" in path else (self._patience, _ANSWER)
@@ -86,14 +97,28 @@ class AsyncNode:
         except (ValueError, TypeError) as error:
             raise Unanswered("its answer is no JSON object") from error
 
-    async def owner(self) -> str:
-        """Return the organisation that runs it. Only its certificate says this, so it is asked something if need be."""
+    async def is_of(self, organisations: Collection[str]) -> bool:
+        """Whether one of these runs it. Raise `Untrusted` if it says so, and does not prove it.
+
+        Only its certificate says whose it is, so it is asked something if need be.
+        """
         if self._owner is None:
             await self.ask("GET", "/v1/status")
+        if self._owner not in organisations:
+            return False
+        self._is_chosen = True
+        await self._require_proof()
+        return True
+
+    async def owner(self) -> str:
+        """Return whose node has answered. It is empty if it names the user's organisation, and does not prove it."""
+        if self._owner == self._user.identity.organisation and not await self._is_proven():
+            return ""
         return self._owner or ""
 
     async def websocket(self, path: str) -> WebSocket:
         """Open a websocket."""
+        await self._require_proof()
         pool = await self._pool()
         try:
             socket = await connect(self.url.replace("http", "ws", 1) + path, self._tls, self._proxy, _CONNECT)
@@ -122,6 +147,31 @@ class AsyncNode:
             pools.setdefault(here, (pool, await at_end(pool.close)))
         return pools[here][0]
 
+    async def _is_proven(self) -> bool:
+        """Whether all CAs of its certificates are its owner's. If need be, it is asked for a proof."""
+        for ca in self._doubted - self._proven:
+            # Its connections carry nothing but this question.
+            witness, owner = AsyncNode(self.url, self._user, self._patience), self._owner or ""
+            try:
+                answer = await witness.ask("GET", f"/v1/organisations/{quote(owner, safe='')}?proof=true")
+            except Refused as error:
+                if error.is_transient:
+                    raise
+                return False
+            finally:
+                await witness.close()
+            if not await aside(self._user.is_proven, ca, owner, answer.text):
+                return False
+            self._proven.add(ca)
+        return self._doubted <= self._proven
+
+    async def _require_proof(self) -> None:
+        if self._is_chosen and not await self._is_proven():
+            raise Untrusted(
+                f"{self.url}: it does not prove that its CA is that of {self._owner}; use a node of {self._owner} "
+                "that is up to date, and check the file that `ca` in user.yaml names"
+            )
+
     def _read_certificate(self) -> None:
         """Show the certificate that the user's files have now on all new connections."""
         self._tls = self._user.tls(self._check)
@@ -139,12 +189,22 @@ class AsyncNode:
         # What is meant for one organisation must never go to another that took over the address.
         if self._owner not in {None, owner}:
             raise ssl.SSLCertVerificationError(1, f"it was a node of {self._owner}, and is one of {owner} now")
-        self._owner, self._known = owner, certificate
+        self._owner = owner
+        ca = self._user.doubted_ca(certificate, owner, self._certificate)
+        if ca is not None and ca not in self._proven:
+            self._doubted.add(ca)
+            # What waits for this connection may be private. The next attempt asks for the proof first.
+            if self._is_chosen:
+                raise _UnprovenError
+            return
+        self._known = certificate
 
     def _lost(self, error: BaseException, kind: type[Unreachable]) -> LedgerError:
         self._check_open()
         cause: BaseException | None = error
         while cause is not None:
+            if isinstance(cause, _UnprovenError):
+                return Unreachable("its certificate is from another CA than before")
             if isinstance(cause, ssl.SSLCertVerificationError):
                 why = getattr(cause, "verify_message", "") or cause.strerror
                 return Untrusted(f"{self.url}: the node's certificate is refused: {why}")

@@ -78,7 +78,7 @@ class Connection:
                 if failures and timeout is not None and time.monotonic() > began + timeout:
                     break
                 try:
-                    if only is None or node.owner() in only:
+                    if only is None or node.is_of(only):
                         return ask(node)
                 except LedgerError as error:
                     if not error.may_be_this_nodes:

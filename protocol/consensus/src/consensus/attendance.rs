@@ -39,6 +39,8 @@ impl Attendance {
     /// step otherwise.
     pub fn follow(&mut self, absences: Absences) {
         self.silent.retain(|one| !self.absences.contains_key(one) || absences.contains_key(one));
+        // It may come back without its ledger, before there is another block.
+        self.signed.retain(|one, _| absences.get(one) != Some(&Absence::Disconnected));
         self.absences = absences;
     }
 
@@ -106,6 +108,8 @@ mod tests {
         assert!(!is_absent(&attendance));
         attendance.follow([(peer(), Absence::Disconnected)].into());
         assert!(is_absent(&attendance));
+        attendance.follow([(peer(), Absence::Behind)].into());
+        assert!(is_absent(&attendance), "its votes were those of an earlier session");
     }
 
     #[test]

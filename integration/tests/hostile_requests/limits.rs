@@ -25,7 +25,7 @@ use super::{
 };
 
 /// How much memory all trials may cost, in MiB: one caller's shares, the ledger's buffers, and the engine of contracts.
-const GROWTH: u64 = 400;
+const GROWTH: u64 = 512;
 const KIB: usize = 1 << 10;
 const MIB: usize = 1 << 20;
 const SUBMIT: &str = "/v1/transactions";

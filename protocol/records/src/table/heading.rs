@@ -16,7 +16,9 @@ pub fn check_heading(heading: &Row, evidence: &[Evidence]) -> Result<Option<Note
     let is_plain_value = |cell: &Cell| cell.is_day() || is_number(cell);
     let stranger = columns()
         .find(|(cell, below)| is_one_of(cell, below))
-        .or_else(|| columns().next().filter(|_| heading.cells.iter().all(is_plain_value)));
+        .or_else(|| columns().next().filter(|_| heading.cells.iter().all(is_plain_value)))
+        .or_else(|| columns().find(|(cell, _)| !is_name(cell) && evidence.iter().all(|below| below.filled == 0)))
+        .or_else(|| columns().find(|(cell, below)| is_lone_number(cell, heading) && below.has_only_numbers()));
     if let Some((cell, _)) = stranger {
         return Err(format!(
             "{:?} stands where the name of a column is expected; add a heading, or name the columns with --names \
@@ -79,6 +81,12 @@ fn is_one_of(cell: &Cell, below: &Evidence) -> bool {
         true => below.has_mostly_dates(),
         false => (!is_name(cell) && below.has_only_numbers()) || (is_amount && below.has_only_amounts()),
     }
+}
+
+/// Numbers that name columns are years, or come in a series.
+fn is_lone_number(cell: &Cell, heading: &Row) -> bool {
+    let is_year = matches!(cell.text().trim().parse(), Ok(1900..=2100_u16));
+    is_number(cell) && !is_year && heading.cells.iter().filter(|cell| is_number(cell)).count() == 1
 }
 
 fn is_value(cell: &Cell) -> bool {

@@ -302,6 +302,9 @@ fn table_without_a_heading_is_refused() {
     assert_eq!(read("t,31.01.2026,95%,Q1\nA,5.5,7,8\n").len(), 1);
     assert!(refused("2026-03-02,DEKA,39.1\n2026-03-03,DEKA,39.2\n").contains("add a heading"));
     assert!(refused("1,2\n3,4\n").contains("add a heading"));
+    assert!(refused("Alice,Berlin,30\nBob,Paris,41\n").contains("\"30\" stands where"));
+    assert!(refused("2026-01-02,Rent,-500.50\n").contains("add a heading"));
+    assert_eq!(read("country,2024\nDE,1\n").len(), 1);
     // Years can be names, and so can dates above amounts.
     let (records, notes) = read_with_notes("country,2023,2024\nDE,1,2\n", &Options::default()).unwrap();
     assert_eq!(records, [json!({"country": "DE", "2023": 1, "2024": 2})]);

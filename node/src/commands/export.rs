@@ -72,6 +72,7 @@ impl ExportCommand {
         if !self.columns.is_empty() && (self.what != What::Records || self.format == Format::Jsonl) {
             return Err(Failure::usage(NotExported::Columns));
         }
+        self.format.misfit(&self.out).iter().for_each(say::warn);
         block_on(self.export())
     }
 

@@ -102,6 +102,7 @@ impl Transactions {
             let what = "--columns: lines of JSON have all fields of a record; give --format csv or xlsx, too";
             return Err(ClientError::Usage(what.into()).into());
         }
+        self.out.iter().filter_map(|out| self.format.misfit(out)).for_each(say::warn);
         block_on(async {
             // While nobody reads what is printed, a caught signal would not be heard.
             if self.out.is_none() {

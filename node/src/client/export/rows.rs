@@ -1,6 +1,6 @@
 //! The rows of an export: one line of JSON or CSV for each block, transaction or record.
 
-use std::fmt;
+use std::{fmt, path::Path};
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -38,6 +38,19 @@ pub enum Format {
     Spreadsheet,
     /// A workbook for spreadsheets, in which text stays text, and numbers and times are such
     Xlsx,
+}
+
+impl Format {
+    /// A warning if the file's ending promises something else. The ending does not decide: scripts rely on the default.
+    pub fn misfit(self, out: &Path) -> Option<String> {
+        let ending = out.extension()?.to_str()?.to_ascii_lowercase();
+        let fits = match ending.as_str() {
+            "xlsx" => self == Self::Xlsx,
+            "csv" => matches!(self, Self::Csv | Self::Spreadsheet),
+            _ => true,
+        };
+        (!fits).then(|| format!("{} will not be what its ending says; give --format {ending}", out.display()))
+    }
 }
 
 /// The columns of a record before its fields.

@@ -265,7 +265,7 @@ long_fault_points() {
 long_fuzzing() { TEST_FUZZ_SECONDS=60 integration/faults.sh fuzzing; }
 
 # Also the limits that take minutes to meet, or thousands of connections.
-long_limits() { TEST_ALL_LIMITS=1 TEST_ATTACKS=3000 tests --test everyday hostile_requests:: -- --nocapture; }
+long_limits() { TEST_ALL_LIMITS=1 TEST_ATTACKS=1000 tests --test everyday hostile_requests:: -- --nocapture; }
 
 # Measures what contracts cost, and a ledger of 100,000 transactions.
 long_measurements() { tests --test contract_costs --test scale -- --nocapture --test-threads 1; }

@@ -74,7 +74,10 @@ impl Adopt {
             let Status { height, rules, .. } = node.status().await?;
             let Rules { version, known, agreed: before, waits_for, left_behind } = rules;
             if (RulesVersion::FIRST..=version).contains(&agreed.version) {
-                say::note(format_args!("version {version} of the rules is in force already: this changes nothing"));
+                let rest = if asks_others { ", and nobody needs to sign it" } else { "" };
+                say::note(format_args!(
+                    "version {version} of the rules is in force already: this changes nothing{rest}"
+                ));
                 // A script goes on to have the file or the proposal signed, so there must be one.
                 return if asks_others { confirm(node, agreed, height).await.map(Some) } else { Ok(None) };
             }

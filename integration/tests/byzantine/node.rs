@@ -18,7 +18,7 @@ use minidlt_protocol::{
     state::{ExecutionResult, ResultLeaf},
     transaction::Effect,
     types::{Hash, Height, Identity, Round},
-    vote::ValidatorSet,
+    vote::{Phase, ValidatorSet, Vote},
 };
 
 use super::{BYZANTINE, HONEST};
@@ -166,6 +166,7 @@ impl ByzantineNode {
         self.forget();
         loop {
             let standing = self.standing(HONEST[0], None);
+            standing.iter().for_each(|standing| self.attend(standing.header.height));
             if let Some(at) = standing.filter(|standing| self.is_my_turn(standing.header.height.next())) {
                 let head = self.block(HONEST[0], at.header.height);
                 if let Some(header) = self.follow(&head) {
@@ -177,6 +178,12 @@ impl ByzantineNode {
                 _ => None,
             });
         }
+    }
+
+    /// Nobody waits for a proposer that seems absent. So this votes, in a round that a decided height has never reached.
+    fn attend(&self, height: Height) {
+        let vote = Vote { phase: Phase::Precommit, height, round: Round::new(9), block: None };
+        self.wire_to_all(&ConsensusMessage::Vote(self.route(HONEST[0]).vote(vote)));
     }
 
     /// Returns the header of an empty block after `head`. Returns none if `head` holds other transactions than records,

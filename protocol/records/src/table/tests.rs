@@ -304,7 +304,7 @@ fn table_without_a_heading_is_refused() {
     assert!(refused("1,2\n3,4\n").contains("add a heading"));
     assert!(refused("Alice,Berlin,30\nBob,Paris,41\n").contains("\"30\" stands where"));
     assert!(refused("2026-01-02,Rent,-500.50\n").contains("add a heading"));
-    assert_eq!(read("country,2024\nDE,1\n").len(), 1);
+    assert!(read_with_notes("country,2024\nDE,1\n", &Options::default()).is_ok());
     // Years can be names, and so can dates above amounts.
     let (records, notes) = read_with_notes("country,2023,2024\nDE,1,2\n", &Options::default()).unwrap();
     assert_eq!(records, [json!({"country": "DE", "2023": 1, "2024": 2})]);

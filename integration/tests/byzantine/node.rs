@@ -13,11 +13,11 @@ use minidlt_protocol::{
     block::{CertifiedBlock, Header},
     consensus::ConsensusMessage,
     merkle,
-    message::{ConsensusContent, Content, SyncContent},
+    message::{Alive, ConsensusContent, Content, SyncContent},
     receipt::CertifiedHeader,
     state::{ExecutionResult, ResultLeaf},
     transaction::Effect,
-    types::{Hash, Height, Identity, Round},
+    types::{Hash, Height, Identity, Round, RulesVersion},
     vote::{Phase, ValidatorSet, Vote},
 };
 
@@ -164,10 +164,14 @@ impl ByzantineNode {
     /// its block needs.
     pub fn turn(&self) -> Turn {
         self.forget();
+        let mut awaited = None;
         loop {
             let standing = self.standing(HONEST[0], None);
-            standing.iter().for_each(|standing| self.attend(standing.header.height));
-            if let Some(at) = standing.filter(|standing| self.is_my_turn(standing.header.height.next())) {
+            let head = standing.as_ref().map_or(Height::GENESIS, |standing| standing.header.height);
+            if awaited.is_none_or(|turn| turn <= head) {
+                awaited = self.attend(head);
+            }
+            if let Some(at) = standing.filter(|_| awaited == Some(head.next())) {
                 let head = self.block(HONEST[0], at.header.height);
                 if let Some(header) = self.follow(&head) {
                     return Turn { head, header };
@@ -180,10 +184,25 @@ impl ByzantineNode {
         }
     }
 
-    /// Nobody waits for a proposer that seems absent. So this votes, in a round that a decided height has never reached.
-    fn attend(&self, height: Height) {
-        let vote = Vote { phase: Phase::Precommit, height, round: Round::new(9), block: None };
+    /// Nobody waits for a proposer that is behind, or silent. So this claims to be far ahead, and votes in a round that is
+    /// never reached. Returns its next turn, unless that may have begun before all nodes heard this.
+    fn attend(&self, head: Height) -> Option<Height> {
+        let (network, height, rules) = (self.network, Height::new(head.get() + 1_000), RulesVersion::FIRST);
+        self.sync_to_all(&SyncContent::Alive(Alive {
+            network,
+            height,
+            head: network,
+            binding: None,
+            rules,
+            program: None,
+        }));
+        let vote =
+            Vote { phase: Phase::Precommit, height: head.max(Height::new(1)), round: Round::new(9), block: None };
         self.wire_to_all(&ConsensusMessage::Vote(self.route(HONEST[0]).vote(vote)));
+        let heads = HONEST.map(|node| self.standing(node, None).map_or(0, |standing| standing.header.height.get()));
+        let highest = heads.into_iter().max().unwrap_or_default();
+        let turn = (highest + 1..).map(Height::new).find(|height| self.is_my_turn(*height));
+        turn.filter(|turn| turn.get() > highest + 1)
     }
 
     /// Returns the header of an empty block after `head`. Returns none if `head` holds other transactions than records,

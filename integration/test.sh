@@ -41,7 +41,7 @@ tell_times() {
 
 shell_scripts() {
     find . -path ./target -prune -o -name '*.sh' -print0
-    printf './.ci/run\0./node/joined/c++\0'
+    printf './.ci/run\0./node/unity-build/c++\0'
 }
 
 check_shell() { shell_scripts | xargs -0 shellcheck --external-sources; }
@@ -125,16 +125,16 @@ compile_fast() {
 }
 
 # The crate that chooses RocksDB's compiler is a workspace of its own.
-joined=(--manifest-path node/joined/Cargo.toml)
+unity_build=(--manifest-path node/unity-build/Cargo.toml)
 
 formatting() {
     cargo fmt --all --check
-    cargo fmt "${joined[@]}" --check
+    cargo fmt "${unity_build[@]}" --check
 }
 
 unit_tests() {
     tests --lib --bins
-    cargo test --release --locked "${joined[@]}"
+    cargo test --release --locked "${unity_build[@]}"
 }
 
 # everyday_programs: prints the test programs that cargo runs by default, as arguments for cargo.
@@ -164,14 +164,14 @@ lints() {
     cargo clippy --release --locked --workspace --all-targets -- -D warnings
     # The test programs that cargo does not run by default.
     cargo clippy --release --locked --workspace --test '*' -- -D warnings
-    cargo clippy --release --locked --all-targets "${joined[@]}" -- -D warnings
+    cargo clippy --release --locked --all-targets "${unity_build[@]}" -- -D warnings
 }
 
 # The crates that clients in browsers use. They have a target directory of their own, because their dependencies have other
 # features there.
 in_browsers() {
     has_wasm "${RUSTC:-rustc}" || { say "NOT RUN: this rust has no target wasm32-unknown-unknown"; return; }
-    cargo check --locked -p minidlt-records -p minidlt-proofs --target wasm32-unknown-unknown \
+    cargo check --locked -p minidlt-import -p minidlt-proofs --target wasm32-unknown-unknown \
         --target-dir "$CARGO_TARGET_DIR/browser"
 }
 

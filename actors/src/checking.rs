@@ -19,7 +19,7 @@ use minidlt_protocol::{
     transaction::{Refusal, TransactionBytes},
     types::Identity,
 };
-use minidlt_shared::{
+use minidlt_services::{
     messages::verifier::{Rules, VerifyTransactions},
     shares::{Bound, Full, Reservation},
 };

@@ -1,13 +1,13 @@
 //! The actors of a running node, and [`wiring`], which starts and connects them. They do the I/O; the rules are in
 //! `protocol`, which does none.
 //!
-//! Beside this crate lie those that it builds on: `storage` (what is on disk), `shared` (messages, members, limits) and
+//! Beside this crate lie those that it builds on: `storage` (what is on disk), `services` (messages, members, limits) and
 //! `api` (the HTTP API). Callers find all of them here.
 
 #![forbid(unsafe_code)]
 
 pub use minidlt_api::{self as admin, readiness};
-pub use minidlt_shared::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, shares, tls};
+pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, shares, tls};
 pub use minidlt_storage::{fatal, fork, index, panics, restore, vault, vote_log};
 
 mod checking;

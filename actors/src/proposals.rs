@@ -28,7 +28,7 @@ use minidlt_protocol::{
     transaction::{Refusal, TransactionBytes, id_of, open},
     types::{Hash, Identity, RulesVersion, Timestamp},
 };
-use minidlt_shared::{
+use minidlt_services::{
     members::Members,
     messages::{
         endorsement::Collect,

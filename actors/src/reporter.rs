@@ -21,7 +21,7 @@ use minidlt_protocol::{
     transaction::{Refusal, SignedTransaction, TransactionBytes},
     types::{Hash, Height, Identity, Timestamp},
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     members::Members,
     messages::{

@@ -13,7 +13,7 @@
 //! promises.
 
 use actix::{Actor, Context, Handler, MessageResult};
-use minidlt_shared::messages::store::{Commit, Committed, Flush};
+use minidlt_services::messages::store::{Commit, Committed, Flush};
 use minidlt_storage::fatal;
 pub use minidlt_storage::{
     contracts::{Brought, Compiler},

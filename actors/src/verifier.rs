@@ -15,7 +15,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Timestamp},
     verified::Verified,
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     members::Members,
     messages::verifier::{Open, Opened, Rules, VerifyTransactions},

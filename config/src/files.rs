@@ -7,8 +7,8 @@ use std::{
     path::Path,
 };
 
+use minidlt_import::text::as_utf_8;
 use minidlt_protocol::crypto::may_be_secret;
-use minidlt_records::text::as_utf_8;
 use serde::de::DeserializeOwned;
 
 use crate::error::{ConfigError, Origin, Problem, one_line};

@@ -122,7 +122,7 @@ fn python_client_keeps_values_exactly() {
 #[test]
 fn python_client_calls_a_contract_with_an_object() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let keeper = root().join("actors/tests/shared/keeper.wat");
+    let keeper = root().join("actors/tests/support/keeper.wat");
     let said = run(in_python(&cluster).arg("call").arg(cluster.user("admin")).arg(cluster.user("trader")).arg(keeper));
     assert_eq!(said.trim(), r#"{"price":27.18,"to":"x"}"#);
 }

@@ -17,7 +17,7 @@ use minidlt_integration::{
 use serde_json::{Value, json};
 
 const NODES: usize = 4;
-const KEEPER: &str = include_str!("../../actors/tests/shared/keeper.wat");
+const KEEPER: &str = include_str!("../../actors/tests/support/keeper.wat");
 
 /// Writes a file next to the network's directory.
 fn file(cluster: &Cluster, name: &str, content: &[u8]) -> String {

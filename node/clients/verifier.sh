@@ -14,6 +14,6 @@ target=wasm32-unknown-unknown
 cargo build --profile verifier --locked -p minidlt-verifier --target "$target" \
     --target-dir "$CARGO_TARGET_DIR/browser"
 module="$CARGO_TARGET_DIR/browser/$target/verifier/minidlt_verifier.wasm"
-for place in proofs python/src/minidlt; do
+for place in wasm/verifier python/src/minidlt; do
     cp "$module" "$here/$place/verifier.wasm"
 done

@@ -13,7 +13,7 @@ use std::{
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::types::{Height, Timestamp};
-use minidlt_shared::clock;
+use minidlt_services::clock;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::interval;

@@ -15,7 +15,7 @@ use minidlt_protocol::{
     private::{ContentId, private_record},
     types::{Hash, Identity},
 };
-use minidlt_shared::pace::Pace;
+use minidlt_services::pace::Pace;
 use minidlt_storage::vault::{AttachmentError, Incoming, PIECE_BYTES, Seen, StoredFile};
 use tokio::{sync::OwnedSemaphorePermit, time::timeout};
 

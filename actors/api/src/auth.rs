@@ -20,7 +20,7 @@ use minidlt_protocol::{
     registry::{MemberStatus, Registry, Role},
     types::Identity,
 };
-use minidlt_shared::{
+use minidlt_services::{
     messages::sync::Progress,
     tls::{Authority, TlsRefusal},
 };

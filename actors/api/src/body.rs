@@ -7,7 +7,7 @@ use actix_web::{
 };
 use futures_util::StreamExt;
 use minidlt_protocol::types::{Identity, Name};
-use minidlt_shared::shares::InUse;
+use minidlt_services::shares::InUse;
 use serde::de::DeserializeOwned;
 use tokio::sync::SemaphorePermit;
 

@@ -14,7 +14,7 @@ use std::{
 use actix_tls::accept::openssl::TlsStream;
 use actix_web::{dev::Extensions, rt::net::TcpStream};
 use minidlt_protocol::types::{Identity, Name};
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::LogLimit,
     metrics,
     shares::{Bound, Shares, Source, share_of},

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     registry::Role,
     types::{Hash, Height},
 };
-use minidlt_shared::messages::{network::Class, signer::SignMessage};
+use minidlt_services::messages::{network::Class, signer::SignMessage};
 use serde::Deserialize;
 use serde_json::json;
 

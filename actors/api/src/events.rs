@@ -37,7 +37,7 @@ use minidlt_protocol::{
     transaction::{Effect, TransactionBytes, id_of, open},
     types::{Hash, Height, Identity, Name},
 };
-use minidlt_shared::metrics;
+use minidlt_services::metrics;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::{

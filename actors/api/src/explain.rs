@@ -7,7 +7,7 @@ use minidlt_protocol::{
     transaction::{Refusal, Transaction},
     types::Hash,
 };
-use minidlt_shared::tls::check_ca;
+use minidlt_services::tls::check_ca;
 use serde::Serialize;
 use serde_json::json;
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use actix_web::{App, HttpResponse, HttpServer, dev::ServerHandle, middleware, web};
-use minidlt_shared::metrics::Metrics;
+use minidlt_services::metrics::Metrics;
 use minidlt_storage::panics;
 use serde_json::json;
 
@@ -57,7 +57,7 @@ pub fn start(health: Health, listener: TcpListener) -> io::Result<RunningHealth>
     .workers(1)
     .max_connections(CONNECTIONS)
     .client_request_timeout(TIME)
-    // No port speaks HTTP/2: `minidlt_shared::tls` says why.
+    // No port speaks HTTP/2: `minidlt_services::tls` says why.
     .auto_h2c(false)
     .disable_signals()
     .listen(listener)?

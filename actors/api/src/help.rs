@@ -2,7 +2,7 @@
 //! certificate, so it says nothing about the ledger.
 
 use actix_web::{HttpResponse, http::header};
-use minidlt_shared::tls::TlsRefusal;
+use minidlt_services::tls::TlsRefusal;
 
 use super::auth::CallerRefusal;
 

@@ -89,7 +89,7 @@ use minidlt_protocol::{
     genesis::{Genesis, Origin},
     types::{Hash, Height, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::LogLimit,
     members::Members,
     messages::{

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     transaction::{Operation, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Identity},
 };
-use minidlt_shared::messages::endorsement::NotTaken;
+use minidlt_services::messages::endorsement::NotTaken;
 use openssl::sha::sha256;
 
 use super::{State, blocking, limits::PAGE_CHANGES};

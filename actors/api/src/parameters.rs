@@ -13,8 +13,8 @@ use std::{
 };
 
 use actix_web::{FromRequest, HttpRequest, dev::Payload, web};
+use minidlt_import::text::as_utf_8;
 use minidlt_protocol::crypto::may_be_secret;
-use minidlt_records::text::as_utf_8;
 use serde::{
     Deserializer,
     de::{

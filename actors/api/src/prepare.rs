@@ -6,6 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_config::public_key_alone;
+use minidlt_import::exact;
 use minidlt_protocol::{
     codec,
     contract::{ContractChange, DEFAULT_FUEL, Invoke},
@@ -16,8 +17,7 @@ use minidlt_protocol::{
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Identity, Timestamp},
 };
-use minidlt_records::exact;
-use minidlt_shared::{shares::InUse, tls::check_ca};
+use minidlt_services::{shares::InUse, tls::check_ca};
 use serde_json::{Map, Value, json};
 use tokio::sync::OwnedSemaphorePermit;
 

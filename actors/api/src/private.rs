@@ -13,7 +13,7 @@ use minidlt_protocol::{
     transaction::{Effect, Refusal, Transaction, TransactionBytes},
     types::{Hash, Name, Timestamp},
 };
-use minidlt_shared::messages::mempool::NotAdmitted;
+use minidlt_services::messages::mempool::NotAdmitted;
 use minidlt_storage::vault::{New, Seen};
 use serde::Serialize;
 

@@ -17,7 +17,7 @@ use minidlt_protocol::{
     transaction::Refusal,
     types::{Hash, Height, Identity},
 };
-use minidlt_shared::{messages::endorsement::NotTaken, metrics};
+use minidlt_services::{messages::endorsement::NotTaken, metrics};
 use minidlt_storage::ledger::reader::ReadError;
 use serde_json::{Map, Value, json};
 

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     transaction::{Readable, Refusal, Transaction, open},
     types::{Hash, Identity, Timestamp},
 };
-use minidlt_shared::messages::{
+use minidlt_services::messages::{
     mempool::{FindPending, Waiting},
     proposals::{Propose, Withdraw},
 };

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Timestamp},
     view::TransactionView,
 };
-use minidlt_shared::messages::sync::Progress;
+use minidlt_services::messages::sync::Progress;
 use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
 use serde::Serialize;
 

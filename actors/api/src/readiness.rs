@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use actix::{Actor, Context, Handler, MailboxError, Recipient};
 use minidlt_protocol::types::{Height, Identity};
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     members::Members,
     messages::{

@@ -21,7 +21,7 @@ use actix_web::{
     web::Bytes,
 };
 use minidlt_protocol::types::{Identity, Name};
-use minidlt_shared::shares::{self, InUse, Shares, share_of};
+use minidlt_services::shares::{self, InUse, Shares, share_of};
 
 use super::{State, auth::Caller, form::Form, limits::SMALL_ANSWER_BYTES, problem::Problem};
 

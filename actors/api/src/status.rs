@@ -8,7 +8,7 @@ use minidlt_protocol::{
     registry::Node,
     types::{Identity, RulesVersion},
 };
-use minidlt_shared::{
+use minidlt_services::{
     members::Members,
     messages::{
         consensus::GetConsensusStatus,

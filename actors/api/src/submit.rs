@@ -16,7 +16,7 @@ use minidlt_protocol::{
     transaction::{Refusal, TransactionBytes, id_of, open},
     types::{Hash, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     messages::{
         endorsement::{Collect, NotTaken},
         mempool::{FindPending, NotAdmitted, Submit, Waiting},

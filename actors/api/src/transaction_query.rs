@@ -22,11 +22,11 @@
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use minidlt_config::MAX_FIELD_BYTES;
+use minidlt_import::exact::{self, ExactError};
 use minidlt_protocol::{
     governance::operations,
     types::{Height, Identity, Name, Timestamp},
 };
-use minidlt_records::exact::{self, ExactError};
 use minidlt_storage::index::{
     TransactionPosition,
     query::{Attribute, Condition, Order, Test, TransactionQuery},

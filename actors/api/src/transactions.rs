@@ -9,7 +9,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Timestamp},
     view::TransactionView,
 };
-use minidlt_shared::messages::{
+use minidlt_services::messages::{
     consensus::GetConsensusStatus,
     mempool::{Cause, FindPending, Waiting},
 };

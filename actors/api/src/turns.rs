@@ -10,7 +10,7 @@ use std::{
 
 use actix_web::HttpResponse;
 use minidlt_protocol::types::Identity;
-use minidlt_shared::shares::share_of;
+use minidlt_services::shares::share_of;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{blocking, problem::Problem};

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     block::{CertifiedBlock, DecidedBlock},
     vote::Certificate,
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     messages::{
         consensus::NotTaken,

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     consensus::{Core, Input},
     types::Hash,
 };
-use minidlt_shared::{ledger_clock::LedgerClock, messages::mempool::ReassembleBlock, metrics::count};
+use minidlt_services::{ledger_clock::LedgerClock, messages::mempool::ReassembleBlock, metrics::count};
 use minidlt_storage::fatal;
 
 use super::Consensus;

@@ -51,7 +51,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity},
     vote::ValidatorSet,
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     members::Members,
     messages::{

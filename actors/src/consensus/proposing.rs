@@ -9,7 +9,7 @@ use minidlt_protocol::{
     consensus::Input,
     types::{Hash, Height, Round},
 };
-use minidlt_shared::messages::mempool::{PinTransactions, SelectTransactions};
+use minidlt_services::messages::mempool::{PinTransactions, SelectTransactions};
 use minidlt_storage::fatal;
 
 use super::{Consensus, bodies::Body, signing::LogRecord};

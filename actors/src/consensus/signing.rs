@@ -21,7 +21,7 @@ use minidlt_protocol::{
     types::{Hash, Height},
     vote::{Phase, Proposal, Vote},
 };
-use minidlt_shared::messages::{
+use minidlt_services::messages::{
     network::Class,
     signer::{Entries, Publish, SignMessage, SignProposal, SignVote},
 };

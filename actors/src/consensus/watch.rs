@@ -8,7 +8,7 @@
 use std::{sync::Arc, time::Duration};
 
 use minidlt_protocol::types::{Identity, Round, Timestamp};
-use minidlt_shared::messages::mempool::Stall;
+use minidlt_services::messages::mempool::Stall;
 
 /// How long a round runs before it counts as waiting for somebody, and the time between two checks after that.
 pub const PATIENCE: Duration = Duration::from_millis(1_500);

@@ -12,7 +12,7 @@ use minidlt_protocol::{
     transaction::{Kind, Operation, id_of, open},
     types::{Hash, Height, Identity, Name, Timestamp},
 };
-use minidlt_shared::{clock, members::Members};
+use minidlt_services::{clock, members::Members};
 use minidlt_storage::{
     ledger::reader::{ReadError, Reader},
     vault::{Event, Fetched, Vault, VaultError, Wanted},

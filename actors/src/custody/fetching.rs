@@ -19,7 +19,7 @@ use std::{
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, ResponseActFuture, WrapFuture, fut};
 use futures_util::future::join_all;
 use minidlt_protocol::{message::PrivateMessage, private::ContentId, types::Identity};
-use minidlt_shared::{messages::custody::FetchAttachments, metrics::count};
+use minidlt_services::{messages::custody::FetchAttachments, metrics::count};
 use minidlt_storage::vault::{AttachmentError, Incoming, PIECE_BYTES, Wanted};
 use tokio::sync::oneshot;
 

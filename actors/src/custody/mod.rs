@@ -28,7 +28,7 @@ use minidlt_protocol::{
     private::{ContentId, PrivateContent},
     types::{Hash, Height, Identity, Timestamp},
 };
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::LogLimit,
     members::Members,
     messages::{

@@ -19,7 +19,7 @@ use minidlt_protocol::{
     transaction::Refusal,
     types::{Hash, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     messages::{
         endorsement::{Collect, NotTaken},
         mempool::SubmitEndorsed,

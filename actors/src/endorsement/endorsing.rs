@@ -13,7 +13,7 @@ use minidlt_protocol::{
     transaction::{Effect, Refusal, Transaction, TransactionBytes, id_of, open},
     types::{Hash, Identity, Name},
 };
-use minidlt_shared::{messages::signer::SignEndorsements, metrics::count};
+use minidlt_services::{messages::signer::SignEndorsements, metrics::count};
 use minidlt_storage::fatal;
 
 use super::{Endorsement, there};

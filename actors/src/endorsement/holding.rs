@@ -13,7 +13,7 @@ use minidlt_protocol::{
     transaction::{Effect, Refusal, Transaction},
     types::{Hash, Identity, Name},
 };
-use minidlt_shared::messages::custody::FetchAttachments;
+use minidlt_services::messages::custody::FetchAttachments;
 use minidlt_storage::{
     fatal,
     ledger::reader::{ReadError, Reader},

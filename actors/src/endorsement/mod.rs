@@ -33,7 +33,7 @@ use minidlt_protocol::{
     private::{ContentId, WithContent},
     types::{Hash, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::LogLimit,
     members::Members,
     messages::{

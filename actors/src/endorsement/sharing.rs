@@ -10,7 +10,7 @@ use minidlt_protocol::{
     block::SharedTransaction,
     transaction::{self, Transaction},
 };
-use minidlt_shared::messages::signer::SignEndorsements;
+use minidlt_services::messages::signer::SignEndorsements;
 
 use super::{Endorsement, there};
 

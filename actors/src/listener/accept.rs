@@ -8,7 +8,7 @@ use std::{io, net::SocketAddr, rc::Rc, sync::Arc, time::Duration};
 
 use actix::Message;
 use minidlt_protocol::types::Identity;
-use minidlt_shared::shares::{Bound, Full, Reservation, Source};
+use minidlt_services::shares::{Bound, Full, Reservation, Source};
 use tokio::{net::TcpListener, sync::watch, time::sleep};
 
 use super::{addresses::Known, limits::Room, refusals::Refusals};

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, io, net::SocketAddr, sync::Arc, time::Duration}
 
 use futures_util::{StreamExt, stream};
 use minidlt_protocol::types::Identity;
-use minidlt_shared::shares::Source;
+use minidlt_services::shares::Source;
 use tokio::{net::lookup_host, sync::watch, time::sleep};
 
 /// The time until names are looked up again.

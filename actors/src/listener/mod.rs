@@ -32,7 +32,7 @@ use minidlt_protocol::{
     registry::{MemberStatus, Node},
     types::{Hash, Identity, Name, RulesVersion},
 };
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::OneLine,
     members::Members,
     messages::network::{Begin, CloseAll, GetPeers, Outgoing, PeerChanged, Routes},

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use minidlt_protocol::{registry::Node, types::Identity};
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::{Lasting, OneLine, Trouble},
     messages::network::{Peer, PeerState},
 };

@@ -8,7 +8,7 @@ use std::{
     time::Instant,
 };
 
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::{LogLimit, OneLine, Trouble},
     metrics::{Metrics, count},
     shares::Source,

@@ -20,7 +20,7 @@ use minidlt_protocol::{
     transaction::TransactionBytes,
     types::{Hash, Identity, Timestamp},
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     messages::{
         mempool::ReassembleBlock,

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{contract::ContractRefused, transaction::Refusal, types::Name};
-use minidlt_shared::shares::Bound;
+use minidlt_services::shares::Bound;
 use minidlt_storage::contracts::{Brought, Compiler, Guard};
 
 use crate::checking::Checked;

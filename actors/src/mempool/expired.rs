@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use minidlt_protocol::types::{Hash, Identity, Timestamp};
-use minidlt_shared::messages::mempool::{Cause, Stall, Waiting};
+use minidlt_services::messages::mempool::{Cause, Stall, Waiting};
 
 /// Most expired transactions that are remembered, to answer those who submitted them.
 const MAX_EXPIRED: usize = 10_000;

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     transaction::TransactionBytes,
     types::Identity,
 };
-use minidlt_shared::{
+use minidlt_services::{
     messages::{network::Class, signer::SignMessage},
     metrics::count,
 };

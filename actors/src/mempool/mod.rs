@@ -38,7 +38,7 @@ use minidlt_protocol::{
     transaction::{Refusal, TransactionBytes},
     types::{self, Hash, Identity, Name, Timestamp},
 };
-use minidlt_shared::{
+use minidlt_services::{
     members::Members,
     messages::{
         consensus::Work,

@@ -9,7 +9,7 @@ use std::{
 
 use actix::{Context, Handler};
 use minidlt_protocol::types::{Hash, Identity};
-use minidlt_shared::messages::network::PeerChanged;
+use minidlt_services::messages::network::PeerChanged;
 
 use super::{Mempool, gossip::GOSSIP_BYTES};
 

@@ -34,7 +34,7 @@ use minidlt_protocol::{
     registry::UnfitRules,
     types::{Hash, Identity, RulesVersion},
 };
-use minidlt_shared::{
+use minidlt_services::{
     members::Members,
     messages::{
         network::Routes,

@@ -23,7 +23,7 @@ use minidlt_protocol::{
     message::{Content, Recipient, SyncContent, decode_membership_proof, membership_proof_in},
     types::{Hash, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::LogLimit,
     members::Members,
     messages::{network::Routes, signer::SignFrame},

@@ -27,7 +27,7 @@ use minidlt_protocol::{
     message::{Alive, MessageError, SyncContent},
     types::{Height, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     log_limit::{LogLimit, OneLine},
     messages::{
         network::{Class, FromPeer, Routes},

@@ -11,7 +11,7 @@ use minidlt_protocol::{
     limits::{CLOCK_WINDOW_MILLIS, MAX_FRAME_BYTES},
     types::Name,
 };
-use minidlt_shared::{messages::network::Class, shares::Reservation};
+use minidlt_services::{messages::network::Class, shares::Reservation};
 use tokio::sync::Notify;
 
 /// How much of one class may wait for one peer.

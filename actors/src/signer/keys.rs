@@ -17,7 +17,7 @@ use minidlt_protocol::{
     registry::{FormerKey, Node, Registry, VALIDATOR_UPDATE_DELAY},
     types::{Height, Identity, RulesVersion, Timestamp},
 };
-use minidlt_shared::{clock, members::Members, messages::signer::Held};
+use minidlt_services::{clock, members::Members, messages::signer::Held};
 use tokio::sync::watch;
 
 /// How often the files are read while the ledger has a key for this node that is in none of them.

@@ -28,8 +28,8 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Round, RulesVersion},
     vote::{Phase, Proposal, SignedProposal, SignedVote, Vote},
 };
-pub use minidlt_shared::messages::signer::Held;
-use minidlt_shared::{
+pub use minidlt_services::messages::signer::Held;
+use minidlt_services::{
     clock,
     members::Members,
     messages::{

@@ -42,7 +42,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, RulesVersion},
     vote::ValidatorSet,
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     members::Members,
     messages::{

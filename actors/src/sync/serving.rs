@@ -13,7 +13,7 @@ use minidlt_protocol::{
     sync::{ANSWER_BLOCKS, MOST_BYTES},
     types::{Height, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     clock,
     messages::{network::Class, signer::SignPrepared},
     metrics::count,

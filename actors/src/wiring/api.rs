@@ -8,7 +8,7 @@ use minidlt_api::{
     readiness::Readiness,
 };
 use minidlt_config::{Administrators, Limits, PrivateReading};
-use minidlt_shared::tls::Live;
+use minidlt_services::tls::Live;
 use minidlt_storage::{
     index::{Index, Indexer, IndexerHandle},
     ledger::{reader::Reader, verify},

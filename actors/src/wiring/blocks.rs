@@ -14,7 +14,7 @@ use minidlt_protocol::{
     sync::BlockId,
     vote::ValidatorSet,
 };
-use minidlt_shared::messages::{signer::ReadLog, sync::Progress};
+use minidlt_services::messages::{signer::ReadLog, sync::Progress};
 use minidlt_storage::{fatal, proposals::ProposalStore};
 use tokio::sync::watch;
 

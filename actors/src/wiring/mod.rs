@@ -22,7 +22,7 @@ use minidlt_protocol::{
     membership::MembershipProofError,
     types::{Hash, Height, Identity},
 };
-use minidlt_shared::{
+use minidlt_services::{
     members::Members,
     messages::{
         network::{Begin, CloseAll, Routes},

@@ -5,7 +5,7 @@ use std::{net::TcpListener, sync::Arc};
 use actix::{Actor, Addr, Arbiter};
 use minidlt_config::KeyFiles;
 use minidlt_protocol::{crypto::SecretKey, sync::VoteRecord, types::Height};
-use minidlt_shared::{messages::signer::Held, tls::Live};
+use minidlt_services::{messages::signer::Held, tls::Live};
 use minidlt_storage::fork::{self, Fork};
 
 use super::{Arbiters, Node, StartError};

@@ -12,7 +12,7 @@ use minidlt_protocol::{
     membership::MembershipProof,
     types::{Hash, Identity},
 };
-use minidlt_shared::{members::Members, metrics::Metrics};
+use minidlt_services::{members::Members, metrics::Metrics};
 use minidlt_storage::{
     index::{self, Index, Indexer},
     ledger::{self, Writer},

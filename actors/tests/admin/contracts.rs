@@ -29,7 +29,7 @@ use super::{
 };
 
 fn module() -> ModuleBytes {
-    wat::parse_str(include_str!("../shared/keeper.wat")).unwrap().into()
+    wat::parse_str(include_str!("../support/keeper.wat")).unwrap().into()
 }
 
 fn leaf(role: impl Into<SignerRole>, organisation: &str) -> Policy {
@@ -189,7 +189,7 @@ async fn who_is_to_approve_something_can_look_at_its_module() {
     };
     assert_eq!(proposed(&Ledger::deployed_by(ADMIN2)).await, module().as_slice());
     let mut ledger = Ledger::with_keeper();
-    let text = include_str!("../shared/keeper.wat").replace("there is nothing", "there was nothing");
+    let text = include_str!("../support/keeper.wat").replace("there is nothing", "there was nothing");
     let other: ModuleBytes = wat::parse_str(text).unwrap().into();
     let update = Update {
         name: "keeper".parse().unwrap(),

@@ -14,13 +14,13 @@ mod panics;
 mod private;
 mod proposals;
 mod questions;
-#[path = "../shared/random.rs"]
+#[path = "../support/random.rs"]
 mod random;
 mod record_types;
 mod refusals;
 mod registry;
 mod schemas;
-#[path = "../shared/seed.rs"]
+#[path = "../support/seed.rs"]
 mod seed;
 mod sequences;
 mod shares;

@@ -10,12 +10,12 @@ mod flood;
 mod hostile;
 mod membership;
 mod moving;
-#[path = "../shared/random.rs"]
+#[path = "../support/random.rs"]
 mod random;
 mod raw;
 mod relay;
 mod renewal;
-#[path = "../shared/seed.rs"]
+#[path = "../support/seed.rs"]
 mod seed;
 mod sequences;
 mod signing;

@@ -8,10 +8,10 @@ mod governance;
 mod index;
 mod ledger;
 mod mempool;
-#[path = "../shared/random.rs"]
+#[path = "../support/random.rs"]
 mod random;
 mod restore;
-#[path = "../shared/seed.rs"]
+#[path = "../support/seed.rs"]
 mod seed;
 mod support;
 mod sync;

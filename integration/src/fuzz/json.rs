@@ -1,6 +1,6 @@
 //! Fuzz target `json`: the JSON from which a record is prepared. It is either kept exactly or refused.
 
-use minidlt_records::{exact, text::as_utf_8};
+use minidlt_import::{exact, text::as_utf_8};
 use serde_json::Value;
 
 use super::memory::bounded;

@@ -2,7 +2,7 @@
 
 use std::io::Cursor;
 
-use minidlt_records::{Format, Options, RecordError, look};
+use minidlt_import::{Format, Options, RecordError, look};
 use serde_json::Value;
 
 const FORMATS: [Format; 3] = [Format::Table, Format::Json, Format::JsonLines];

@@ -1,5 +1,5 @@
 /**
- * Reads files of records exactly as `minidlt submit` does: by the same code, which `node/console/reader` makes into
+ * Reads files of records exactly as `minidlt submit` does: by the same code, which `node/clients/wasm/reader` makes into
  * WebAssembly. Questions and answers are JSON in its memory.
  */
 

@@ -3,6 +3,7 @@
 use std::{io, path::PathBuf, time::Duration};
 
 use minidlt_config::ConfigError;
+use minidlt_import::RecordError;
 use minidlt_protocol::{
     draft::DraftError,
     governance::ChangeRefused,
@@ -12,7 +13,6 @@ use minidlt_protocol::{
     state_proof::StateProofError,
     types::{Hash, Name},
 };
-use minidlt_records::RecordError;
 use thiserror::Error;
 
 use super::{hiding::HidingError, problem::Problem, tls::Remedy};

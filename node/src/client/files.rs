@@ -8,8 +8,8 @@ use std::{
     process,
 };
 
+use minidlt_import::text::as_utf_8;
 use minidlt_protocol::contract::{self, MAX_MODULE_BYTES, ModuleBytes};
-use minidlt_records::text::as_utf_8;
 
 use super::error::ClientError;
 use crate::say;

@@ -10,11 +10,11 @@ use std::{
 };
 
 use minidlt_config::sync_parent;
+use minidlt_import::{Place, Record};
 use minidlt_protocol::{
     hiding::{Opening, SALT_BYTES, hide, wrong_field},
     transaction::Content,
 };
-use minidlt_records::{Place, Record};
 use openssl::{error::ErrorStack, rand::rand_bytes};
 use serde_json::Value;
 use thiserror::Error;

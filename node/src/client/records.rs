@@ -1,4 +1,4 @@
-//! Opens files, pipes and standard input to read records. [`minidlt_records`] says how each format is read.
+//! Opens files, pipes and standard input to read records. [`minidlt_import`] says how each format is read.
 
 use std::{
     fs::File,
@@ -9,8 +9,8 @@ use std::{
     time::SystemTime,
 };
 
-pub use minidlt_records::{Format, Looked, Options, Place, Record, RecordError, Records};
-use minidlt_records::{look, stream};
+pub use minidlt_import::{Format, Looked, Options, Place, Record, RecordError, Records};
+use minidlt_import::{look, stream};
 
 use super::ClientError;
 use crate::say;

@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 
-use minidlt_records::names::split;
+use minidlt_import::names::split;
 
 /// The names after one flag. A flag may be repeated.
 pub type Names = Vec<String>;

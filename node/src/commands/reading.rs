@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use minidlt_import::{Decimal, Kind, Options, text};
 use minidlt_protocol::limits::MAX_TRANSACTION_BYTES;
-use minidlt_records::{Decimal, Kind, Options, text};
 
 use super::names::{Names, trimmed};
 use crate::{

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use minidlt_import::exact;
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     record_type::{RecordType, Schema},
@@ -10,7 +11,6 @@ use minidlt_protocol::{
     transaction::Content,
     types::Name,
 };
-use minidlt_records::exact;
 
 use super::{
     Failure,

@@ -9,6 +9,7 @@ use std::{
 };
 
 use minidlt_config::user::UserSettings;
+use minidlt_import::kinds_of_schema;
 use minidlt_protocol::{
     draft::Draft,
     genesis::Genesis,
@@ -18,7 +19,6 @@ use minidlt_protocol::{
     registry::{EntryKey, Policy, SignerRole},
     types::{Hash, Identity, Name},
 };
-use minidlt_records::kinds_of_schema;
 use openssl::sha::sha256;
 use serde::Deserialize as _;
 use thiserror::Error;

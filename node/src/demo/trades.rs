@@ -2,7 +2,7 @@
 
 use std::io::Cursor;
 
-use minidlt_records::{Format, Options, RecordError, Records, look};
+use minidlt_import::{Format, Options, RecordError, Records, look};
 
 /// 560 trades. The README beside the file says where they are from.
 const TRADES: &str = include_str!("../../../integration/data/trades.csv");

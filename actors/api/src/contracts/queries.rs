@@ -6,6 +6,7 @@
 //! time.
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_import::exact;
 use minidlt_protocol::{
     contract::{
         Answer, ContractQuery, ContractRefused, DEFAULT_FUEL, Invocation, Invoke, MAX_ARGUMENTS_BYTES, MAX_CALLS,
@@ -17,7 +18,6 @@ use minidlt_protocol::{
     transaction::{Content, Effect, Refusal, Transaction, TransactionBytes},
     types::{Height, Identity, Name},
 };
-use minidlt_records::exact;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;

@@ -1,6 +1,6 @@
 use std::os::unix::fs::PermissionsExt;
 
-#[path = "../../../tests/shared/random.rs"]
+#[path = "../../../tests/support/random.rs"]
 mod random;
 
 use self::random::Random;

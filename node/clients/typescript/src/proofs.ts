@@ -20,7 +20,7 @@ function theVerifier(): Promise<Verifier> {
 }
 
 /**
- * Asks a question of `node/clients/proofs`. Throws the given error if there is no answer.
+ * Asks a question of `node/clients/wasm/verifier`. Throws the given error if there is no answer.
  *
  * @internal
  */

@@ -112,7 +112,7 @@ export class Verifier {
   }
 
   /**
-   * Asks any question of `node/clients/proofs`. Throws the given error if there is no answer.
+   * Asks any question of `node/clients/wasm/verifier`. Throws the given error if there is no answer.
    *
    * @internal
    */

@@ -203,7 +203,7 @@ fn styles() -> String {
 mod tests {
     use std::io::Cursor;
 
-    use minidlt_records::{Book, Format, Options, look};
+    use minidlt_import::{Book, Format, Options, look};
     use serde_json::json;
 
     use super::*;

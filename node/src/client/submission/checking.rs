@@ -3,13 +3,13 @@
 
 use std::collections::HashSet;
 
+use minidlt_import::Faults;
 use minidlt_protocol::{
     private::Attachment,
     record_type::{Fit, Schema},
     transaction::Content,
     types::Hash,
 };
-use minidlt_records::Faults;
 use openssl::sha::Sha256;
 use serde_json::Value;
 

@@ -2,13 +2,13 @@
 
 use std::{io::Write as _, path::Path};
 
+use minidlt_import::exact::{self, ExactError};
 use minidlt_protocol::{
     contract::{self, MAX_ARGUMENTS_BYTES, MAX_FUEL},
     state::ExecutionResult,
     transaction::Content,
     types::Name,
 };
-use minidlt_records::exact::{self, ExactError};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 

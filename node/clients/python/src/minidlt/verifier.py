@@ -65,7 +65,7 @@ def _verifier() -> _Verifier:
 
 
 def ask(question: dict[str, Any], wrong: type[Exception] = BadProof) -> Any:
-    """Return the answer to a question of `node/clients/proofs`. Raise the given error if there is none."""
+    """Return the answer to a question of `node/clients/wasm/verifier`. Raise the given error if there is none."""
     with _LOCK:
         try:
             answer = _verifier().ask(question)

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use minidlt_records::{Format, Kind, Options, text};
+use minidlt_import::{Format, Kind, Options, text};
 use serde::Deserialize;
 
 /// What the page says. The rest is found out.

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Builds what reads files in the console, as WebAssembly, and packs it for the node's program.
 #
-#   node/console/reader/build.sh
+#   node/clients/wasm/reader/build.sh
 set -euo pipefail
 
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-cd "$here/../../.."
+cd "$here/../../../.."
 # shellcheck source=node/setup.sh
 . node/setup.sh
 
@@ -13,7 +13,7 @@ ensure_browser_tools
 target=wasm32-unknown-unknown
 # The page waits while a file is looked through, so what does this is made fast. The rest is small.
 fast=()
-for crate in calamine csv csv-core encoding_rs minidlt-reader minidlt-records quick-xml serde_json; do
+for crate in calamine csv csv-core encoding_rs minidlt-reader minidlt-import quick-xml serde_json; do
     fast+=(--config "profile.verifier.package.$crate.opt-level=3")
 done
 cargo build --profile verifier --locked -p minidlt-reader --target "$target" \

@@ -7,7 +7,7 @@ use minidlt_core::{
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
     private::Attachment,
 };
-use minidlt_records::{
+use minidlt_import::{
     Faults, Kind, Place, RecordError, RefusedCell, Sifted, SiftedRecords, exact, kinds_of_schema, look,
 };
 use minidlt_rules::record_type::{Fit, Schema};

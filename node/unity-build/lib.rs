@@ -31,8 +31,8 @@ pub fn from_env() -> impl Iterator<Item = Flag> {
 /// Only the build script is changed, which has one thread.
 fn choose_compiler() {
     let before = env::var_os("PATH").unwrap_or_default();
-    let joined = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-    if let Ok(path) = env::join_paths([joined].into_iter().chain(env::split_paths(&before))) {
+    let here = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
+    if let Ok(path) = env::join_paths([here].into_iter().chain(env::split_paths(&before))) {
         env::set_var("PATH", path);
     }
     // It takes half the time of gcc.

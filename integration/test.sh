@@ -52,9 +52,6 @@ test_tools() {
     # For network namespaces with links between them, and for clocks that jump.
     command -v ip >/dev/null || tools+=(iproute2)
     command -v faketime >/dev/null || tools+=(faketime)
-    python3 -c 'import ensurepip' 2>/dev/null || tools+=(python3-venv)
-    command -v node >/dev/null || tools+=(nodejs)
-    command -v npm >/dev/null || tools+=(npm)
     # For the manual's page on tokens.
     command -v softhsm2-util >/dev/null || tools+=(softhsm2)
     command -v pkcs11-tool >/dev/null || tools+=(opensc)
@@ -62,9 +59,6 @@ test_tools() {
     # For the page on which auditors check proofs.
     command -v chromium >/dev/null || tools+=(chromium)
     [ "${#tools[@]}" -eq 0 ] || install_packages "${tools[@]}"
-    # That of Debian 12 is older.
-    node --eval 'const [a, b] = process.versions.node.split("."); process.exit(a * 100 + +b < 2019 ? 1 : 0)' ||
-        die "Node.js 20.19 or later is needed, there is $(node --version); install it as https://nodejs.org says"
     ensure_build_tools
     ensure_wasm
     ensure_clang
@@ -72,32 +66,6 @@ test_tools() {
     cargo fmt --version >/dev/null 2>&1 && cargo clippy --version >/dev/null 2>&1 ||
         rustup component add rustfmt clippy ||
         die "cargo fmt and cargo clippy are needed; run: rustup component add rustfmt clippy"
-}
-
-# foreign_clients: installs the clients from others with which some tests drive nodes: one that reads the event stream,
-# and those that are generated from the API's description. Also what our own clients need. No test downloads anything. This
-# function does, if the installed versions are not the pinned ones.
-foreign_clients() {
-    local cache="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt" pinned="$root/integration/clients"
-    export TEST_PYTHON="$cache/python/bin/python" TEST_NODE_MODULES="$cache/node/node_modules"
-    if ! { "$TEST_PYTHON" -c '' 2>/dev/null && cmp --silent "$pinned/requirements.txt" "$cache/python/installed.txt"; }; then
-        python3 -m venv --clear "$cache/python"
-        "$TEST_PYTHON" -m pip install --quiet --no-compile --disable-pip-version-check --requirement "$pinned/requirements.txt"
-        cp "$pinned/requirements.txt" "$cache/python/installed.txt"
-    fi
-    if ! cmp --silent "$pinned/package-lock.json" "$cache/node/installed.json"; then
-        mkdir -p "$cache/node"
-        cp "$pinned/package.json" "$pinned/package-lock.json" "$cache/node"
-        npm ci --prefix "$cache/node" --silent --ignore-scripts --no-audit --no-fund
-        cp "$pinned/package-lock.json" "$cache/node/installed.json"
-    fi
-    local own
-    for own in "$root/node/clients/typescript" "$root/node/console"; do
-        if ! cmp --silent "$own/package-lock.json" "$own/node_modules/installed.json"; then
-            npm ci --prefix "$own" --silent --ignore-scripts --no-audit --no-fund
-            cp "$own/package-lock.json" "$own/node_modules/installed.json"
-        fi
-    done
 }
 
 # Without this, each TLS client in a test would read the CAs of the system. That takes longer than most tests do, and
@@ -214,7 +182,8 @@ console() {
 
 # Tests of whole nodes run the program. It is built as by node/launch.sh.
 what_tests_of_nodes_need() {
-    step "clients of others, for some tests" foreign_clients
+    step "packages for Python" ensure_python_packages
+    step "packages for Node.js" ensure_node_packages
     step "what checks proofs in our clients: cargo build" node/clients/verifier.sh
     step "the program: cargo build" cargo build --release --locked "${fast[@]}" -p minidlt
 }

@@ -169,6 +169,43 @@ ensure_build_tools() {
     ensure_rust
 }
 
+# ensure_python_packages: sets TEST_PYTHON, a Python with the packages that tests and generators need, at the pinned
+# versions. No test downloads anything.
+ensure_python_packages() {
+    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/python" pinned=integration/clients/requirements.txt
+    export TEST_PYTHON="$place/bin/python"
+    python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+    if ! { "$TEST_PYTHON" -c '' 2>/dev/null && cmp --silent "$pinned" "$place/installed.txt"; }; then
+        python3 -m venv --clear "$place"
+        "$TEST_PYTHON" -m pip install --quiet --no-compile --disable-pip-version-check --requirement "$pinned"
+        cp "$pinned" "$place/installed.txt"
+    fi
+}
+
+# ensure_node_packages: the same for Node.js: sets TEST_NODE_MODULES, and installs what the client for TypeScript and the
+# console need. Both functions must run in the workspace's directory.
+ensure_node_packages() {
+    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/node" pinned=integration/clients own
+    export TEST_NODE_MODULES="$place/node_modules"
+    command -v node >/dev/null || install_packages nodejs
+    command -v npm >/dev/null || install_packages npm
+    # That of Debian 12 is older.
+    node --eval 'const [a, b] = process.versions.node.split("."); process.exit(a * 100 + +b < 2019 ? 1 : 0)' ||
+        die "Node.js 20.19 or later is needed, there is $(node --version); install it as https://nodejs.org says"
+    if ! cmp --silent "$pinned/package-lock.json" "$place/installed.json"; then
+        mkdir -p "$place"
+        cp "$pinned/package.json" "$pinned/package-lock.json" "$place"
+        npm ci --prefix "$place" --silent --ignore-scripts --no-audit --no-fund
+        cp "$pinned/package-lock.json" "$place/installed.json"
+    fi
+    for own in "$PWD/node/clients/typescript" "$PWD/node/console"; do
+        if ! cmp --silent "$own/package-lock.json" "$own/node_modules/installed.json"; then
+            npm ci --prefix "$own" --silent --ignore-scripts --no-audit --no-fund
+            cp "$own/package-lock.json" "$own/node_modules/installed.json"
+        fi
+    done
+}
+
 # prefer_clang: with clang, the check of a secp256k1 signature takes a tenth less time. Whoever builds must choose the same
 # compiler each time, or cargo compiles RocksDB anew.
 prefer_clang() {

@@ -138,11 +138,14 @@ enum PeerState {
     Behind(Reason),
 }
 
-/// Why an endorsement is ignored.
+/// Why an endorsement is ignored. Counted in `messages_refused`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum BadEndorsement {
+    /// The signature of an endorsement does not hold. Its sender runs another version, or lies: ask its operator.
     #[error("its signature does not hold")]
     Signature,
+    /// A node endorsed with its previous key, and is asked again, or another of its organisation. Unless its key was
+    /// replaced just then, find out why it is behind.
     #[error("it signed with a key that was replaced")]
     FormerKey,
 }

@@ -186,28 +186,36 @@ pub enum SyncContent {
     MembershipProof(Box<MembershipProof>),
 }
 
-/// Why a message was refused.
+/// Why a message was refused. Counted in `messages_refused`.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum MessageError {
+    /// The message cannot be read. Its sender runs another version, has bad memory, or lies: ask its operator.
     #[error("malformed message: {0}")]
     Malformed(#[from] CodecError),
+    /// The message has another size than it says. As `malformed`.
     #[error("the message says it has {said} bytes of content, it has {found}")]
     Size { said: u64, found: usize },
+    /// The clocks are more than [`CLOCK_WINDOW_MILLIS`] apart. Set both by NTP.
     #[error(
         "the sender's clock is {} this node's, and {} s are tolerated: set the one that is wrong, by NTP",
         difference(*timestamp, *now), CLOCK_WINDOW_MILLIS / 1_000
     )]
     Window { timestamp: Timestamp, now: Timestamp },
+    /// The sender is not an enrolled node. As `malformed`.
     #[error("the sender {0} is not an enrolled node")]
     UnknownSender(Identity),
+    /// The sender is not the node of this connection. As `malformed`.
     #[error("the sender says it is {said}, the connection is that of {connected}")]
     OtherSender { said: Identity, connected: Identity },
+    /// The message is for another node. As `malformed`.
     #[error("the message is for {0}, not for this node")]
     OtherRecipient(Identity),
+    /// The message is not what its sender signed. As `malformed`.
     #[error("{0} did not sign the message")]
     Unsigned(Identity),
     #[error("the signature of {sender}: {reason}")]
     Signature { sender: Identity, reason: CryptoError },
+    /// The message says what cannot be. As `malformed`.
     #[error("what {sender} forwards does not hold: {reason}")]
     Content { sender: Identity, reason: ConsensusMessageError },
     #[error("about endorsements, {sender} sends {reason}")]

@@ -23,10 +23,10 @@ use crate::{
     types::{Hash, Identity, Timestamp},
 };
 
-/// Most proposals of a node, with those that were withdrawn. One organisation may have a quarter of them, one user a
-/// sixteenth.
+/// Limit: most proposals of a node, with those that were withdrawn. One organisation may have a quarter of them, one
+/// user a sixteenth. Beyond it: 429, and those of another node are asked for again later.
 pub const MAX_PROPOSALS: usize = 1_024;
-/// Most bytes of them, shared in the same way.
+/// Limit: most bytes of them, shared in the same way.
 pub const MAX_PROPOSALS_BYTES: usize = 64 << 20;
 const ORGANISATION_SHARE: usize = 4;
 const USER_SHARE: usize = 16;

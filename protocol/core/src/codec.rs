@@ -14,12 +14,14 @@ use thiserror::Error;
 
 pub use self::json::Json;
 
-/// Deepest nesting of arrays and maps that is accepted. The outermost one counts as 1.
+/// Limit: deepest nesting of arrays and maps in CBOR. The outermost one counts as 1.
 pub const MAX_DEPTH: usize = 32;
 
-/// Most items in one value: numbers, strings, arrays, maps, and the items in them. One byte of input can be an item,
-/// and a decoded item takes up to 50 bytes of memory. Without this bound, a frame full of empty strings would need
-/// almost a gigabyte. In decoded JSON, a map with members takes about 640 bytes: use [`Json`] where it will do.
+/// Limit: most items in one CBOR value: numbers, strings, arrays, maps, and the items in them.
+///
+/// One byte of input can be an item, and a decoded item takes up to 50 bytes of memory. Without this bound, a frame
+/// full of empty strings would need almost a gigabyte. In decoded JSON, a map with members takes about 640 bytes: use
+/// [`Json`] where it will do.
 pub const MAX_ITEMS: usize = 1 << 20;
 
 /// A map with more keys than this counts as large when repeated keys are looked for.

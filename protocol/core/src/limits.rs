@@ -1,23 +1,25 @@
-//! Limits that all nodes of a network must share. `protocol/docs/bounds.md` lists them, together with those of other
-//! modules. The compiler checks how they relate.
+//! Limits that all nodes of a network must share. A transaction, block or message beyond one of them is refused.
+//!
+//! The compiler checks how they relate.
 
 pub mod contracts;
 
 use crate::{codec, types::RulesVersion};
 
-/// Largest frame between nodes, in bytes.
+/// Largest frame between nodes, and so largest message. A larger one ends the session before it is read.
 pub const MAX_FRAME_BYTES: usize = 16 << 20;
-/// Largest transaction with one record, in encoded bytes.
+/// Largest transaction with one record, a change or a call, in encoded bytes. A contract's module comes on top.
 pub const MAX_TRANSACTION_BYTES: usize = 64 << 10;
-/// Largest transaction with several records, in encoded bytes.
+/// Largest transaction of any other kind, such as one with several records, in encoded bytes.
 pub const MAX_BULK_TRANSACTION_BYTES: usize = 1 << 20;
 /// Most records in one transaction.
 pub const MAX_RECORDS: usize = 10_000;
-/// Most endorsements of one transaction.
+/// Most endorsements of one transaction, each endorser once. In version 1 of the rules: [`FIRST_MAX_ENDORSEMENTS`].
 pub const MAX_ENDORSEMENTS: usize = 256;
 /// The same in the first version of the rules.
 const FIRST_MAX_ENDORSEMENTS: usize = 64;
-/// Most transactions in one message that requests endorsements, and most verdicts in one that answers.
+/// Most transactions in one message that requests endorsements or private records, and most verdicts in one that
+/// answers. More go with the next message.
 pub const MAX_PROPOSED: usize = 256;
 /// Most bytes of transactions in one message that requests endorsements.
 pub const MAX_PROPOSED_BYTES: usize = 2 << 20;
@@ -31,13 +33,15 @@ pub const MAX_ATTACHMENT_NAME_BYTES: usize = 255;
 pub const MAX_REFUSAL_BYTES: usize = 512;
 /// Most bytes of all transactions of a block together.
 pub const MAX_BLOCK_BYTES: usize = 4 << 20;
-/// Most transactions in a block.
+/// Most transactions in a block, and in a message.
 pub const MAX_BLOCK_TRANSACTIONS: usize = 10_000;
 /// Most bytes that header, certificate and framing add to a block.
 pub const BLOCK_OVERHEAD_BYTES: usize = 1 << 20;
-/// Most transactions in a node's mempool.
+/// Most transactions in a node's mempool; `limits.mempool` can lower it. One organisation may take three quarters of
+/// what the others leave free, and a user three quarters of what the rest of the organisation leaves of that. Beyond
+/// it: 429.
 pub const MEMPOOL_TRANSACTIONS: usize = 100_000;
-/// Most bytes of transactions in a node's mempool.
+/// Most bytes of transactions in a node's mempool, shared in the same way.
 pub const MEMPOOL_BYTES: usize = 256 << 20;
 /// One user may fill this fraction of the mempool, by count and by bytes: 4 means a quarter.
 pub const MEMPOOL_USER_SHARE: usize = 4;
@@ -45,11 +49,12 @@ pub const MEMPOOL_USER_SHARE: usize = 4;
 pub const CLOCK_WINDOW_MILLIS: u64 = 30_000;
 /// Longest time from `created` to `expires` of a transaction, in milliseconds: one day.
 pub const MAX_LIFETIME_MILLIS: u64 = 24 * 3_600_000;
-/// Most organisations, most nodes and most users in a genesis, each.
+/// Most organisations, most nodes and most users, each. From version 2 of the rules on, revoked ones do not count.
 pub const MAX_MEMBERS: usize = 10_000;
-/// Most users and most nodes of one organisation, revoked ones included. So no organisation can use up the members that
-/// a network may have.
+/// Most users of one organisation, revoked ones included. So no organisation can use up the members that a network may
+/// have. A genesis may have more.
 pub const MAX_USERS_PER_ORGANISATION: usize = 2_500;
+/// The same for nodes.
 pub const MAX_NODES_PER_ORGANISATION: usize = 250;
 /// Most gateways of a user. Each user's entry lists them, and a recovery genesis holds all users in one file.
 pub const MAX_GATEWAYS: usize = 100;
@@ -61,7 +66,8 @@ pub const MAX_POLICIES: usize = 1_000;
 pub const MAX_RECORD_TYPES: usize = 1_000;
 /// Most parts of a policy that take the organisation from a field of the record.
 pub const MAX_NAMED_PARTS: usize = 16;
-/// Most parts of a policy. A block may hold thousands of transactions that are checked against the same policy.
+/// Most parts of a policy, also of one in a contract or call. A block may hold thousands of transactions that are
+/// checked against the same policy.
 pub const MAX_POLICY_PARTS: usize = 100;
 /// Deepest nesting of a policy. A single leaf has depth 1.
 pub const MAX_POLICY_DEPTH: usize = 8;
@@ -69,7 +75,7 @@ pub const MAX_POLICY_DEPTH: usize = 8;
 pub const MAX_EVIDENCE_PER_VALIDATOR: usize = 16;
 /// Most networks before this one, each continued by a recovery genesis.
 pub const MAX_PREDECESSORS: usize = 6;
-/// Most bytes of a genesis file.
+/// Most bytes of a genesis, as a file and encoded.
 pub const MAX_GENESIS_BYTES: usize = 16 << 20;
 
 /// Most endorsements of one transaction by these rules.

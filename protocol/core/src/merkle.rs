@@ -7,7 +7,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::types::Hash;
 
-/// Longest inclusion proof. Trees have at most 2^32 leaves.
+/// Limit: most hashes in an inclusion proof. Trees have at most 2^32 leaves.
 pub const MAX_PATH: usize = 32;
 
 /// The hash of a leaf with this content.

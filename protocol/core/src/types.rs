@@ -267,7 +267,7 @@ pub mod fixed_bytes {
     }
 }
 
-/// Most characters in a name.
+/// Limit: most characters in a name.
 pub const MAX_NAME_CHARS: usize = 64;
 
 /// The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`, starting with a letter or

@@ -50,12 +50,12 @@ use minidlt_rules::result::Returned;
 use minidlt_state::StateError;
 use minidlt_wasm::{self as wasm, MEMORY, ModuleRefused};
 
-/// Stack that the frames of a module may use: the nested calls, and the one that is about to be stopped. Threads that
-/// run contracts have at least the usual 2 MiB.
+/// Limit: stack that the frames of a module may use: the nested calls, and the one that is about to be stopped. Threads
+/// that run contracts have at least the usual 2 MiB.
 pub const STACK_BYTES: usize = 2 * MAX_DEPTH_BYTES as usize + (64 << 10);
 
-/// Most calls that an engine can run at the same time. A further call is an error, so whoever has an engine must limit
-/// its calls.
+/// Limit: most calls that an engine can run at the same time. A further call is an error, so whoever has an engine must
+/// limit its calls.
 pub const MAX_CALLS: u32 = 32;
 /// How much memory of a finished call stays in place for the next one.
 const KEPT_BYTES: usize = 128 << 10;

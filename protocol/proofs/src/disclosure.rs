@@ -28,7 +28,7 @@ use minidlt_rules::{
     transaction::{Effect, Transaction},
 };
 
-/// Most bytes of a disclosure: a receipt, a whole record as JSON, and the proofs.
+/// Limit: most bytes of a disclosure: a receipt, a whole record as JSON, and the proofs.
 pub const MAX_DISCLOSURE_BYTES: usize = 2 * MAX_RECEIPT_BYTES;
 /// The version of the format that this code writes and reads.
 pub const DISCLOSURE_VERSION: u32 = 1;

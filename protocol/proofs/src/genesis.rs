@@ -60,7 +60,8 @@ impl Default for Timeouts {
     }
 }
 
-/// Longest first timeout, and longest growth in a round, in milliseconds.
+/// Limit: longest first timeout of a round, and longest growth from round to round, that `timeouts` in a genesis may
+/// set.
 pub const MAX_TIMEOUT_MILLIS: u64 = 60_000;
 
 /// What is wrong with a genesis.

@@ -35,9 +35,9 @@ use minidlt_core::{
 };
 use minidlt_rules::registry::{Entry, EntryKey, Registry};
 
-/// Most bytes of a membership proof in a message: enough for thousands of members.
+/// Limit: most bytes of a membership proof in a message: enough for thousands of members.
 pub const MAX_MEMBERSHIP_PROOF_BYTES: usize = 8 << 20;
-/// Most bytes of a membership proof as a file. As in a receipt, most of this is room for changes of validators.
+/// Limit: most bytes of a membership proof as a file. As in a receipt, most of this is room for changes of validators.
 pub const MAX_MEMBERSHIP_FILE_BYTES: usize = MAX_RECEIPT_BYTES;
 /// The version of the format that this code writes and reads.
 pub const MEMBERSHIP_PROOF_VERSION: u32 = 1;

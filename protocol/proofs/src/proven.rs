@@ -10,12 +10,12 @@ use prost::Message as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use thiserror::Error;
 
-/// Most bytes of a proven key. The longest key of a contract has 199.
+/// Limit: most bytes of a proven key. The longest key of a contract has 199.
 pub const MAX_KEY_BYTES: usize = 256;
-/// Most bytes of a proven value: as many as one transaction can write.
+/// Limit: most bytes of a proven value: as many as one transaction can write.
 pub const MAX_VALUE_BYTES: usize = MAX_BULK_TRANSACTION_BYTES;
-/// Most bytes of a proof. A proof of absence has both neighbours of the key with their values, each with a path of at
-/// most 256 hashes.
+/// Limit: most bytes of a proof. A proof of absence has both neighbours of the key with their values, each with a path
+/// of at most 256 hashes.
 pub const MAX_PROOF_BYTES: usize = 2 * MAX_VALUE_BYTES + (64 << 10);
 
 const _: () = {

@@ -33,8 +33,8 @@ use minidlt_rules::{
     transaction::{Refusal, Transaction, TransactionBytes},
 };
 
-/// Most bytes of a receipt file. Most of this is room for changes of validators, since each receipt holds all since the
-/// genesis: 1,000 if there are 100 validators. Programs before version 0.2.0 read only 4 MiB.
+/// Limit: most bytes of a receipt file. Most of this is room for changes of validators, since each receipt holds all
+/// since the genesis: 1,000 if there are 100 validators. Programs before version 0.2.0 read only 4 MiB.
 pub const MAX_RECEIPT_BYTES: usize = 64 << 20;
 
 /// The proof that a leaf is in a Merkle tree.

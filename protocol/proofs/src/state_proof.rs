@@ -24,8 +24,8 @@ use minidlt_core::{
     types::{Hash, Height},
 };
 
-/// Most bytes of a state proof as a file, in which bytes are base64. A proof of presence has the value twice, a proof
-/// of absence has none besides the neighbours'. The rest is room for changes of validators, as in a receipt.
+/// Limit: most bytes of a state proof as a file, in which bytes are base64. A proof of presence has the value twice, a
+/// proof of absence has none besides the neighbours'. The rest is room for changes of validators, as in a receipt.
 pub const MAX_STATE_PROOF_BYTES: usize = MAX_RECEIPT_BYTES;
 
 const _: () = assert!(MAX_PROOF_BYTES / 3 * 4 + (1 << 20) < MAX_STATE_PROOF_BYTES, "the largest proof fits its file");

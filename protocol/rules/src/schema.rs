@@ -25,13 +25,13 @@ use minidlt_core::{
     content::Content,
 };
 
-/// Largest schema, in bytes as encoded.
+/// Limit: largest schema, in bytes as encoded.
 pub const MAX_SCHEMA_BYTES: usize = 16 << 10;
-/// Most looks at one record: [`ValidationCost::checks`] times the number of values in the record.
+/// Limit: most looks at one record: [`ValidationCost::checks`] times the number of values in the record.
 pub const MAX_CHECKS_PER_RECORD: u64 = 1 << 18;
-/// Most looks at all records of a transaction.
+/// Limit: most looks at all records of a transaction.
 pub const MAX_CHECKS: u64 = 1 << 20;
-/// Most bytes that patterns read: [`ValidationCost::patterns`] times the size of all records of a transaction.
+/// Limit: most bytes that patterns read: [`ValidationCost::patterns`] times the size of all records of a transaction.
 pub const MAX_PATTERN_READS: u64 = 4 << 20;
 
 /// The URL under which the engine gets the schema. Nothing is fetched from it.

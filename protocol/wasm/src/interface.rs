@@ -27,7 +27,7 @@ const FUNCTIONS: &[(&str, Types, Types)] = &[
     ("fail", &[I32, I32], &[]),
 ];
 
-/// Most imports of a module. It may import the same function more than once.
+/// Limit: most imports of a module. It may import the same function more than once.
 pub const MAX_IMPORTS: u64 = 64;
 
 /// The parameters and results of a function of the interface.

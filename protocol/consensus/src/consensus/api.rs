@@ -19,15 +19,15 @@ use minidlt_core::{
     vote::{Certificate, Equivocation, Phase, Proposal, SignedProposal, SignedVote, ValidatorSet, Vote},
 };
 
-/// Most validators of one height. Certificates are bounded by it. A permissioned network has tens.
+/// Limit: most validators that the consensus core takes. Certificates are bounded by it.
 pub const MAX_SUPPORTED_VALIDATORS: usize = 1_000;
 
-/// Votes and proposals are accepted up to this many rounds after the current one. Round certificates contain their own
-/// proof, so they are accepted for any round up to [`LAST_ROUND`](super::LAST_ROUND).
+/// Limit: votes and proposals are accepted up to this many rounds after the current one. Round certificates contain
+/// their own proof, so they are accepted for any round up to [`LAST_ROUND`](super::LAST_ROUND).
 pub const ROUNDS_AHEAD: u32 = 10;
 
-/// Most blocks for which proposals are accepted in one round. An honest proposer makes one proposal. A second one
-/// proves equivocation, and may be the one that other nodes saw. A further one is accepted only with a polka, which
+/// Limit: most blocks for which proposals are accepted in one round. An honest proposer makes one proposal. A second
+/// one proves equivocation, and may be the one that other nodes saw. A further one is accepted only with a polka, which
 /// shows that others accepted it.
 pub const PROPOSALS_PER_ROUND: usize = 2;
 

@@ -27,8 +27,8 @@ use minidlt_core::{
     vote::{CommitSignature, Phase, SignedProposal, SignedVote, ValidatorSet, Vote},
 };
 
-/// The last round of a height. Without this limit, more than a third of the validators could lie together, and move the
-/// others to the largest round number. A million rounds of one second each take eleven days.
+/// Limit: the last round of a height. Without this limit, more than a third of the validators could lie together, and
+/// move the others to the largest round number. A million rounds of one second each take eleven days.
 pub const LAST_ROUND: Round = Round::new(1_000_000);
 
 /// A consensus message between nodes. In CBOR, it is a map with one entry, from the name of the message to its content.

@@ -12,24 +12,27 @@ use std::{
 use super::{ASK_AGAIN, Fault, Output, Peer, Synchroniser};
 use minidlt_core::types::{Height, Identity};
 
-/// How long a responder may take for one answer. Then another is asked. An answer that comes later is taken all the same, if it
-/// is the first: a large block takes long on a slow way, whoever sends it.
+/// Limit: how long a node may take for one answer with blocks. Then another is asked. An answer that comes later is
+/// taken all the same, if it is the first: a large block takes long on a slow way, whoever sends it.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// After an answer within this time, the next request is for twice as many bytes, otherwise for half.
 const QUICK: Duration = Duration::from_secs(1);
-/// Least and most bytes of blocks in one request. A single block may be larger.
+/// Limit: least bytes of blocks that are asked for at once. They double after an answer within [`QUICK`], and are
+/// halved otherwise.
 ///
 /// A responder is too slow if its answer takes longer than `QUICK`. It is also too slow if it sends less than half of
 /// the requested bytes although it has more blocks. Then the next peer that is ahead is asked first.
 pub const LEAST_BYTES: usize = 256 << 10;
+/// Limit: most bytes of blocks in one answer. A single block may be larger. The rest is asked for next.
 pub const MOST_BYTES: usize = 4 << 20;
-/// Most blocks in one answer, whatever their size.
+/// Limit: most blocks in one answer, whatever their size.
 pub const ANSWER_BLOCKS: u64 = 500;
-/// How many accepted answers may wait to be committed while another one is requested.
+/// Limit: how many accepted answers may wait to be committed while another one is requested.
 const ACCEPTED_ANSWERS: usize = 1;
-/// How long a peer that did not deliver is asked only after all others.
+/// Limit: how long a peer that did not deliver is asked only after all others.
 pub(super) const PASS_OVER: Duration = Duration::from_secs(10);
-/// How long a peer is not asked after its first invalid block. The time doubles with each further one, up to a maximum.
+/// Limit: how long a peer is not asked after its first invalid block. The time doubles with each further one, up to
+/// [`LEAVE_ALONE_MOST`].
 const LEAVE_ALONE: Duration = Duration::from_secs(10);
 const LEAVE_ALONE_MOST: Duration = Duration::from_secs(320);
 

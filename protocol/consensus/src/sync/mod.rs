@@ -91,7 +91,8 @@ pub const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// A validator is behind if it has not claimed the block that this node had so many ticks ago. One that is nearer is waited
 /// for at its turn, and so gets in step.
 pub const BEHIND_TICKS: usize = 4;
-/// A node without its vote log may have voted in this many heights after the highest proven one.
+/// Limit: a node without its vote log may have voted in this many heights after the highest proven one. It abstains in
+/// them.
 pub const UNSAFE_HEIGHTS: u64 = 2;
 
 /// The height and hash of a block.
@@ -198,16 +199,17 @@ pub enum Output {
     Fork { peer: Identity, place: BlockId },
 }
 
-/// What a responder did wrong.
+/// What a node did wrong that was asked for blocks. Counted in `messages_refused`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// It did not answer in time.
+    /// A node that was asked for blocks sent none in time, and another is asked. If it repeats, look at that node and
+    /// at the network between.
     Stalled,
-    /// It answered late, or with much less than it has.
+    /// It answered late, or with much less than it has. Do the same.
     Slow,
-    /// It has proven that it has blocks, but sent none.
+    /// It has proven that it has blocks, but sent none. Do the same.
     Empty,
-    /// It sent an invalid block.
+    /// It sent an invalid block. Ask its operator.
     InvalidBlock,
 }
 

@@ -29,9 +29,9 @@ pub struct RecordType {
     pub revision: u64,
 }
 
-/// Most looks of all transactions in a block.
+/// Limit: most looks of all transactions in a block. A look compares one value with one part of a schema.
 pub const MAX_BLOCK_CHECK_COST: u64 = 8 * MAX_CHECKS;
-/// The looks of a transaction that sets a record type, because its schema must be compiled.
+/// Limit: the looks of a transaction that sets a record type, because its schema must be compiled.
 pub const SCHEMA_CHECK_COST: u64 = MAX_BLOCK_CHECK_COST / 2;
 
 /// The number of bytes that a pattern reads in the time of one look.

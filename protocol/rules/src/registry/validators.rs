@@ -15,9 +15,9 @@ use minidlt_core::{
     vote::{ConsensusMode, Validator, ValidatorSet},
 };
 
-/// The number of heights from the block that changes the validators to the first one that the new ones decide.
+/// Limit: the number of heights from the block that changes the validators to the first one that the new ones decide.
 pub const VALIDATOR_UPDATE_DELAY: u64 = 2;
-/// The number of validator sets that are kept. Evidence against validators of an older set is refused.
+/// Limit: the number of validator sets that are kept. Evidence against validators of an older set is refused.
 pub const REMEMBERED: usize = 64;
 
 /// A validator set, and the first height at which it is in force.

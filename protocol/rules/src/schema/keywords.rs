@@ -30,13 +30,13 @@ use thiserror::Error;
 use super::SchemaError;
 use minidlt_core::codec::clip;
 
-/// Most schemas in a schema, itself included.
+/// Limit: most schemas in a schema, itself included.
 pub const MAX_SUBSCHEMAS: usize = 500;
-/// Longest pattern, in bytes.
+/// Limit: longest pattern, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 256;
-/// Largest automaton of a pattern, in bytes, for each direction of matching.
+/// Limit: largest automaton of a pattern, in bytes, for each direction of matching.
 pub const MAX_AUTOMATON_BYTES: usize = 256 << 10;
-/// Most patterns in a schema.
+/// Limit: most patterns in a schema.
 pub const MAX_PATTERNS: usize = 64;
 /// The only accepted version of JSON Schema.
 pub const DRAFT: &str = "https://json-schema.org/draft/2020-12/schema";

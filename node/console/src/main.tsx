@@ -1,10 +1,10 @@
-import "./early.js";
+import "./ledger/prefetch.js";
 
 import { render } from "preact";
 
 import "./app.css";
 import { App } from "./app.js";
-import { refuseDropped } from "./dropped.js";
+import { refuseDropped } from "./browser/file-drop.js";
 
 refuseDropped();
 render(<App />, document.body);

@@ -8,7 +8,7 @@ import { parseKey } from "minidlt";
 
 import { bundled } from "./bundled.mjs";
 
-const { BadKey, Keyring } = await bundled(`export * from "./keys.js"`);
+const { BadKey, Keyring } = await bundled(`export * from "./keys/keyring.js"`);
 
 // Pages are closed. Here, an open channel would keep the test from ending.
 globalThis.BroadcastChannel = class extends BroadcastChannel {

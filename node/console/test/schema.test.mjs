@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { bundled } from "./bundled.mjs";
 
 const { compareFields, fieldsOf, isSameSchema, jsonOf, partsOf, shapeOf } = await bundled(`
-  export { fieldsOf } from "./schema.js";
-  export * from "./schema-changes.js";
+  export { fieldsOf } from "./formats/schema.js";
+  export * from "./formats/schema-changes.js";
   export { partsOf } from "./screens/submit/faults.js";
   export { jsonOf, shapeOf } from "./screens/submit/shape.js";
 `);

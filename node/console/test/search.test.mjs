@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { bundled } from "./bundled.mjs";
 
 const { added, askedOf, pathOf, understand } = await bundled(`
-  export { added, askedOf, pathOf } from "./screens/ledger/search.js";
-  export { understand } from "./screens/ledger/typed.js";
+  export { added, askedOf, pathOf } from "./screens/ledger/query.js";
+  export { understand } from "./screens/ledger/parser.js";
 `);
 
 const whereOf = (text) => understand(text).asked?.where;

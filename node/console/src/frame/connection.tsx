@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { elsewhere } from "../elsewhere.js";
-import { isThere, useNodeStatus, refusalOf } from "../node-status.js";
-import { useSession } from "../session.js";
+import { elsewhere } from "../ledger/other-nodes.js";
+import { useSession } from "../ledger/session.js";
+import { isThere, useNodeStatus, refusalOf } from "../ledger/status.js";
 import { Time } from "../ui/time.js";
 
 const TOLD_MS = 4000;

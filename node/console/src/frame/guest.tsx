@@ -2,9 +2,9 @@
 
 import { useLayoutEffect } from "preact/hooks";
 
-import { whereToSign } from "../elsewhere.js";
-import { useNodeStatus } from "../node-status.js";
-import { useSession } from "../session.js";
+import { whereToSign } from "../ledger/other-nodes.js";
+import { useSession } from "../ledger/session.js";
+import { useNodeStatus } from "../ledger/status.js";
 import { Notice } from "../ui/notice.js";
 
 /** Tells the keyring whose node this is, and the person where to sign if it is another organisation's. */

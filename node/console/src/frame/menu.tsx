@@ -1,8 +1,8 @@
 import type { Identity } from "minidlt/browser";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { useProposals } from "../proposals.js";
-import { href } from "../router.js";
+import { href } from "../browser/router.js";
+import { useProposals } from "../ledger/proposals.js";
 import "./frame.css";
 
 interface MenuProps {

@@ -1,19 +1,19 @@
 import { type Draft, Failed, Unreachable } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { asError, useLoaded } from "../load.js";
-import { useProposals } from "../proposals.js";
-import { href } from "../router.js";
-import { useSession } from "../session.js";
-import type { Signed, Wanted } from "../signing.js";
-import { useTitle } from "../title.js";
+import { href } from "../browser/router.js";
+import { useProposals } from "../ledger/proposals.js";
+import { useSession } from "../ledger/session.js";
+import { useTitle } from "../operations/use-title.js";
+import { asError, useLoaded } from "../ui/load.js";
 import { Fetched, Mark, Notice } from "../ui/notice.js";
-import { UnseenProvider, useUnseen } from "../unseen.js";
+import { UnseenProvider, useUnseen } from "../ui/placeholders.js";
 import { type Prepared, explain, prepare, prepareTheirs, submit } from "./draft.js";
 import { Frame } from "./frame.js";
-import { forget, remember } from "./last.js";
-import { Told } from "./told.js";
-import { Unread } from "./unread.js";
+import { Unread } from "./json-consent.js";
+import { forget, remember } from "./pending-store.js";
+import { Told } from "./preview.js";
+import type { Signed, Wanted } from "./provider.js";
 
 type State =
   | { readonly at: "reading" }

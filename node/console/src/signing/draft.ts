@@ -2,9 +2,9 @@
 
 import { Draft, type Key, type Operation, Refused, Unreachable, refusals, toBase64 } from "minidlt/browser";
 
-import { BadKey } from "../keys.js";
-import type { Session } from "../session.js";
-import type { Signed } from "../signing.js";
+import { BadKey } from "../keys/keyring.js";
+import type { Session } from "../ledger/session.js";
+import type { Signed } from "./provider.js";
 
 /** What is to be signed, and how. */
 export interface Prepared {

@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks";
 
-import { whereToSign } from "../elsewhere.js";
-import { KEY_RULES, type Keyring } from "../keys.js";
-import { asError } from "../load.js";
-import { useNodeStatus } from "../node-status.js";
-import { href, usePath } from "../router.js";
-import { useSession } from "../session.js";
-import { keyKind } from "../ui/members.js";
+import { href, usePath } from "../browser/router.js";
+import { KEY_RULES, type Keyring } from "../keys/keyring.js";
+import { whereToSign } from "../ledger/other-nodes.js";
+import { useSession } from "../ledger/session.js";
+import { useNodeStatus } from "../ledger/status.js";
+import { keyKind } from "../registry/members.js";
+import { asError } from "../ui/load.js";
 import { Notice } from "../ui/notice.js";
 
 /** The person's key. The component is drawn anew when another one is there. */

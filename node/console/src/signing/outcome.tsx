@@ -1,7 +1,7 @@
 import type { Committed, Failed } from "minidlt/browser";
 import { useEffect } from "preact/hooks";
 
-import { href } from "../router.js";
+import { href } from "../browser/router.js";
 import { TransactionLink } from "../ui/values.js";
 
 /** Something that was signed, and what came of it. */

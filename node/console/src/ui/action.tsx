@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
-import { asError } from "../load.js";
+import { asError } from "./load.js";
 import { Notice } from "./notice.js";
 
 interface ActionProps {

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
-import { hasFiles } from "../dropped.js";
+import { hasFiles } from "../browser/file-drop.js";
 import "./drop.css";
 
 interface DropProps {

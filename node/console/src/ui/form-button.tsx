@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 
-import { useEdited } from "./edited.js";
+import { useEdited } from "./editor.js";
 
 interface FormButtonProps {
   readonly label: string;

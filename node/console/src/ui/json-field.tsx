@@ -1,7 +1,7 @@
 import { writeJson } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { asError } from "../load.js";
+import { asError } from "./load.js";
 
 interface JsonFieldProps<Value> {
   readonly label: string;

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 
-import type { Loaded } from "../load.js";
-import { useTellUnseen } from "../unseen.js";
+import type { Loaded } from "./load.js";
+import { useTellUnseen } from "./placeholders.js";
 
 export type Tone = "good" | "warn" | "bad";
 

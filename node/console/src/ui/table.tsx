@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 
-import "./stacked.css";
+import "./table.css";
 
 interface TableProps {
   readonly columns: readonly string[];

@@ -1,7 +1,7 @@
 import { type Identity, visible, writeJson } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
-import { href } from "../router.js";
+import { href } from "../browser/router.js";
 
 /** The name of a member, which leads to its entry. */
 export function Member({ of: { name, organisation }, kind = "users" }: MemberProps) {

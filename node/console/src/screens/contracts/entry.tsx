@@ -1,18 +1,18 @@
 import type { api } from "minidlt/browser";
 
-import { Comparison } from "../../changes/comparison.js";
-import { ModuleView } from "../../changes/contracts.js";
-import { useRegistry } from "../../registry.js";
-import { hasRole, useSession } from "../../session.js";
-import { useSigning } from "../../signing.js";
-import { type Opener, useEdited } from "../../ui/edited.js";
-import { History } from "../../ui/history.js";
-import { StandingMark } from "../../ui/members.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { Comparison } from "../../operations/comparison.js";
+import { ModuleView } from "../../operations/contracts.js";
+import { History } from "../../operations/history.js";
+import { StandingMark } from "../../registry/members.js";
+import { PolicyTree } from "../../registry/policy-tree.js";
+import { useRegistry } from "../../registry/registry.js";
+import { useSigning } from "../../signing/provider.js";
+import { type Opener, useEdited } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
-import { PolicyTree } from "../../ui/policy.js";
 import { Member } from "../../ui/values.js";
+import { UseContract } from "./call-form.js";
 import { SetContract } from "./form.js";
-import { UseContract } from "./use.js";
 
 export function ContractEntry({ name }: { readonly name: string }) {
   const entry = useRegistry().contracts.find((contract) => contract.name === name);

@@ -1,11 +1,11 @@
 import type { Operation, api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { isMeetable } from "../../policy.js";
-import { useRegistry } from "../../registry.js";
-import { useSession } from "../../session.js";
-import { Form, NameField } from "../../ui/form.js";
-import { PolicyBuilder } from "../../ui/policy-builder.js";
+import { useSession } from "../../ledger/session.js";
+import { isMeetable } from "../../registry/policy.js";
+import { PolicyBuilder } from "../../registry/policy-builder.js";
+import { useRegistry } from "../../registry/registry.js";
+import { Form, NameField } from "../../signing/form.js";
 import { ModuleField } from "./module-field.js";
 
 interface SetContractProps {

@@ -1,7 +1,7 @@
 import { toBase64, toHex } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { counted } from "../../words.js";
+import { counted } from "../../formats/words.js";
 
 /** The limit of the ledger. */
 const MAX_BYTES = 512 << 10;

@@ -1,13 +1,13 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { Comparison } from "../../changes/comparison.js";
-import { asError, useLoaded } from "../../load.js";
-import { type Session, hasRole, useSession } from "../../session.js";
-import { useSigning } from "../../signing.js";
-import { useTitle } from "../../title.js";
+import { type Session, hasRole, useSession } from "../../ledger/session.js";
+import { Comparison } from "../../operations/comparison.js";
+import { useTitle } from "../../operations/use-title.js";
+import { SignaturesTree } from "../../registry/policy-tree.js";
+import { useSigning } from "../../signing/provider.js";
+import { asError, useLoaded } from "../../ui/load.js";
 import { Fetched, Mark, Notice } from "../../ui/notice.js";
-import { SignaturesTree } from "../../ui/policy.js";
 import { Question } from "../../ui/question.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";

@@ -3,14 +3,14 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { save } from "../../files.js";
-import { KEY_RULES, type MadeKey } from "../../keys.js";
-import { useLoaded } from "../../load.js";
-import { get } from "../../node.js";
-import { useSession } from "../../session.js";
-import { useSigning } from "../../signing.js";
+import { save } from "../../browser/download.js";
+import { KEY_RULES, type MadeKey } from "../../keys/keyring.js";
+import { get } from "../../ledger/requests.js";
+import { useSession } from "../../ledger/session.js";
 import { useKeyring } from "../../signing/key-choice.js";
+import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
+import { useLoaded } from "../../ui/load.js";
 import { Fetched, Notice } from "../../ui/notice.js";
 
 /** Another name than that of the old key, which is needed until the new one is in force. */

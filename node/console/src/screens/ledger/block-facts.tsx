@@ -1,10 +1,10 @@
 import type { api } from "minidlt/browser";
 import { Fragment } from "preact";
 
-import { useLive } from "../../live.js";
-import { useLoaded } from "../../load.js";
-import { get } from "../../node.js";
+import { useLive } from "../../ledger/feed.js";
+import { get } from "../../ledger/requests.js";
 import { Copyable } from "../../ui/copy.js";
+import { useLoaded } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Member } from "../../ui/values.js";

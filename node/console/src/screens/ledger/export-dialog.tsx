@@ -2,14 +2,14 @@ import { type Found, Ledger } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { save } from "../../files.js";
-import { asError } from "../../load.js";
-import { useSession } from "../../session.js";
+import { save } from "../../browser/download.js";
+import { counted } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { asError } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
-import { counted } from "../../words.js";
-import { collect, everything, whole } from "./collect.js";
 import { type Format, type What, Writer } from "./export.js";
-import type { Asked } from "./search.js";
+import { collect, everything, whole } from "./export-source.js";
+import type { Asked } from "./query.js";
 
 interface ExportProps {
   readonly asked: Asked;

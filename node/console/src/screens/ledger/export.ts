@@ -2,7 +2,7 @@
 
 import { type Found, writeJson } from "minidlt/browser";
 
-import { nameOf } from "../../words.js";
+import { nameOf } from "../../formats/words.js";
 import { cellOf, rowsOf, valueAt } from "./rows.js";
 
 export type What = "records" | "transactions";

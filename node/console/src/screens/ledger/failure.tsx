@@ -1,10 +1,10 @@
 import { refusals } from "minidlt/browser";
 
-import { useLive } from "../../live.js";
-import { href } from "../../router.js";
+import { href } from "../../browser/router.js";
+import { useLive } from "../../ledger/feed.js";
 import { Notice } from "../../ui/notice.js";
 import { BlockLink } from "../../ui/values.js";
-import { type Asked, findsAll, pathOf, without } from "./search.js";
+import { type Asked, findsAll, pathOf, without } from "./query.js";
 
 const DAY_MS = 86_400_000;
 

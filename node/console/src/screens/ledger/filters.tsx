@@ -1,9 +1,9 @@
 import type { Condition } from "minidlt/browser";
 
-import { KINDS } from "../../deeds.js";
-import { useLoaded } from "../../load.js";
-import { useSession } from "../../session.js";
-import { type Asked, type Given, valueFor } from "./search.js";
+import { useSession } from "../../ledger/session.js";
+import { KINDS } from "../../operations/titles.js";
+import { useLoaded } from "../../ui/load.js";
+import { type Asked, type Given, valueFor } from "./query.js";
 
 const TESTS: readonly (readonly [test: Condition[1], words: string])[] = [
   ["eq", "is"],

@@ -1,6 +1,6 @@
-import { kindInWords } from "../../deeds.js";
-import { href } from "../../router.js";
-import { type Asked, TESTS, pathOf, shownAs, textOf, without } from "./search.js";
+import { href } from "../../browser/router.js";
+import { kindInWords } from "../../operations/titles.js";
+import { type Asked, TESTS, pathOf, shownAs, textOf, without } from "./query.js";
 
 /** What is searched for. Each part leads to the search without it. */
 export function Parts({ asked }: { readonly asked: Asked }) {

@@ -2,7 +2,7 @@
 
 import { type Found, writeJson } from "minidlt/browser";
 
-import { nameOf } from "../../words.js";
+import { nameOf } from "../../formats/words.js";
 
 /** A record, or a transaction that holds none that this user sees. */
 export interface Row {

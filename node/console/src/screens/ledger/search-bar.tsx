@@ -1,11 +1,11 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { go } from "../../router.js";
+import { go } from "../../browser/router.js";
 import { Filters, filtersOf } from "./filters.js";
+import { Misunderstood, TooMany } from "./parse-error.js";
+import { type Unclear, understand } from "./parser.js";
 import { Parts } from "./parts.js";
-import { type Asked, type Given, MOST_CONDITIONS, added, pathOf, without } from "./search.js";
-import { type Unclear, understand } from "./typed.js";
-import { Misunderstood, TooMany } from "./unclear.js";
+import { type Asked, type Given, MOST_CONDITIONS, added, pathOf, without } from "./query.js";
 
 interface SearchBarProps {
   readonly asked: Asked;

@@ -1,4 +1,4 @@
-import { counted } from "../../words.js";
+import { counted } from "../../formats/words.js";
 
 interface SortingProps {
   readonly isSorted: boolean;

@@ -1,12 +1,12 @@
 import type { Found } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { titleOf } from "../../deeds.js";
-import { href } from "../../router.js";
+import { href } from "../../browser/router.js";
+import { titleOf } from "../../operations/titles.js";
 import { Mark } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Json, Member } from "../../ui/values.js";
-import { clipped } from "../submit/written.js";
+import { clipped } from "../submit/input.js";
 import { AUTHOR, type Order, type Row, cellOf, valueAt } from "./rows.js";
 
 /** The button for JSON, time, block and author. */

@@ -2,11 +2,11 @@
 
 import type { api } from "minidlt/browser";
 
-import { isActive, useRegistry } from "../../registry.js";
-import { NODE_ROLES, USER_ROLES } from "../../roles.js";
-import { useSession } from "../../session.js";
-import { Choices } from "../../ui/form.js";
-import { nameOf } from "../../words.js";
+import { nameOf } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { isActive, useRegistry } from "../../registry/registry.js";
+import { NODE_ROLES, USER_ROLES } from "../../registry/roles.js";
+import { Choices } from "../../signing/form.js";
 
 export function userRoleOptions(roles: readonly api.UserRole[]) {
   return roles.map((value) => ({ value, text: USER_ROLES[value].name, more: USER_ROLES[value].allows }));

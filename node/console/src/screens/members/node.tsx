@@ -1,20 +1,20 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { useNodeStatus } from "../../node-status.js";
-import { isActive, memberOf, useRegistry } from "../../registry.js";
-import { NODE_ROLES } from "../../roles.js";
-import { useSession } from "../../session.js";
-import { useEdited } from "../../ui/edited.js";
-import { Choices, Form } from "../../ui/form.js";
-import { History } from "../../ui/history.js";
-import { KeyView, StandingMark } from "../../ui/members.js";
+import { counted, nameOf } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { useNodeStatus } from "../../ledger/status.js";
+import { History } from "../../operations/history.js";
+import { KeyView, StandingMark } from "../../registry/members.js";
+import { isActive, memberOf, useRegistry } from "../../registry/registry.js";
+import { NODE_ROLES } from "../../registry/roles.js";
+import { Choices, Form } from "../../signing/form.js";
+import { useEdited } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
-import { counted, nameOf } from "../../words.js";
 import { AddressField } from "./address.js";
-import { changed } from "./changed.js";
 import { NODE_ROLE_OPTIONS } from "./choices.js";
+import { changed } from "./differences.js";
 import { mayChangeNode } from "./rights.js";
 import { StandingButtons } from "./standing.js";
 

@@ -1,17 +1,17 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { activeFirst, useRegistry } from "../../registry.js";
-import { hasRole, useSession } from "../../session.js";
-import { EntryTable } from "../../ui/entry-table.js";
+import { nameOf } from "../../formats/words.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { EntryTable } from "../../registry/entry-table.js";
+import { Roles, StandingMark } from "../../registry/members.js";
+import { activeFirst, useRegistry } from "../../registry/registry.js";
+import { Choices, Form, NameField } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
-import { Choices, Form, NameField } from "../../ui/form.js";
-import { KeyField } from "../../ui/files.js";
-import { Roles, StandingMark } from "../../ui/members.js";
 import { Member } from "../../ui/values.js";
-import { nameOf } from "../../words.js";
 import { AddressField } from "./address.js";
 import { NODE_ROLE_OPTIONS } from "./choices.js";
+import { KeyField } from "./key-fields.js";
 
 export function Nodes() {
   const { nodes } = useRegistry();

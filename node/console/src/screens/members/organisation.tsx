@@ -1,18 +1,18 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { activeMembers, isActive, lostMembers, useRegistry } from "../../registry.js";
-import { hasRole, useSession } from "../../session.js";
-import { useSigning } from "../../signing.js";
-import { CertificateView } from "../../ui/certificate.js";
-import { useEdited } from "../../ui/edited.js";
-import { CertificateField } from "../../ui/files.js";
-import { Form } from "../../ui/form.js";
-import { History } from "../../ui/history.js";
-import { StandingMark } from "../../ui/members.js";
+import { nameOf } from "../../formats/words.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { History } from "../../operations/history.js";
+import { CertificateView } from "../../registry/certificate-view.js";
+import { StandingMark } from "../../registry/members.js";
+import { activeMembers, isActive, lostMembers, useRegistry } from "../../registry/registry.js";
+import { Form } from "../../signing/form.js";
+import { useSigning } from "../../signing/provider.js";
+import { useEdited } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
 import { Member } from "../../ui/values.js";
-import { nameOf } from "../../words.js";
+import { CertificateField } from "./key-fields.js";
 
 export function OrganisationEntry({ name }: { readonly name: string }) {
   const session = useSession();

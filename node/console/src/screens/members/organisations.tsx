@@ -1,15 +1,15 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { activeFirst, activeMembers, useRegistry } from "../../registry.js";
-import { href } from "../../router.js";
-import { hasRole, useSession } from "../../session.js";
-import { EntryTable } from "../../ui/entry-table.js";
+import { href } from "../../browser/router.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { EntryTable } from "../../registry/entry-table.js";
+import { StandingMark } from "../../registry/members.js";
+import { activeFirst, activeMembers, useRegistry } from "../../registry/registry.js";
+import { Choices, Form, NameField } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
-import { CertificateField, KeyField } from "../../ui/files.js";
-import { Choices, Form, NameField } from "../../ui/form.js";
-import { StandingMark } from "../../ui/members.js";
 import { GatewayChoice, useOwnGateways, userRoleOptions } from "./choices.js";
+import { CertificateField, KeyField } from "./key-fields.js";
 
 export function Organisations() {
   const registry = useRegistry();

@@ -2,7 +2,7 @@
 
 import type { api } from "minidlt/browser";
 
-import { type Session, hasRole } from "../../session.js";
+import { type Session, hasRole } from "../../ledger/session.js";
 
 /** Roles that a user manager may give, too. */
 const PLAIN: readonly api.UserRole[] = ["submitter", "auditor"];

@@ -1,7 +1,7 @@
 import type { Operation, api } from "minidlt/browser";
 
-import { useSigning } from "../../signing.js";
-import type { Opener } from "../../ui/edited.js";
+import { useSigning } from "../../signing/provider.js";
+import type { Opener } from "../../ui/editor.js";
 
 interface StandingProps {
   readonly of: { readonly standing?: api.Standing };

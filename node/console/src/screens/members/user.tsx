@@ -1,19 +1,19 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { gatewaysText } from "../../changes/members.js";
-import { useRegistry } from "../../registry.js";
-import { USER_ROLES } from "../../roles.js";
-import { useSession } from "../../session.js";
-import { useEdited } from "../../ui/edited.js";
-import { Choices, Form } from "../../ui/form.js";
-import { KeyField } from "../../ui/files.js";
-import { History } from "../../ui/history.js";
-import { KeyView, StandingMark } from "../../ui/members.js";
+import { nameOf } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { History } from "../../operations/history.js";
+import { gatewaysText } from "../../operations/members.js";
+import { KeyView, StandingMark } from "../../registry/members.js";
+import { useRegistry } from "../../registry/registry.js";
+import { USER_ROLES } from "../../registry/roles.js";
+import { Choices, Form } from "../../signing/form.js";
+import { useEdited } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
-import { nameOf } from "../../words.js";
 import { GatewayChoice, userRoleOptions } from "./choices.js";
-import { changed } from "./changed.js";
+import { changed } from "./differences.js";
+import { KeyField } from "./key-fields.js";
 import { mayChangeUser, rolesToGive } from "./rights.js";
 import { StandingButtons } from "./standing.js";
 

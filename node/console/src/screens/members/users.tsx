@@ -1,17 +1,17 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { gatewaysText } from "../../changes/members.js";
-import { activeFirst, useRegistry } from "../../registry.js";
-import { useSession } from "../../session.js";
-import { EntryTable } from "../../ui/entry-table.js";
+import { nameOf } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { gatewaysText } from "../../operations/members.js";
+import { EntryTable } from "../../registry/entry-table.js";
+import { Roles, StandingMark } from "../../registry/members.js";
+import { activeFirst, useRegistry } from "../../registry/registry.js";
+import { Choices, Form, NameField } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
-import { Choices, Form, NameField } from "../../ui/form.js";
-import { KeyField } from "../../ui/files.js";
-import { Roles, StandingMark } from "../../ui/members.js";
 import { Member } from "../../ui/values.js";
-import { nameOf } from "../../words.js";
 import { GatewayChoice, useOwnGateways, userRoleOptions } from "./choices.js";
+import { KeyField } from "./key-fields.js";
 import { rolesToGive } from "./rights.js";
 
 export function Users() {

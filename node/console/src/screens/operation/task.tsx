@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
 
-import { NodeProblem } from "../../node.js";
+import { NodeProblem } from "../../ledger/requests.js";
 import { Notice } from "../../ui/notice.js";
 import { Question } from "../../ui/question.js";
 import { Time } from "../../ui/time.js";

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-import { asError } from "../../load.js";
+import { asError } from "../../ui/load.js";
 
 export type Work<Result> =
   | { readonly state: "none" }

@@ -3,8 +3,8 @@
 import type { Block, api } from "minidlt/browser";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 
-import { type Loaded, useLoaded } from "../../load.js";
-import { get } from "../../node.js";
+import { get } from "../../ledger/requests.js";
+import { type Loaded, useLoaded } from "../../ui/load.js";
 
 /** What people call now. */
 const NOW_MS = 5000;

@@ -3,13 +3,13 @@
 import type { Identity, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
-import { elsewhere } from "../../elsewhere.js";
-import { type Followed, isThere, refusalOf } from "../../node-status.js";
-import { useSession } from "../../session.js";
+import { counted, nameOf } from "../../formats/words.js";
+import { elsewhere } from "../../ledger/other-nodes.js";
+import { useSession } from "../../ledger/session.js";
+import { type Followed, isThere, refusalOf } from "../../ledger/status.js";
 import type { Tone } from "../../ui/notice.js";
 import { TransactionLink } from "../../ui/values.js";
-import { counted, nameOf } from "../../words.js";
-import { ProposeRules } from "./propose-rules.js";
+import { ProposeRules } from "./rules-proposal.js";
 import { listed } from "./words.js";
 
 /** As the node's log, which warns from then on. */

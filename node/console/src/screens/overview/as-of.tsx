@@ -1,4 +1,4 @@
-import { type Followed, isThere } from "../../node-status.js";
+import { type Followed, isThere } from "../../ledger/status.js";
 import { Time } from "../../ui/time.js";
 
 /** Says from when the numbers below it are, if the node does not tell newer ones. */

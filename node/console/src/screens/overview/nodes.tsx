@@ -1,12 +1,12 @@
 import type { Identity, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
-import { type Followed, isThere } from "../../node-status.js";
+import { nameOf } from "../../formats/words.js";
+import { type Followed, isThere } from "../../ledger/status.js";
+import { voting } from "../../registry/voters.js";
 import { Mark } from "../../ui/notice.js";
 import { clock } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
-import { voting } from "../../voters.js";
-import { nameOf } from "../../words.js";
 import { AsOf } from "./as-of.js";
 
 /** Nodes with clocks that differ by more warn of it themselves. */

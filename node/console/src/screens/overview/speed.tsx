@@ -2,7 +2,7 @@ import type { api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 
-import type { Loaded } from "../../load.js";
+import type { Loaded } from "../../ui/load.js";
 import { clock } from "../../ui/time.js";
 import { type Point, pointsOf } from "./activity.js";
 import { Chart, type ChartProps } from "./chart.js";

@@ -2,11 +2,11 @@
 
 import type { api } from "minidlt/browser";
 
-import { type Followed, isThere, refusalOf } from "../../node-status.js";
+import { nameOf } from "../../formats/words.js";
+import { type Followed, isThere, refusalOf } from "../../ledger/status.js";
+import { quorum, voting } from "../../registry/voters.js";
 import type { Tone } from "../../ui/notice.js";
 import { clock } from "../../ui/time.js";
-import { quorum, voting } from "../../voters.js";
-import { nameOf } from "../../words.js";
 import { listed } from "./words.js";
 
 /** As `/readyz`, which calls a node not ready then. */

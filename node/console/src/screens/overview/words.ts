@@ -1,4 +1,4 @@
-import { enumerate } from "../../words.js";
+import { enumerate } from "../../formats/words.js";
 
 const NUMBER = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 const TENTHS = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });

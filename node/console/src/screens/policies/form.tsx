@@ -1,10 +1,10 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { isMeetable, rulesVersion } from "../../policy.js";
-import { useRegistry } from "../../registry.js";
-import { Form, NameField } from "../../ui/form.js";
-import { PolicyBuilder } from "../../ui/policy-builder.js";
+import { isMeetable, rulesVersion } from "../../registry/policy.js";
+import { PolicyBuilder } from "../../registry/policy-builder.js";
+import { useRegistry } from "../../registry/registry.js";
+import { Form, NameField } from "../../signing/form.js";
 
 interface SetPolicyProps {
   /** The policy that is changed. Left out for a new one. */

@@ -1,15 +1,15 @@
 import type { api } from "minidlt/browser";
 
-import { useRecordType } from "../../record-type.js";
-import { useRegistry } from "../../registry.js";
-import { hasRole, useSession } from "../../session.js";
-import { useSigning } from "../../signing.js";
-import { type Opener, useEdited } from "../../ui/edited.js";
-import { History } from "../../ui/history.js";
-import { StandingMark } from "../../ui/members.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { History } from "../../operations/history.js";
+import { StandingMark } from "../../registry/members.js";
+import { PolicyTree } from "../../registry/policy-tree.js";
+import { useRecordType } from "../../registry/record-type.js";
+import { useRegistry } from "../../registry/registry.js";
+import { SchemaTable } from "../../registry/schema-table.js";
+import { useSigning } from "../../signing/provider.js";
+import { type Opener, useEdited } from "../../ui/editor.js";
 import { Fetched, Notice } from "../../ui/notice.js";
-import { PolicyTree } from "../../ui/policy.js";
-import { SchemaTable } from "../../ui/schema.js";
 import { Json } from "../../ui/values.js";
 import { SetRecordType } from "./form.js";
 

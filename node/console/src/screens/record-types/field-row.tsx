@@ -1,4 +1,4 @@
-import type { Schema } from "../../schema.js";
+import type { Schema } from "../../formats/schema.js";
 import { RemoveButton } from "../../ui/remove-button.js";
 import "./field-row.css";
 import { type Field, KINDS, type Kind, kindOf, without } from "./fields.js";

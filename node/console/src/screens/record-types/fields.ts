@@ -1,7 +1,7 @@
 /** The fields of a schema as a list that can be edited. What has no place in the list stays as it was written. */
 
-import { readJson } from "../../json.js";
-import type { Schema } from "../../schema.js";
+import { readJson } from "../../formats/json.js";
+import type { Schema } from "../../formats/schema.js";
 
 export interface Field {
   readonly name: string;

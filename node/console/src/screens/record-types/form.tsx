@@ -1,12 +1,12 @@
 import { type api, writeJson } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { isMeetable } from "../../policy.js";
-import { useRegistry } from "../../registry.js";
-import { isSameSchema } from "../../schema-changes.js";
-import { Form, NameField } from "../../ui/form.js";
+import { isSameSchema } from "../../formats/schema-changes.js";
+import { isMeetable } from "../../registry/policy.js";
+import { PolicyBuilder } from "../../registry/policy-builder.js";
+import { useRegistry } from "../../registry/registry.js";
+import { Form, NameField } from "../../signing/form.js";
 import { JsonField } from "../../ui/json-field.js";
-import { PolicyBuilder } from "../../ui/policy-builder.js";
 import { FieldRow } from "./field-row.js";
 import { type Field, KINDS, fieldsOf, readSchema, schemaOf, without } from "./fields.js";
 

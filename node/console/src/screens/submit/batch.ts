@@ -2,12 +2,12 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { Leaving } from "../../leaving.js";
-import { asError } from "../../load.js";
-import { Observed } from "../../observed.js";
-import { type Column, NotLoaded, type ReadRecord, Reader, type Reading, type Rules } from "../../reader.js";
+import { asError } from "../../ui/load.js";
+import { Observed } from "../../ui/observable.js";
 import { Faults } from "./faults.js";
+import { type Column, NotLoaded, type ReadRecord, Reader, type Reading, type Rules } from "./reader.js";
 import { type Row, changedAgain, isChanged, refusalOf, rewritten, withCells } from "./row.js";
+import { Leaving } from "./unload-guard.js";
 
 // Reading goes on in steps of this time, so that the page answers in between.
 const STEP_MS = 40;

@@ -3,8 +3,8 @@
 import type { ComponentChildren } from "preact";
 
 import { RemoveButton } from "../../ui/remove-button.js";
+import { textOf } from "./input.js";
 import { type Field, type Shape, type Written, choiceOf, isEmpty, membersOf, rowsOf } from "./shape.js";
-import { textOf } from "./written.js";
 
 interface EntryProps {
   readonly field: Field;

@@ -5,8 +5,8 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { Reader } from "../../reader.js";
-import type { Schema } from "../../schema.js";
+import type { Schema } from "../../formats/schema.js";
+import { Reader } from "./reader.js";
 
 /** Larger records would keep the page busy. */
 const MAX_TEXT = 100_000;

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 
-import type { Schema } from "../../schema.js";
+import type { Schema } from "../../formats/schema.js";
 import type { Batch } from "./batch.js";
 import { Group } from "./entry.js";
 import { type Written, jsonOf, shapeOf } from "./shape.js";

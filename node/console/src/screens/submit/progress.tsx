@@ -2,13 +2,13 @@
 
 import type { Committed } from "minidlt/browser";
 
-import { save } from "../../files.js";
+import { save } from "../../browser/download.js";
 import { Action } from "../../ui/action.js";
 import { Notice } from "../../ui/notice.js";
 import { BlockLink, TransactionLink } from "../../ui/values.js";
 import { headingOf, lineOf } from "../ledger/export.js";
+import { clipped, textOf } from "./input.js";
 import type { Run } from "./run.js";
-import { clipped, textOf } from "./written.js";
 
 /** How many of each kind are listed. */
 const LISTED = 100;

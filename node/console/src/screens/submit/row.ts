@@ -2,8 +2,8 @@
 
 import { writeJson } from "minidlt/browser";
 
-import type { Column, ReadRecord, Reader } from "../../reader.js";
-import { type Typed, recordOf, textOf, typed } from "./written.js";
+import { type Typed, recordOf, textOf, typed } from "./input.js";
+import type { Column, ReadRecord, Reader } from "./reader.js";
 
 export interface Row extends ReadRecord {
   /** What the person made of the whole record, as JSON. */

@@ -5,8 +5,8 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Mark } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
+import { clipped, textOf } from "./input.js";
 import { type Row, isChanged, textAt } from "./row.js";
-import { clipped, textOf } from "./written.js";
 
 /** How many rows are drawn at once. */
 const PAGE = 50;

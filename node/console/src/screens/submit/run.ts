@@ -5,11 +5,11 @@
 
 import { type Committed, type KeepOptions, type Ledger, LedgerError, type Submission } from "minidlt/browser";
 
-import { Leaving } from "../../leaving.js";
-import { without } from "../../lists.js";
-import { asError } from "../../load.js";
-import type { Log } from "../../log.js";
-import { Observed } from "../../observed.js";
+import { without } from "../../journal/lists.js";
+import type { Log } from "../../journal/log.js";
+import { asError } from "../../ui/load.js";
+import { Observed } from "../../ui/observable.js";
+import { Leaving } from "./unload-guard.js";
 
 /** What belongs to all records of a submission. */
 export interface Terms {

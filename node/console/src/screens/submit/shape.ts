@@ -2,8 +2,8 @@
 
 import { writeJson } from "minidlt/browser";
 
-import type { Schema } from "../../schema.js";
-import { type Typed, recordOf, typed } from "./written.js";
+import type { Schema } from "../../formats/schema.js";
+import { type Typed, recordOf, typed } from "./input.js";
 
 export type Shape = (
   | { readonly is: "text" | "number" }

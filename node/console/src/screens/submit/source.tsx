@@ -2,11 +2,11 @@
 
 import { useState } from "preact/hooks";
 
-import { type Reading, RefusedFile } from "../../reader.js";
 import { Drop } from "../../ui/drop.js";
 import { Notice } from "../../ui/notice.js";
 import { Question } from "../../ui/question.js";
 import type { Batch } from "./batch.js";
+import { type Reading, RefusedFile } from "./reader.js";
 
 const KINDS = ".csv,.tsv,.xlsx,.ods,.json,.jsonl,.ndjson";
 

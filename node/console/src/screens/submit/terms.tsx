@@ -2,10 +2,10 @@
 
 import type { api } from "minidlt/browser";
 
-import { useLoaded } from "../../load.js";
-import { get } from "../../node.js";
-import { isActive } from "../../registry.js";
-import { useSession } from "../../session.js";
+import { get } from "../../ledger/requests.js";
+import { useSession } from "../../ledger/session.js";
+import { isActive } from "../../registry/registry.js";
+import { useLoaded } from "../../ui/load.js";
 import { Fetched } from "../../ui/notice.js";
 import type { Terms } from "./run.js";
 

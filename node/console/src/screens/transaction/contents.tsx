@@ -1,10 +1,10 @@
 import type { Transaction } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { Changed } from "../../changes/comparison.js";
-import { Fields, Value } from "../../ui/fields.js";
+import { counted } from "../../formats/words.js";
+import { Changed } from "../../operations/comparison.js";
 import { TransactionLink } from "../../ui/values.js";
-import { counted } from "../../words.js";
+import { Fields, Value } from "./fields.js";
 import { type Opened, Openings, hasHashes, placeOf } from "./openings.js";
 
 /** So many records are shown at once. */

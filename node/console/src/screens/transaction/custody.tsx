@@ -1,9 +1,9 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { useLoaded } from "../../load.js";
-import { hasRole, useSession } from "../../session.js";
-import { useSigning } from "../../signing.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { useSigning } from "../../signing/provider.js";
+import { useLoaded } from "../../ui/load.js";
 
 interface CustodyProps {
   readonly id: string;

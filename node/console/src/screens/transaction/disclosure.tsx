@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 
-import { save } from "../../files.js";
-import { useSession } from "../../session.js";
+import { save } from "../../browser/download.js";
+import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
 import { Notice } from "../../ui/notice.js";
 

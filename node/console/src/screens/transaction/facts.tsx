@@ -1,10 +1,10 @@
 import type { Transaction } from "minidlt/browser";
 
-import { BlockTime } from "../../ui/block-time.js";
+import { nameOf } from "../../formats/words.js";
 import { Copyable } from "../../ui/copy.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Member } from "../../ui/values.js";
-import { nameOf } from "../../words.js";
+import { BlockTime } from "./block-time.js";
 
 /** Who signed it, when, and where it stands. */
 export function Facts({ transaction: { id, author, height, json } }: { readonly transaction: Transaction }) {

@@ -1,9 +1,9 @@
 import { type Opening, verifyOpening } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
+import { counted } from "../../formats/words.js";
 import { Drop } from "../../ui/drop.js";
 import { Notice, type Tone } from "../../ui/notice.js";
-import { counted } from "../../words.js";
 
 const HASH = /^[0-9a-f]{64}$/;
 const FOUND_HASH = /"hash"\s*:\s*"([0-9a-f]{64})"/;

@@ -1,16 +1,16 @@
 import { type Transaction, type api, refusals, toHex } from "minidlt/browser";
 
-import { save } from "../../files.js";
-import { useLoaded } from "../../load.js";
-import { href } from "../../router.js";
-import { useSession } from "../../session.js";
+import { save } from "../../browser/download.js";
+import { href } from "../../browser/router.js";
+import { sizeInWords } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
-import { Fields } from "../../ui/fields.js";
+import { useLoaded } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
-import { sizeInWords } from "../../words.js";
 import { Custody } from "./custody.js";
 import { Disclosure } from "./disclosure.js";
+import { Fields } from "./fields.js";
 
 interface PrivateProps {
   readonly transaction: Transaction;

@@ -1,11 +1,11 @@
 import { type Proof, type api, adviceFor, explain } from "minidlt/browser";
 
-import { save } from "../../files.js";
-import { useLoaded } from "../../load.js";
-import { useSession } from "../../session.js";
+import { save } from "../../browser/download.js";
+import { sizeInWords } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { useLoaded } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { Fetched, Notice } from "../../ui/notice.js";
-import { sizeInWords } from "../../words.js";
 
 /** Fetches the receipt, and checks it before the reader's eyes. */
 export function Receipt({ id }: { readonly id: string }) {

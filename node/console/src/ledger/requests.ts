@@ -1,0 +1,49 @@
+/** Requests to the node that serves this page, for what the ledger's client does not cover. */
+
+import { type Problem, parseJson, writeJson } from "minidlt/browser";
+
+import { takeEarly } from "./prefetch.js";
+
+/** What a node answers instead of doing it. */
+export class NodeProblem extends Error {
+  constructor(readonly problem: Problem) {
+    super(problem.detail ?? problem.title);
+  }
+}
+
+export async function get<Contents>(path: string, signal?: AbortSignal): Promise<Contents> {
+  return ask(path, { signal: signal ?? null });
+}
+
+/** Returns an answer exactly as the node gave it. */
+export async function getText(path: string): Promise<string> {
+  const response = await request(path);
+  if (response.ok) return response.text();
+  throw await problemOf(response);
+}
+
+export async function send<Contents>(method: "POST" | "PUT", path: string, body?: unknown): Promise<Contents> {
+  const json = { "content-type": "application/json" };
+  return ask(path, { method, ...(body !== undefined && { headers: json, body: writeJson(body) }) });
+}
+
+async function ask<Contents>(path: string, init: RequestInit): Promise<Contents> {
+  const response = await request(path, init);
+  if (!response.ok) throw await problemOf(response);
+  return parseJson(await response.text()) as Contents;
+}
+
+async function request(path: string, init?: RequestInit): Promise<Response> {
+  try {
+    const early = takeEarly(path)?.catch(() => fetch(path, init));
+    return await (early ?? fetch(path, init));
+  } catch (error) {
+    // The browser's own words for a lost connection tell nobody anything.
+    throw error instanceof TypeError ? new Error("This node does not answer.", { cause: error }) : error;
+  }
+}
+
+async function problemOf(response: Response): Promise<NodeProblem> {
+  const said = (await response.json().catch(() => undefined)) as Partial<Problem> | undefined;
+  return new NodeProblem({ title: `HTTP status ${response.status}`, ...said, status: response.status });
+}

@@ -1,0 +1,172 @@
+/** What an operation changes, beside what there is now. */
+
+import type { Draft, api } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
+
+import { enumerate } from "../formats/words.js";
+import { purposeOf, rulesVersion } from "../registry/policy.js";
+import { type Registry, WithRegistry, memberOf, useRegistry } from "../registry/registry.js";
+import { Table } from "../ui/table.js";
+import { TransactionLink } from "../ui/values.js";
+import { approvalNote, contractRows } from "./contracts.js";
+import { Exact } from "./exact-value.js";
+import { FieldChanges } from "./fields.js";
+import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
+import { Records } from "./records.js";
+import { policyRow, recordTypeRows } from "./rules.js";
+
+/** What people are shown of an operation. In the place of a module stand its hash and its size. */
+type Told = Draft["operation"];
+
+/** A member of an entry. What stays as it is is left out. */
+export interface Row {
+  readonly what: string;
+  /** Left out where there is nothing yet. */
+  readonly now?: ComponentChildren;
+  readonly then: ComponentChildren;
+}
+
+interface Compared {
+  /** What one has to know besides. */
+  readonly note?: ComponentChildren;
+  readonly rows: readonly Row[];
+  /** What stands below the rows. */
+  readonly more?: ComponentChildren;
+  /** What it says of the entry's revision, and that of the entry. They differ if somebody else was faster. */
+  readonly revisions?: readonly [said: number | undefined, now: number | undefined];
+}
+
+interface ComparisonProps {
+  readonly operation: Told;
+  /** Whether everybody has signed it. Then the entry may have changed by this very operation. */
+  readonly isComplete?: boolean;
+}
+
+export function Comparison(given: ComparisonProps) {
+  const { record } = given.operation;
+  // Records need not wait for the registry.
+  if (record) return <Records of={record.contents} />;
+  return (
+    <WithRegistry>
+      <Rows {...given} />
+    </WithRegistry>
+  );
+}
+
+function Rows({ operation, isComplete = false }: ComparisonProps) {
+  const { note, rows, more, revisions: [said, now] = [] } = compare(operation, useRegistry());
+  return (
+    <>
+      {note !== undefined && <p>{note}</p>}
+      {said !== now && !isComplete && (
+        <p class="notice warn">
+          Somebody has changed this entry since the proposal was made. So it will be refused, and has to be made anew.
+        </p>
+      )}
+      <RowTable rows={rows} />
+      {more}
+    </>
+  );
+}
+
+function RowTable({ rows }: { readonly rows: readonly Row[] }) {
+  if (rows.length === 0) return null;
+  const hasNow = rows.some(({ now }) => now !== undefined);
+  return (
+    <Table
+      columns={hasNow ? ["What", "Now", "Afterwards"] : ["What", "Value"]}
+      rows={rows.map(({ what, now, then }) => ({
+        key: what,
+        cells: [<span class="quiet">{what}</span>, ...(hasNow ? [now ?? "–"] : []), then],
+      }))}
+    />
+  );
+}
+
+const NOTHING: Registry = { users: [], nodes: [], organisations: [], policies: [], recordTypes: [], contracts: [] };
+
+/** What a change set that is on the ledger. What there is now may have come later, so it says nothing of that. */
+export function Changed({ change }: { readonly change: api.Change }) {
+  const { note, rows } = compareChange(change, NOTHING);
+  return (
+    <WithRegistry>
+      {note !== undefined && <p>{note}</p>}
+      <RowTable rows={rows} />
+    </WithRegistry>
+  );
+}
+
+function compare(operation: Told, registry: Registry): Compared {
+  const { change, contract, invoke, custody } = operation;
+  if (change) return compareChange(change, registry);
+  if (contract) return compareContract(contract, registry);
+  if (invoke) return { rows: callRows(invoke) };
+  return { rows: custody ? custodyRows(custody) : [] };
+}
+
+function callRows({ arguments: given = null, needs }: api.Invocation): readonly Row[] {
+  return [
+    { what: "Arguments", then: given === null ? "none" : <Exact of={given} /> },
+    ...(needs ? [policyRow(needs, null, "Who has to sign it besides")] : []),
+  ];
+}
+
+function custodyRows({ share, purge }: api.CustodyChange): readonly Row[] {
+  return [
+    { what: "Private record", then: <TransactionLink id={(share ?? purge)?.record ?? ""} /> },
+    ...(share ? [{ what: "Who gets it", then: share.with }] : []),
+    ...(purge ? [{ what: "Who destroys it", then: enumerate(purge.holders) }] : []),
+  ];
+}
+
+function compareChange(change: api.Change, registry: Registry): Compared {
+  const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
+  const { remove_organisation, set_policy, set_record_type } = change;
+  if (enrol_user) return { rows: memberRows(enrol_user) };
+  if (enrol_node) return { rows: memberRows(enrol_node) };
+  if (change_user) return ofEntry(change_user, memberOf(registry.users, change_user.user), memberRows);
+  if (change_node) return ofEntry(change_node, memberOf(registry.nodes, change_node.node), memberRows);
+  if (add_organisation) return { rows: addedRows(add_organisation) };
+  if (change_organisation ?? remove_organisation) {
+    const { organisation, revision } = (change_organisation ?? remove_organisation)!;
+    const entry = registry.organisations.find(({ name }) => name === organisation);
+    const rows = change_organisation ? replacedCaRows(change_organisation, entry) : removedRows(organisation, registry);
+    return { rows, revisions: [revision, entry?.revision ?? 0] };
+  }
+  if (set_policy) {
+    const entry = registry.policies.find(({ name }) => name === set_policy.name);
+    return {
+      note: purposeOf(set_policy.name),
+      rows: rulesVersion(set_policy.name) === undefined ? [policyRow(set_policy.policy, entry?.policy)] : [],
+      revisions: [set_policy.revision, entry?.revision],
+    };
+  }
+  if (set_record_type === undefined) return { rows: [] };
+  const { name, schema, revision } = set_record_type;
+  const entry = registry.recordTypes.find((type) => type.name === name);
+  return {
+    rows: recordTypeRows(set_record_type, entry),
+    ...(entry && { more: <FieldChanges type={name} revision={entry.revision} then={schema} /> }),
+    revisions: [revision, entry?.revision],
+  };
+}
+
+function ofEntry<Change extends { revision: number }, Entry extends { revision?: number }>(
+  change: Change,
+  entry: Entry | undefined,
+  rows: (change: Change, entry?: Entry) => readonly Row[],
+): Compared {
+  return { rows: rows(change, entry), revisions: [change.revision, entry?.revision ?? 0] };
+}
+
+function compareContract(change: api.ToldContractChange, { contracts }: Registry): Compared {
+  const name = Object.values(change)[0]?.name;
+  const entry = contracts.find((contract) => contract.name === name);
+  const revision = (change.update ?? change.enable)?.revision;
+  const { approve } = change;
+  return {
+    ...(approve && entry?.proposal === approve.proposal && { note: approvalNote(approve, entry) }),
+    rows: contractRows(change, entry),
+    ...(revision !== undefined && { revisions: [revision, entry?.revision] }),
+  };
+}

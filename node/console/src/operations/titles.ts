@@ -1,0 +1,140 @@
+/** What operations do, in words: the same on all screens, before they are signed and afterwards. */
+
+import { type api, writeJson } from "minidlt/browser";
+
+import { isSameSchema } from "../formats/schema-changes.js";
+import { counted, enumerate, nameOf } from "../formats/words.js";
+import { CONSENT, rulesVersion } from "../registry/policy.js";
+import { roleName } from "../registry/roles.js";
+
+/** Operations as they are searched for, and what to call them. */
+export const KINDS: readonly (readonly [operation: string, words: string])[] = [
+  ["record", "Records"],
+  ["private", "Private records"],
+  ["custody", "Private records shared or destroyed"],
+  ["invoke", "Calls of contracts"],
+  ["contract", "Changes of contracts"],
+  ["change", "Changes of members, policies and record types"],
+  ["evidence", "Evidence against validators"],
+];
+
+/** Names a kind of operation, such as `custody`. */
+export function kindInWords(operation: string): string {
+  return KINDS.find(([kind]) => kind === operation)?.[1] ?? `Operation ${operation}`;
+}
+
+/** Returns the operation as it is found by, such as `enrol_user` or `contract.deploy`. */
+export function kindsOf(operation: api.SignedOperation): readonly string[] {
+  const [kind = ""] = Object.keys(operation);
+  const [part = ""] = Object.keys(operation.change ?? operation.contract ?? operation.custody ?? {});
+  return [kind, kind === "change" ? part : `${kind}.${part}`];
+}
+
+/** A change of a contract, with its module or with what stands in its place. */
+type ContractChange = {
+  readonly [Kind in keyof api.ContractChange]: { readonly name: string; readonly version?: string };
+};
+
+export type Operation = Omit<api.SignedOperation, "contract"> & { readonly contract?: ContractChange };
+
+/** What a change of a record type sets. The type before it has the same. */
+type RecordType = Pick<api.SetRecordType, "schema" | "standing"> & { readonly policy?: api.Policy | null };
+
+/**
+ * Tells what an operation does, such as "Enrol user clerk@Org01 as submitter".
+ *
+ * @param before the record type that it changes. Changes name all of a type, so without it they do not tell what is new.
+ */
+export function titleOf(operation: Operation, before?: RecordType): string {
+  const { record, private: secret, custody, evidence, change, contract, invoke } = operation;
+  if (change?.set_record_type) return recordTypeTitle(change.set_record_type, before);
+  if (change) return changeTitle(change);
+  if (contract) return contractTitle(contract);
+  if (invoke) return `Call ${invoke.function} of contract ${invoke.contract}`;
+  if (secret) return `Submit a private ${secret.type ?? "record"} for ${enumerate(secret.holders)}`;
+  if (custody?.share) return `Share private record ${short(custody.share.record)} with ${custody.share.with}`;
+  if (custody) return `Destroy private record ${short(custody.purge?.record ?? "")}`;
+  if (evidence) return evidenceTitle(evidence);
+  if (record === undefined) return "Do something that this console does not know";
+  return `Submit ${counted(record.contents.length, "record")}${record.type === undefined ? "" : ` of type ${record.type}`}`;
+}
+
+function evidenceTitle({ votes, proposals }: api.Evidence): string {
+  if (votes) return `Prove that ${nameOf(votes.first.voter)} voted twice for block ${votes.first.vote.height}`;
+  if (!proposals) return "Prove that a validator contradicted itself";
+  const { proposer, proposal } = proposals.first;
+  return `Prove that ${nameOf(proposer)} proposed two blocks ${proposal.height}`;
+}
+
+const STANDINGS: Readonly<Record<api.Standing, string>> = {
+  active: "Resume",
+  suspended: "Suspend",
+  revoked: "Revoke",
+};
+
+function changeTitle(change: api.Change): string {
+  const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
+  const { remove_organisation, set_policy } = change;
+  if (enrol_user) return `Enrol user ${nameOf(enrol_user.user)} as ${rolesText(enrol_user.roles)}`;
+  if (change_user) return memberTitle(`user ${nameOf(change_user.user)}`, change_user);
+  if (enrol_node) return `Enrol node ${nameOf(enrol_node.node)} at ${enrol_node.address}`;
+  if (change_node) return memberTitle(`node ${nameOf(change_node.node)}`, change_node);
+  if (add_organisation) return `Let organisation ${add_organisation.organisation} join`;
+  if (remove_organisation) return `Remove organisation ${remove_organisation.organisation}`;
+  if (change_organisation) {
+    const { ca, organisation } = change_organisation;
+    return ca === undefined ? `Drop the former CA of ${organisation}` : `Replace the CA of ${organisation}`;
+  }
+  if (set_policy) {
+    const version = rulesVersion(set_policy.name);
+    if (version === undefined) return `Set policy ${set_policy.name}`;
+    const isConsent = writeJson(set_policy.policy) === writeJson(CONSENT);
+    return isConsent
+      ? `Agree on version ${version} of the rules`
+      : `Withdraw the consent to version ${version} of the rules`;
+  }
+  return "Change the ledger";
+}
+
+function recordTypeTitle(set: api.SetRecordType, before: RecordType | undefined): string {
+  const { name, revision, schema, policy = null, standing } = set;
+  if (revision === undefined) return `Make record type ${name}`;
+  if (before === undefined) return `Change record type ${name}${standing ? `: now ${standing}` : ""}`;
+  const { standing: then = "active" } = set;
+  const verb = then === (before.standing ?? "active") ? "Change" : STANDINGS[then];
+  const others = [
+    !isSameSchema(schema, before.schema) && "other fields",
+    writeJson(policy) !== writeJson(before.policy ?? null) && "other signers",
+  ].filter((part) => part !== false);
+  return `${verb} record type ${name}${others.length > 0 ? `: ${enumerate(others)}` : ""}`;
+}
+
+/** What becomes of a user or a node. */
+function memberTitle(whom: string, change: Omit<api.ChangeUser, "user"> | Omit<api.ChangeNode, "node">): string {
+  const { standing, public_key, roles } = change;
+  const verb = standing ? STANDINGS[standing] : public_key === undefined ? "Change" : "Replace the key of";
+  const more = [
+    standing && public_key !== undefined && "with another key",
+    roles && `now ${rolesText(roles)}`,
+    "gateways" in change && change.gateways && `may use ${enumerate(change.gateways.map(nameOf)) || "no node"}`,
+    "address" in change && change.address !== undefined && `now at ${change.address}`,
+  ].filter(Boolean);
+  return `${verb} ${whom}${more.length > 0 ? `: ${more.join("; ")}` : ""}`;
+}
+
+function rolesText(roles: readonly string[]): string {
+  return enumerate(roles.map(roleName)) || "without roles";
+}
+
+function contractTitle(change: ContractChange): string {
+  const { deploy, update, approve, withdraw, disable, enable } = change;
+  if (deploy) return `Deploy contract ${deploy.name}, version ${deploy.version}`;
+  if (update) return `Update contract ${update.name} to version ${update.version}`;
+  if (approve) return `Approve what is proposed for contract ${approve.name}`;
+  if (withdraw) return `Withdraw what is proposed for contract ${withdraw.name}`;
+  return disable ? `Disable contract ${disable.name}` : `Enable contract ${enable?.name ?? ""}`;
+}
+
+function short(id: string): string {
+  return `${id.slice(0, 12)}…`;
+}

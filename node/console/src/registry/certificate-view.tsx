@@ -1,0 +1,21 @@
+import { readCertificate } from "../formats/certificate.js";
+import { useLoaded } from "../ui/load.js";
+import { Fetched } from "../ui/notice.js";
+import { Time } from "../ui/time.js";
+
+/** Whose certificate it is, until when it is good, and by what people recognise it. */
+export function CertificateView({ pem }: { readonly pem: string }) {
+  const [certificate] = useLoaded(() => readCertificate(pem), [pem]);
+  return (
+    <Fetched of={certificate}>
+      {({ subject, expires, fingerprint }) => (
+        <>
+          {subject}, until <Time ms={expires} />
+          <div class="small quiet">
+            SHA-256 <span class="mono">{fingerprint}</span>
+          </div>
+        </>
+      )}
+    </Fetched>
+  );
+}

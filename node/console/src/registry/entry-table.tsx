@@ -1,0 +1,50 @@
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+
+import { Table } from "../ui/table.js";
+import "./entry-table.css";
+
+/** How many rows are shown at once, and from how many on one can search. */
+const SHOWN = 100;
+const SEARCHED = 12;
+
+export interface EntryRow {
+  /** Also what is searched. */
+  readonly key: string;
+  readonly cells: readonly ComponentChildren[];
+}
+
+interface EntryTableProps {
+  readonly label: string;
+  readonly columns: readonly string[];
+  readonly rows: readonly EntryRow[];
+  readonly none: string;
+}
+
+/** A list of entries, which may be long. */
+export function EntryTable({ label, columns, rows, none }: EntryTableProps) {
+  const [search, setSearch] = useState("");
+  const [limit, setLimit] = useState(SHOWN);
+  const found = rows.filter(({ key }) => key.toLowerCase().includes(search.trim().toLowerCase()));
+  if (rows.length === 0) return <p class="quiet">{none}</p>;
+  return (
+    <section class="card entries" aria-label={label}>
+      {rows.length > SEARCHED && (
+        <label>
+          Search by name
+          <input type="search" value={search} onInput={({ currentTarget }) => setSearch(currentTarget.value)} />
+        </label>
+      )}
+      <Table columns={columns} rows={found.slice(0, limit)} />
+      {found.length === 0 && <p class="quiet">Nothing has such a name.</p>}
+      {found.length > limit && (
+        <div class="row">
+          <span class="quiet">
+            {limit} of {found.length} are shown.
+          </span>
+          <button onClick={() => setLimit(limit + SHOWN)}>Show more</button>
+        </div>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,151 @@
+/** Policies as trees that can be built part by part: what they may hold, and whether anybody could meet them. */
+
+import type { api } from "minidlt/browser";
+
+import { readJson } from "../formats/json.js";
+import { type Registry, activeOrganisations, isActive } from "./registry.js";
+
+/** What is asked of a policy. */
+export type PolicyUse = "network" | "contract" | "callers" | "record-type";
+
+/** The limits of the ledger. */
+export const MAX_PARTS = 100;
+export const MAX_LEVELS = 8;
+const MAX_FIELDS = 16;
+
+export const USERS: readonly api.SignerRole[] = [
+  "admin",
+  "policyinvoker",
+  "contractinvoker",
+  "userinvoker",
+  "nodeinvoker",
+  "submitter",
+  "auditor",
+];
+const ROLES: readonly string[] = [...USERS, "peer", "orderer"];
+
+/** The parts of a policy. One that names an organisation or counts them has none. */
+export function partsOf({ any, all, of }: api.Policy): readonly api.Policy[] {
+  return any ?? all ?? of ?? [];
+}
+
+export function sizeOf(policy: api.Policy): number {
+  return partsOf(policy).reduce((sum, part) => sum + sizeOf(part), 1);
+}
+
+/** Which organisations have an active member of a role. */
+export type Signers = ReadonlyMap<string, ReadonlySet<string>>;
+
+export function signersOf(registry: Registry): Signers {
+  const organisations = new Set(activeOrganisations(registry));
+  const signers = new Map<string, Set<string>>(ROLES.map((role) => [role, new Set()]));
+  for (const { organisation, roles, ...member } of [...registry.users, ...registry.nodes]) {
+    if (!isActive(member) || !organisations.has(organisation)) continue;
+    for (const role of roles) signers.get(role)?.add(organisation);
+  }
+  return signers;
+}
+
+/** How many organisations are more than half of them. */
+export function majorityOf(organisations: number): number {
+  return Math.floor(organisations / 2) + 1;
+}
+
+/** Whether the members that there are could meet it. Who calls a contract meets its policy for that alone. */
+export function isMeetable(policy: api.Policy, use: PolicyUse, registry: Registry): boolean {
+  const organisations = activeOrganisations(registry);
+  if (use !== "callers") return canBeMet(policy, signersOf(registry), organisations.length);
+  return registry.users.some(({ organisation, roles, ...user }) => {
+    const signers = new Map(roles.map((role) => [role, new Set([organisation])]));
+    return isActive(user) && canBeMet(policy, signers, organisations.length);
+  });
+}
+
+function canBeMet(policy: api.Policy, signers: Signers, organisations: number): boolean {
+  const { any, at_least, majority, organisation, role = "" } = policy;
+  if (majority !== undefined) return (signers.get(majority)?.size ?? 0) >= majorityOf(organisations);
+  if (organisation !== undefined) return signers.get(role)?.has(organisation) === true;
+  const parts = partsOf(policy);
+  const least = at_least ?? (any ? 1 : parts.length);
+  return parts.filter((part) => canBeMet(part, signers, organisations)).length >= least;
+}
+
+/**
+ * Reads a policy from JSON that a person wrote.
+ *
+ * @throws TypeError if the ledger would not take it
+ */
+export function readPolicy(text: string, use: PolicyUse): api.Policy {
+  const policy = readPart(readJson(text), use, 1);
+  if (sizeOf(policy) > MAX_PARTS) throw new TypeError(`A policy has at most ${MAX_PARTS} parts.`);
+  if (fieldsIn(policy) > MAX_FIELDS) throw new TypeError(`At most ${MAX_FIELDS} parts may look into the record.`);
+  return policy;
+}
+
+const fieldsIn = (policy: api.Policy): number =>
+  partsOf(policy).reduce((sum, part) => sum + fieldsIn(part), policy.organisation_in === undefined ? 0 : 1);
+
+function readPart(value: unknown, use: PolicyUse, level: number): api.Policy {
+  if (level > MAX_LEVELS) throw new TypeError(`A policy has at most ${MAX_LEVELS} levels.`);
+  const policy = (typeof value === "object" && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
+  const names = Object.keys(policy).sort().join(" ");
+  const list = (parts: unknown) => {
+    if (Array.isArray(parts) && parts.length > 0) return parts.map((part) => readPart(part, use, level + 1));
+    throw new TypeError("any, all and of each take a list of at least one policy.");
+  };
+  if (names === "any") return { any: list(policy.any) };
+  if (names === "all") return { all: list(policy.all) };
+  if (names === "majority") return { majority: roleOf(policy.majority) };
+  if (names === "at_least of") {
+    const [of, at_least] = [list(policy.of), Number(policy.at_least)];
+    if (Number.isInteger(policy.at_least) && at_least >= 1 && at_least <= of.length) return { at_least, of };
+    throw new TypeError("at_least is a whole number from 1 to the number of parts.");
+  }
+  const { organisation, organisation_in } = policy;
+  if (names === "organisation role" && typeof organisation === "string") {
+    return { organisation, role: roleOf(policy.role) };
+  }
+  if (names === "organisation_in role" && typeof organisation_in === "string") {
+    if (use !== "record-type") throw new TypeError("Only the policy of a record type can have organisation_in.");
+    if (!organisation_in.startsWith("/")) throw new TypeError("organisation_in begins with /, such as /seller.");
+    return { organisation_in, role: roleOf(policy.role) };
+  }
+  throw new TypeError("Each part is one of organisation with role, majority, any, all, and at_least with of.");
+}
+
+function roleOf(role: unknown): api.SignerRole {
+  if (typeof role === "string" && ROLES.includes(role)) return role as api.SignerRole;
+  throw new TypeError(`A role is one of ${ROLES.join(", ")}.`);
+}
+
+/** What a policy says with which members agree on a version of the rules. If it says anything else, they do not. */
+export const CONSENT = { majority: "admin" } as const;
+
+/** The version of the rules on which members agree by a policy with this name. */
+export function rulesVersion(policy: string): string | undefined {
+  return /^rules\.(\d+)(?:\.from\.\d+)?$/.exec(policy)?.[1];
+}
+
+const PURPOSES = new Map([
+  ["orderers", "It says who must agree when a node becomes a validator, or ceases to be one."],
+  [
+    "organisations",
+    "It says who must agree when an organisation joins, leaves or replaces its CA, and who can stop any contract.",
+  ],
+  ["policies", "It says who must agree when a policy or a record type is set."],
+  ["private.purge", "It says who must agree when a private record is destroyed."],
+]);
+
+/** Whether the network does anything by it. */
+export function isUsed(name: string): boolean {
+  return PURPOSES.has(name) || rulesVersion(name) !== undefined;
+}
+
+/** What the network does with a policy of this name. */
+export function purposeOf(name: string): string {
+  const version = rulesVersion(name);
+  if (version !== undefined) {
+    return `This is the consent to version ${version} of the rules. Once they are in force, there is no way back.`;
+  }
+  return PURPOSES.get(name) ?? "It has no effect: the network uses no policy of this name.";
+}

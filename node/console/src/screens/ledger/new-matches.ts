@@ -1,0 +1,51 @@
+/** Which new transactions a search would find. This is only counted here: the node finds them when they are to be shown. */
+
+import type { Condition, Transaction } from "minidlt/browser";
+
+import { nameOf } from "../../formats/words.js";
+import type { Live } from "../../ledger/feed.js";
+import { kindsOf } from "../../operations/titles.js";
+import type { Asked } from "./query.js";
+import { valueAt } from "./rows.js";
+
+export interface Newer {
+  readonly count: number;
+  /** There may be more: only the newest blocks are kept. */
+  readonly isLeast: boolean;
+}
+
+/** Counts what the blocks after a height hold of it. */
+export function newerThan(height: number, { blocks }: Live, asked: Asked): Newer {
+  const { newest = true, to = Infinity, until } = asked;
+  const fresh = blocks.filter((block) => block.height > height && block.height <= to);
+  // The newest would stand at the end of the table.
+  if (!newest) return { count: 0, isLeast: false };
+  const found = fresh
+    .filter(({ created }) => until === undefined || created <= until)
+    .flatMap(({ transactions }) => transactions.filter((one) => finds(asked, one)));
+  return { count: found.length, isLeast: (blocks.at(-1)?.height ?? 0) > height + 1 };
+}
+
+function finds(asked: Asked, { author, operation, records }: Transaction): boolean {
+  const { where = [], author: wanted, organisation, operation: kind, recordType, contract } = asked;
+  const { name = undefined } = Object.values(operation.contract ?? {})[0] ?? {};
+  return (
+    [undefined, nameOf(author)].includes(wanted) &&
+    [undefined, author.organisation].includes(organisation) &&
+    (kind === undefined || kindsOf(operation).includes(kind)) &&
+    [undefined, operation.record?.type, operation.private?.type].includes(recordType) &&
+    [undefined, operation.invoke?.contract, name].includes(contract) &&
+    (where.length === 0 || records.some((record) => where.every((condition) => meets(record, condition))))
+  );
+}
+
+function meets(record: unknown, [field, test, wanted]: Condition): boolean {
+  const value = valueAt(record, field);
+  if (value === undefined || (typeof value === "object" && value !== null)) return false;
+  const isNumber = (one: unknown) => typeof one === "number" || typeof one === "bigint";
+  // A number and a bigint of the same value are equal only so.
+  if (test === "eq") return isNumber(value) === isNumber(wanted) ? value == wanted : value === String(wanted);
+  const [one, other] = isNumber(wanted) ? [value, wanted] : [value, String(wanted)];
+  if (isNumber(one) !== isNumber(other) || one === null || other === null) return false;
+  return { ge: one >= other, gt: one > other, le: one <= other, lt: one < other }[test];
+}

@@ -1,0 +1,152 @@
+/** The screen "Ledger": the newest transactions, and the search for others. */
+
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+
+import type { ScreenProps } from "../../app.js";
+import { type Path, href } from "../../browser/router.js";
+import { counted } from "../../formats/words.js";
+import { useLive } from "../../ledger/feed.js";
+import { useNodeStatus } from "../../ledger/status.js";
+import { BlockFacts } from "./block-facts.js";
+import { Columns } from "./columns.js";
+import { ExportDialog } from "./export-dialog.js";
+import { Failure, Nothing } from "./failure.js";
+import { type Findings, useFindings } from "./finder.js";
+import { newerThan } from "./new-matches.js";
+import { NewestBlocks } from "./newest-blocks.js";
+import { type Asked, askedOf, pathOf } from "./query.js";
+import { AUTHOR, type Order, defaultColumns, fieldsOf, rowsOf, sorted } from "./rows.js";
+import "./screen.css";
+import { SearchBar } from "./search-bar.js";
+import { Sorting } from "./sorting.js";
+import { Table } from "./table.js";
+
+/** So many records of one transaction stand in the table. */
+const RECORDS_OF_ONE = 10;
+
+export function Blocks({ path }: ScreenProps) {
+  const { status } = useNodeStatus();
+  const [asked, change] = useAsked(path);
+  const [findings, more, again] = useFindings(asked);
+  const [chosen, setOrder] = useState<Order>();
+  const [isExporting, setExporting] = useState(false);
+  const { found, state } = findings;
+  const rows = useMemo(() => found.flatMap((one) => rowsOf(one, RECORDS_OF_ONE)), [found]);
+  const fields = useMemo(() => fieldsOf(rows), [rows]);
+  const columns = asked.columns ?? defaultColumns(fields);
+  const order = chosen && (chosen.column === AUTHOR || columns.includes(chosen.column)) ? chosen : undefined;
+  const shown = useMemo(() => (order ? sorted(rows, order) : rows), [rows, order]);
+  const indexed = status?.indexes.fields.map(({ field }) => field) ?? [];
+  const isBlock = asked.from !== undefined && asked.from === asked.to;
+  const sort = (column: Order["column"]) => {
+    setOrder(
+      order?.column !== column
+        ? { column, isFalling: true }
+        : order.isFalling
+          ? { column, isFalling: false }
+          : undefined,
+    );
+  };
+  const sortByTime = () => {
+    setOrder(undefined);
+    if (order === undefined) change({ ...asked, newest: asked.newest === false });
+  };
+  // It may be long, and each new block comes by here.
+  const table = useMemo(() => {
+    const isNewestFirst = asked.newest !== false;
+    return <Table {...{ rows: shown, columns, order, isNewestFirst, sort, sortByTime }} />;
+  }, [shown, asked, order]);
+  const newOnes = <NewOnes asked={asked} covered={findings.covered} show={again} />;
+  return (
+    <>
+      <div class="head">
+        <h1>Ledger</h1>
+        <div class="row">
+          <Columns fields={fields} chosen={columns} choose={(columns) => change({ ...asked, columns })} />
+          <button disabled={found.length === 0} onClick={() => setExporting(true)}>
+            Export
+          </button>
+        </div>
+      </div>
+      {!isBlock && <NewestBlocks />}
+      <SearchBar asked={asked} indexed={indexed} fields={fields} />
+      {isBlock && <BlockFacts height={asked.from ?? 0} />}
+      {found.length === 0 && newOnes}
+      {found.length > 0 && (
+        <section class="card found" aria-label="Transactions">
+          {newOnes}
+          <Sorting
+            isSorted={order !== undefined}
+            isNewestFirst={asked.newest !== false}
+            count={found.length}
+            more={state === "complete" ? undefined : more}
+          />
+          {table}
+        </section>
+      )}
+      <Rest findings={findings} more={more} isAutomatic={order === undefined} />
+      {state === "complete" && found.length === 0 && <Nothing asked={asked} />}
+      {findings.error && <Failure error={findings.error} asked={asked} again={again} />}
+      {isExporting && (
+        <ExportDialog
+          asked={asked}
+          found={found}
+          isComplete={state === "complete"}
+          columns={columns}
+          close={() => setExporting(false)}
+        />
+      )}
+    </>
+  );
+}
+
+/** Returns what the address asks for, and a function that changes it without a new step in the browser's history. */
+function useAsked(path: Path): [Asked, (asked: Asked) => void] {
+  const [changed, setChanged] = useState<{ readonly path: Path; readonly asked: Asked }>();
+  const given = useMemo(() => askedOf(path), [path]);
+  const change = (asked: Asked) => {
+    history.replaceState(null, "", href("ledger", ...pathOf(asked)));
+    setChanged({ path, asked });
+  };
+  return [changed?.path === path ? changed.asked : given, change];
+}
+
+/** Says that there are new transactions. The table changes only when the reader wants it. */
+function NewOnes({ asked, covered, show }: { asked: Asked; covered: number; show: () => void }) {
+  const { count, isLeast } = newerThan(covered, useLive(), asked);
+  return (
+    <div class="newer" role="status">
+      {count > 0 && (
+        <button onClick={show}>
+          {count.toLocaleString()}
+          {isLeast && " or more"} new · show
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** Goes on when the reader comes to the end of the table. */
+function Rest({ findings, more, isAutomatic }: { findings: Findings; more: () => void; isAutomatic: boolean }) {
+  const place = useRef<HTMLButtonElement>(null);
+  const { state, found } = findings;
+  useEffect(() => {
+    if (!isAutomatic || state !== "paused" || !place.current) return;
+    const watch = new IntersectionObserver(([entry]) => entry?.isIntersecting && more(), { rootMargin: "300px" });
+    watch.observe(place.current);
+    return () => watch.disconnect();
+  }, [isAutomatic, state, found]);
+  if (state === "searching")
+    return <p class="quiet loading">{found.length > 0 ? "Searching for more …" : "Searching …"}</p>;
+  if (state === "paused") {
+    return (
+      <div class="row">
+        <button ref={place} onClick={more}>
+          Show more
+        </button>
+      </div>
+    );
+  }
+  if (state !== "complete" || found.length === 0) return null;
+  return <p class="quiet small">That is all: {counted(found.length, "transaction")}.</p>;
+}

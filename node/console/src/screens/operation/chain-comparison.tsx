@@ -1,0 +1,110 @@
+import type { api } from "minidlt/browser";
+import { useState } from "preact/hooks";
+
+import { nameOf } from "../../formats/words.js";
+import { get } from "../../ledger/requests.js";
+import { useNodeStatus } from "../../ledger/status.js";
+import { Mark } from "../../ui/notice.js";
+import { Task } from "./task.js";
+
+/** How many blocks are looked at to find a signature of each validator. */
+const MOST_BLOCKS = 10;
+
+interface Chain {
+  readonly height: number;
+  readonly hash: string;
+  /** The last block that each node signed, of those that were looked at. */
+  readonly signed: ReadonlyMap<string, number>;
+}
+
+/** Compares the chain of this node with those of the others, by what they signed. */
+export function Compare() {
+  const { status } = useNodeStatus();
+  const [height, setHeight] = useState("");
+  const [theirs, setTheirs] = useState("");
+  const names = status?.peers.map(nameOf) ?? [];
+  return (
+    <Task
+      title="Compare blocks"
+      about={
+        <>
+          Shows whose signatures this node has for a block. Each block holds the hash of the one before, so whoever
+          signed it has the same chain up to there. It asks no other node, and changes nothing.
+        </>
+      }
+      button="Compare"
+      act={() => chain(height === "" ? (status?.height ?? 0) : Number(height), names)}
+      outcome={({ height, hash, signed }: Chain) => (
+        <div class="stack">
+          <p>
+            Block {height} has the hash <code>{hash}</code>
+          </p>
+          <ul class="bare">
+            {names.map((name) => (
+              <li key={name}>
+                {name} <Signed last={signed.get(name)} height={height} />
+              </li>
+            ))}
+          </ul>
+          {names.some((name) => signed.get(name) !== height) && (
+            <p class="quiet small">
+              A block does not hold every signature. So the others may have it, too: compare its hash with theirs.
+            </p>
+          )}
+          <label>
+            The hash of this block at another node, as this screen shows it there
+            <input
+              class="mono"
+              value={theirs}
+              spellcheck={false}
+              onInput={({ currentTarget }) => setTheirs(currentTarget.value.trim().toLowerCase())}
+            />
+          </label>
+          {theirs !== "" && (
+            <p>
+              {theirs === hash ? (
+                <Mark tone="good">the same chain up to block {height}</Mark>
+              ) : (
+                <Mark tone="bad">not the same block</Mark>
+              )}
+            </p>
+          )}
+        </div>
+      )}
+    >
+      <label>
+        Height of the block
+        <input
+          type="number"
+          min="1"
+          max={status?.height}
+          placeholder="the last one"
+          value={height}
+          onInput={({ currentTarget }) => setHeight(currentTarget.value)}
+        />
+      </label>
+    </Task>
+  );
+}
+
+/** The last block that a node signed, up to the one that was asked for. */
+function Signed({ last, height }: { readonly last: number | undefined; readonly height: number }) {
+  if (last === undefined) return <Mark>no signature in the last blocks</Mark>;
+  return <Mark tone={last === height ? "good" : undefined}>signed block {last}</Mark>;
+}
+
+/** A block needs not everybody's signature, so earlier ones are looked at for those who are missing. */
+async function chain(height: number, names: readonly string[]): Promise<Chain> {
+  const signed = new Map<string, number>();
+  let hash = "";
+  for (let at = height; at > Math.max(0, height - MOST_BLOCKS); at -= 1) {
+    const block = await get<api.Block>(`/v1/blocks/${at}?certificate=true`);
+    hash ||= block.hash;
+    for (const { voter } of block.certificate?.signatures ?? []) {
+      if (!signed.has(nameOf(voter))) signed.set(nameOf(voter), at);
+    }
+    if (names.every((name) => signed.has(name))) break;
+  }
+  if (hash === "") ({ hash } = await get<api.Block>(`/v1/blocks/${height}`));
+  return { height, hash, signed };
+}

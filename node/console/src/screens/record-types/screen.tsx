@@ -1,0 +1,49 @@
+/** What records of a type hold, and who has to agree to them. */
+
+import type { ScreenProps } from "../../app.js";
+import { href } from "../../browser/router.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { EntryTable } from "../../registry/entry-table.js";
+import { StandingMark } from "../../registry/members.js";
+import { PolicyTree } from "../../registry/policy-tree.js";
+import { WithRegistry, useRegistry } from "../../registry/registry.js";
+import { FormButton } from "../../ui/form-button.js";
+import { RecordTypeEntry } from "./entry.js";
+import { SetRecordType } from "./form.js";
+
+export function RecordTypes({ path: [name] }: ScreenProps) {
+  return (
+    <>
+      <div class="head">
+        <h1>{name === undefined ? "Record types" : `Record type ${name}`}</h1>
+        {name !== undefined && <a href={href("record-types")}>All record types</a>}
+      </div>
+      <WithRegistry>{name === undefined ? <List /> : <RecordTypeEntry key={name} name={name} />}</WithRegistry>
+    </>
+  );
+}
+
+function List() {
+  const { recordTypes } = useRegistry();
+  const maySet = hasRole(useSession(), "policyinvoker");
+  return (
+    <>
+      <FormButton label="Make a record type" isAllowed={maySet}>
+        {(close) => <SetRecordType close={close} />}
+      </FormButton>
+      <EntryTable
+        label="Record types"
+        columns={["Type", "Whose signatures a record needs", "State"]}
+        none="There are no record types. Records without a type can hold anything."
+        rows={recordTypes.map(({ name, policy, standing }) => ({
+          key: name,
+          cells: [
+            <a href={href("record-types", name)}>{name}</a>,
+            policy ? <PolicyTree policy={policy} /> : <span class="quiet">only its author's</span>,
+            <StandingMark of={standing} />,
+          ],
+        }))}
+      />
+    </>
+  );
+}

@@ -1,0 +1,61 @@
+/** What the person is told of a submission that ended with its page, and how it goes on. */
+
+import { counted } from "../../formats/words.js";
+import type { Log } from "../../journal/log.js";
+import { Action } from "../../ui/action.js";
+import { Time } from "../../ui/time.js";
+
+interface InterruptedProps {
+  readonly log: Log;
+  /** Waits for what may be on the ledger. */
+  readonly resume: () => Promise<void>;
+}
+
+/** Stands in the place of all else while nobody knows what is on the ledger. */
+export function Interrupted({ log, resume }: InterruptedProps) {
+  const { sent, committed, missing } = log.counts;
+  return (
+    <section class="card" aria-label="Interrupted">
+      <h2>The page was closed before all was submitted</h2>
+      <p>
+        Of {nameOf(log)}, begun at <Time ms={log.of.time} />:
+      </p>
+      <ul>
+        {committed > 0 && <li>{counted(committed, "record")} on the ledger</li>}
+        <li>{counted(sent, "record")} signed, and perhaps on the ledger</li>
+        {missing > 0 && <li>{counted(missing, "record")} not sent. You can submit them afterwards.</li>}
+      </ul>
+      <p>
+        To finish, exactly what you signed is sent again. Nothing gets onto the ledger twice by that, and your key is
+        not needed.
+      </p>
+      <div class="row">
+        <Action run={resume} class="main">
+          Finish, and see what is on the ledger
+        </Action>
+      </div>
+    </section>
+  );
+}
+
+/** Says what is still to be submitted, when the fate of all that was sent is known. */
+export function Missing({ log }: { readonly log: Log }) {
+  const { committed, missing } = log.counts;
+  return (
+    <div class="notice warn stack" role="status">
+      <span>
+        Not all was submitted. {counted(missing, "record")} of {nameOf(log)} {missing === 1 ? "is" : "are"} not on the
+        ledger, and not submitted by {missing === 1 ? "itself" : "themselves"}:{" "}
+        {log.of.file === undefined ? "enter them" : "drop the file"} again.
+        {committed > 0 && ` What is on the ledger is left out then: ${counted(committed, "record")}.`}
+      </span>
+      <div>
+        <Action run={() => log.forget()}>Do not submit the rest</Action>
+      </div>
+    </div>
+  );
+}
+
+function nameOf({ of: { file, total } }: Log): string {
+  return file ?? counted(total, "record");
+}

@@ -1,0 +1,295 @@
+/** Submits records from a file or a form. */
+
+import type { api } from "minidlt/browser";
+import { useEffect, useState } from "preact/hooks";
+
+import { counted } from "../../formats/words.js";
+import type { Repeated } from "../../journal/duplicates.js";
+import { printsOf } from "../../journal/fingerprints.js";
+import type { Log } from "../../journal/log.js";
+import { type Session, useSession } from "../../ledger/session.js";
+import { Records } from "../../operations/records.js";
+import { useConsent, useSigning } from "../../signing/provider.js";
+import { Action } from "../../ui/action.js";
+import { useLoaded } from "../../ui/load.js";
+import { Fetched, Mark, Notice } from "../../ui/notice.js";
+import { useObserved } from "../../ui/observable.js";
+import { Batch } from "./batch.js";
+import { Form } from "./form.js";
+import { Interrupted, Missing } from "./interruption.js";
+import { Progress } from "./progress.js";
+import { Rows } from "./rows.js";
+import { Run, type Terms } from "./run.js";
+import "./screen.css";
+import { DropZone, HowRead } from "./source.js";
+import { type Choice, TermsChoice, chosen } from "./terms.js";
+
+/** The records that are prepared, and then the submission under way. Both are kept while the person looks at other screens. */
+const batch = new Batch();
+let current: Current = { choice: {}, usual: {}, rest: undefined, again: undefined, run: undefined };
+
+interface Current {
+  /** What the person chose for the records that are prepared. */
+  readonly choice: Choice;
+  /** The terms of the last submission. */
+  readonly usual: Terms;
+  /** The interrupted submission whose records were here last. Its terms are for its own file alone. */
+  readonly rest: Log["of"] | undefined;
+  /** Those of records that are submitted once more. */
+  readonly again: Terms | undefined;
+  readonly run: Run | undefined;
+}
+
+export function Submit() {
+  const { ledger, journal } = useSession();
+  const [{ run, choice, usual, rest, again }, setState] = useState(current);
+  const keep = (change: Partial<Current>) => setState((current = { ...current, ...change }));
+  useObserved(batch);
+  useObserved(run);
+  useObserved(journal);
+  const { interrupted, unknown } = journal;
+  const isEmpty = batch.file === undefined && batch.rows.length === 0;
+  const before = isEmpty ? undefined : interrupted.find(({ of }) => of.file === batch.file?.name);
+  // It may be forgotten or finished at any time, also by another window. Its records are prepared all the same.
+  const of = before?.of ?? (isEmpty || rest?.file !== batch.file?.name ? undefined : rest);
+  // What was private stays private: the rest of a submission has its terms, unless the person chose others.
+  const terms = chosen((batch.file === undefined ? again : undefined) ?? of?.terms ?? usual, choice);
+  useEffect(() => {
+    if (before) keep({ rest: before.of });
+  }, [before]);
+  const resume = async (log: Log) => {
+    const sent = await log.resume();
+    if (sent.length === 0) return;
+    const { terms } = log.of;
+    const records = sent.map(({ record }) => record);
+    keep({ run: new Run(ledger, records, terms, log, sent), usual: lasting(terms) });
+  };
+  return (
+    <>
+      <div class="head">
+        <h1>Submit</h1>
+      </div>
+      {run?.isDone !== false &&
+        interrupted.filter((log) => !unknown.includes(log)).map((log) => <Missing key={log.name} log={log} />)}
+      {run ? (
+        <Progress
+          run={run}
+          next={(records) => {
+            keep({ run: undefined });
+            // Otherwise, something may be prepared already.
+            if (records.length === 0) return;
+            // They are prepared again here, so their file need not come again.
+            void run.log?.forget().catch(() => undefined);
+            keep({ choice: {}, again: run.terms });
+            void batch.put(records);
+          }}
+        />
+      ) : unknown.length > 0 ? (
+        unknown.map((log) => <Interrupted key={log.name} log={log} resume={() => resume(log)} />)
+      ) : (
+        <Preparation
+          terms={terms}
+          choose={(change) => keep({ choice: { ...current.choice, ...change } })}
+          begin={(run) => {
+            batch.clear();
+            keep({ run, choice: {}, usual: lasting(run.terms), rest: undefined, again: undefined });
+          }}
+        />
+      )}
+    </>
+  );
+}
+
+/** The next records are for the same readers, unless the person says otherwise. Attachments belong to one record. */
+function lasting({ recordType, privateTo, keepForMs }: Terms): Terms {
+  return chosen({}, { recordType, privateTo, keepForMs });
+}
+
+interface PreparationProps {
+  readonly terms: Terms;
+  readonly choose: (choice: Choice) => void;
+  readonly begin: (run: Run) => void;
+}
+
+/** Everything before the first record is signed. */
+function Preparation({ terms, choose, begin }: PreparationProps) {
+  const session = useSession();
+  const { journal } = session;
+  const consent = useConsent();
+  const sign = useSigning();
+  const { recordType, privateTo, attachments } = terms;
+  const [type, again] = useLoaded(() => typeOf(session, recordType), [recordType]);
+  /** Whether an interrupted submission has brought all of these onto the ledger. */
+  const [areAllThere, setAllThere] = useState(false);
+  const known = type.state === "ready" && type.value.name === recordType ? type.value : undefined;
+  const schema = known?.schema;
+  useEffect(() => {
+    if (known === undefined) return;
+    const files = attachments?.map(({ name, size }) => ({ name, bytes: size, sha256: "0".repeat(64) })) ?? [];
+    void batch.want({ schema: schema ?? null, private: privateTo ? files : null });
+  }, [known, privateTo === undefined, attachments]);
+  // Other records, or corrected ones, may not be there.
+  useEffect(() => batch.follow(() => setAllThere(false)), []);
+
+  const [repeated, setRepeated] = useState<Repeated>();
+  useEffect(() => {
+    setRepeated(undefined);
+    if (batch.isReading || batch.file === undefined) return;
+    let isCurrent = true;
+    const records = batch.rows.flatMap(({ fault, value }) => (fault === null ? [value] : []));
+    void journal.repeated(records).then((found) => isCurrent && setRepeated(found));
+    return () => {
+      isCurrent = false;
+    };
+  }, [batch.isReading, batch.file]);
+
+  const asksPeople = needsPeople(known?.policy);
+  const submit = async () => {
+    const all = batch.rows.flatMap(({ value, isLeftOut }) => (isLeftOut ? [] : [value]));
+    const { file } = batch;
+    const { before, records } = await journal.restOf(file?.name, all);
+    // Another window was closed just now, and the screen asks what became of its records.
+    if (journal.unknown.length > 0) return;
+    const leftOut = all.length - records.length;
+    const changed = before ? before.counts.committed - leftOut : 0;
+    setAllThere(records.length === 0);
+    if (records.length === 0) return;
+    const title = `Submit ${counted(records.length, "record")}`;
+    // Another window may have submitted them since they were read here.
+    const warning = warningOf(await journal.repeated(records), records.length);
+    if (asksPeople && recordType !== undefined) {
+      const what = { record: { type: recordType, contents: records } };
+      const { state } = await sign({ what, ...(warning !== undefined && { warning }) });
+      if (state === "declined" || state === "failed") return;
+      await journal.remember(records);
+      batch.clear();
+    } else if (
+      await consent({
+        title,
+        action: "Sign and submit",
+        told: <Told {...{ records, terms, warning, leftOut, changed }} />,
+      })
+    ) {
+      // Another file may have had this name. What is missing of that one is still to be told.
+      const prints = await printsOf(records);
+      const isRest = leftOut > 0 || before?.shares(prints) === true;
+      const begun = { total: records.length, prints, terms, ...(file && { file: file.name }) };
+      const log = await journal.begin(begun, isRest ? before : undefined);
+      begin(new Run(session.ledger, records, terms, log));
+    }
+  };
+  const problem = known ? problemOf(batch, terms, asksPeople) : "The record type is not known yet.";
+  return (
+    <>
+      <section class="card" aria-label="What is submitted">
+        <TermsChoice terms={terms} choose={choose} />
+        {type.state === "failed" && <Notice tone="bad">{`${recordType}: ${type.error.message}`}</Notice>}
+        <DropZone batch={batch} />
+        {repeated && <Notice tone="warn">{warningOf(repeated, batch.rows.length)}</Notice>}
+        <HowRead batch={batch} />
+        <details>
+          <summary>Fill in a form instead</summary>
+          <Fetched of={type} again={again}>
+            {({ name, schema }) => <Form key={name} name={name} schema={schema} batch={batch} />}
+          </Fetched>
+        </details>
+      </section>
+      {areAllThere && <Notice>All of these records are on the ledger already.</Notice>}
+      {batch.rows.length > 0 && (
+        <>
+          <Rows key={batch.file?.name} batch={batch} />
+          <div class="tally row">
+            <span role="status">
+              {batch.isReading && "Reading … "}
+              {counted(batch.good, "record")} ready
+            </span>
+            {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with faults</Mark>}
+            {problem !== undefined && <span class="quiet small">{problem}</span>}
+            <Action class="main" disabled={problem !== undefined || batch.isReading} run={submit}>
+              {asksPeople ? "Sign, and ask the others" : "Sign and submit"}
+            </Action>
+          </div>
+        </>
+      )}
+      {batch.isReading && batch.rows.length === 0 && <p class="quiet">Reading {batch.file?.name} …</p>}
+    </>
+  );
+}
+
+interface ToldProps {
+  readonly records: readonly unknown[];
+  readonly terms: Terms;
+  readonly warning: string | undefined;
+  /** How many others were submitted before an interruption. */
+  readonly leftOut: number;
+  /** How many more were, and are not among these as they were then. */
+  readonly changed: number;
+}
+
+/** What is signed, and what will happen then. */
+function Told({ records, terms, warning, leftOut, changed }: ToldProps) {
+  const own = useSession().me.identity.organisation;
+  const { recordType, privateTo, attachments = [], keepForMs } = terms;
+  const holders = [...new Set([own, ...(privateTo ?? [])])].join(", ");
+  return (
+    <>
+      <p>
+        {records.length === 1 ? "The" : "Each"} record becomes a transaction
+        {recordType !== undefined && ` of the type ${recordType}`}, which stays on the ledger for ever.{" "}
+        {privateTo ? `Only ${holders} can read the record.` : "All members can read it."}
+        {keepForMs !== undefined && ` They destroy it after ${keepForMs / 86_400_000} days.`}
+        {attachments.length > 0 && ` Attached: ${attachments.map(({ name }) => name).join(", ")}.`}
+      </p>
+      {warning !== undefined && <Notice tone="warn">{warning}</Notice>}
+      {changed > 0 && (
+        <Notice tone="warn">
+          {counted(changed, "record")} of the interrupted submission {changed === 1 ? "is" : "are"} on the ledger, and
+          not found among these. If you corrected rows in this page then, leave them out now. Otherwise they get onto
+          the ledger twice.
+        </Notice>
+      )}
+      {leftOut > 0 && <p>{counted(leftOut, "other record")} of them left out, because they are on the ledger.</p>}
+      <p class="quiet">
+        You sign {records.length === 1 ? "this record" : `all of these ${counted(records.length, "record")}`}:
+      </p>
+      <Records of={records} columns={batch.columns.map(({ name }) => name)} />
+    </>
+  );
+}
+
+/** Says which of so many records were submitted before. */
+function warningOf(repeated: Repeated | undefined, all: number): string | undefined {
+  if (repeated === undefined) return undefined;
+  const { count, time } = repeated;
+  const [were, them, theyAre] = count === 1 ? ["was", "it", "it is"] : ["were", "them", "they are"];
+  const which = all === 1 ? "This record" : `${count === all ? "All" : count.toLocaleString()} of these records`;
+  return (
+    `${which} ${were} submitted from this browser already, the last time on ${new Date(time).toLocaleString()}. ` +
+    `If you submit ${them} again, ${theyAre} on the ledger twice.`
+  );
+}
+
+/** Why the records cannot be submitted yet. */
+function problemOf({ bad, good }: Batch, terms: Terms, asksPeople: boolean): string | undefined {
+  const { privateTo, attachments = [] } = terms;
+  if (privateTo && asksPeople) return "People must sign records of this type, so they cannot be private.";
+  if (bad > 0) return "Correct the faults, leave these records out, or drop the file again.";
+  if (good === 0) return "There is no record.";
+  if (privateTo && attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
+  return undefined;
+}
+
+interface Type extends Partial<api.RecordType> {
+  readonly name: string | undefined;
+}
+
+async function typeOf({ ledger }: Session, name: string | undefined): Promise<Type> {
+  return { name, ...(name !== undefined && (await ledger.entry("record-types", name)).value) };
+}
+
+/** Whether a policy asks for the signature of a person. Nodes sign by themselves. */
+function needsPeople({ role, majority, any, all, of }: api.Policy = {}): boolean {
+  const asked = role ?? majority;
+  if (asked !== undefined) return asked !== "peer";
+  return any ? any.every(needsPeople) : [...(all ?? []), ...(of ?? [])].some(needsPeople);
+}

@@ -1,0 +1,100 @@
+/** The screen of one transaction: what it did, what came of it, and its proof. */
+
+import { type Transaction as Found, refusals } from "minidlt/browser";
+import { useEffect, useRef } from "preact/hooks";
+
+import type { ScreenProps } from "../../app.js";
+import { href } from "../../browser/router.js";
+import { useLive } from "../../ledger/feed.js";
+import { useSession } from "../../ledger/session.js";
+import { titleOf } from "../../operations/titles.js";
+import { useLoaded } from "../../ui/load.js";
+import { More } from "../../ui/more.js";
+import { Fetched, Mark, Notice } from "../../ui/notice.js";
+import { Json } from "../../ui/values.js";
+import { Contents } from "./contents.js";
+import { Facts } from "./facts.js";
+import { PrivateRecord } from "./private-record.js";
+import { Receipt } from "./receipt.js";
+import "./screen.css";
+
+export function Transaction({ path: [id = ""] }: ScreenProps) {
+  if (/^[0-9a-f]{64}$/.test(id)) return <One key={id} id={id} />;
+  return (
+    <>
+      <h1>Transaction</h1>
+      <Notice tone="warn">
+        “{id}” is no id of a transaction. An id has 64 digits from 0 to 9 and a to f. You can also{" "}
+        <a href={href("ledger")}>search the ledger</a>.
+      </Notice>
+    </>
+  );
+}
+
+function One({ id }: { readonly id: string }) {
+  const { ledger } = useSession();
+  const head = useLive().blocks[0]?.height;
+  const [transaction, again] = useLoaded(() => ledger.transaction(id), [ledger, id]);
+  const isAwaited =
+    transaction.state === "ready"
+      ? transaction.value.height === undefined
+      : transaction.state === "failed" && transaction.error instanceof refusals.NotFound;
+  const asked = useRef({ answer: transaction, head });
+  useEffect(() => {
+    // The next block may hold it, or one that came while the node answered. Asking again gives up an answer on its way, so
+    // that is waited for: with slow answers and fast blocks, none would ever be shown.
+    if (!isAwaited || asked.current.answer === transaction || asked.current.head === head) return;
+    asked.current = { answer: transaction, head };
+    again();
+  }, [head, transaction]);
+  if (transaction.state !== "ready") {
+    return (
+      <>
+        <h1>Transaction</h1>
+        <Fetched of={transaction} again={again}>
+          {() => null}
+        </Fetched>
+        {isAwaited && <p class="quiet">If a new block holds it, it appears here by itself.</p>}
+      </>
+    );
+  }
+  return <Whole transaction={transaction.value} again={again} />;
+}
+
+function Whole({ transaction, again }: { readonly transaction: Found; readonly again: () => void }) {
+  const { id, operation, height, result, json } = transaction;
+  const isFailed = result?.status === "failed";
+  return (
+    <>
+      <div class="head">
+        <h1>{titleOf(operation)}</h1>
+        {height === undefined ? (
+          <Mark tone="warn">waits for a block</Mark>
+        ) : (
+          <Mark tone={isFailed ? "bad" : "good"}>{isFailed ? "failed" : "committed"}</Mark>
+        )}
+      </div>
+      {isFailed && (
+        <Notice tone="bad">
+          It is in block {height}, but it changed nothing. The reason: <bdi>{result.reason}</bdi>
+        </Notice>
+      )}
+      <Facts transaction={transaction} />
+      {operation.private ? (
+        <PrivateRecord transaction={transaction} secret={operation.private} again={again} />
+      ) : (
+        <Contents transaction={transaction} />
+      )}
+      {height === undefined ? (
+        <Notice>There is a receipt as soon as the transaction is in a block. This page waits for it.</Notice>
+      ) : (
+        <Receipt id={id} />
+      )}
+      <section class="card" aria-label="JSON">
+        <More title="All of it as JSON">
+          {() => <Json value={result === undefined ? json : { ...json, result }} />}
+        </More>
+      </section>
+    </>
+  );
+}

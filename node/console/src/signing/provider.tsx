@@ -1,0 +1,113 @@
+/**
+ * Everything that is signed goes through here: first the person sees what it does, then chooses to sign it. What is shown
+ * is read from the very bytes that are signed.
+ */
+
+import type { Committed, Failed, Operation } from "minidlt/browser";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useMemo, useRef, useState } from "preact/hooks";
+
+import { Consent, type Asked } from "./consent.js";
+import { SigningDialog } from "./dialog.js";
+import { type Done, Outcome } from "./outcome.js";
+import { Unanswered } from "./pending.js";
+
+/** What became of something that a person was asked to sign. */
+export type Signed =
+  | { readonly state: "committed"; readonly committed: Committed }
+  /** It is on the ledger, and changed nothing. */
+  | { readonly state: "failed"; readonly error: Failed }
+  /** It waits for the signatures of others. */
+  | { readonly state: "proposed"; readonly id: string }
+  /** No answer came, and the person has not waited for it. It may be committed. */
+  | { readonly state: "unknown"; readonly id: string }
+  | { readonly state: "declined" };
+
+/** What a person is asked to sign: an operation of their own, or the proposal of somebody else by its id. */
+export interface Wanted {
+  readonly what: Operation | { readonly proposal: string };
+  /** What the person must know besides, such as whom it disturbs. */
+  readonly warning?: string;
+}
+
+interface Signing {
+  readonly sign: (wanted: Wanted) => Promise<Signed>;
+  readonly consent: (asked: Asked) => Promise<boolean>;
+}
+
+const SigningContext = createContext<Signing>({
+  sign: () => Promise.resolve({ state: "declined" }),
+  consent: () => Promise.resolve(false),
+});
+
+/** Returns the function that asks the person to sign something, and does all the rest. */
+export function useSigning(): (wanted: Wanted) => Promise<Signed> {
+  return useContext(SigningContext).sign;
+}
+
+/**
+ * Returns the function that asks whether the person's key may sign many things, which the caller then signs and submits.
+ * The key is ready if the answer is yes.
+ */
+export function useConsent(): (asked: Asked) => Promise<boolean> {
+  return useContext(SigningContext).consent;
+}
+
+type Request =
+  | { readonly wanted: Wanted; readonly answer: (signed: Signed) => void }
+  | { readonly asked: Asked; readonly answer: (agreed: boolean) => void };
+
+export function SigningProvider({ children }: { readonly children: ComponentChildren }) {
+  const [request, setRequest] = useState<Request>();
+  const [last, setLast] = useState<Done>();
+  /** Whether a person is being asked. What comes meanwhile is declined: it would take the place of what they read. */
+  const isAsking = useRef(false);
+  const signing = useMemo<Signing>(
+    () => ({
+      sign: (wanted) => {
+        if (isAsking.current) return Promise.resolve({ state: "declined" });
+        isAsking.current = true;
+        return new Promise((answer) => setRequest({ wanted, answer }));
+      },
+      consent: (asked) => {
+        if (isAsking.current) return Promise.resolve(false);
+        isAsking.current = true;
+        return new Promise((answer) => setRequest({ asked, answer }));
+      },
+    }),
+    [],
+  );
+  const close = () => {
+    isAsking.current = false;
+    setRequest(undefined);
+  };
+  return (
+    <SigningContext.Provider value={signing}>
+      {children}
+      {request && "wanted" in request && (
+        <SigningDialog
+          wanted={request.wanted}
+          end={(signed, title) => {
+            close();
+            setLast(signed.state === "declined" || signed.state === "unknown" ? undefined : { title, signed });
+            request.answer(signed);
+          }}
+        />
+      )}
+      {request && "asked" in request && (
+        <Consent
+          asked={request.asked}
+          end={(agreed) => {
+            close();
+            request.answer(agreed);
+          }}
+        />
+      )}
+      <div class="outcomes">
+        {last && <Outcome {...last} end={() => setLast(undefined)} />}
+        {/* While something is being signed, its answer is still to come. */}
+        {request === undefined && <Unanswered />}
+      </div>
+    </SigningContext.Provider>
+  );
+}

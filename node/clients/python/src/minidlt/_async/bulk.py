@@ -7,19 +7,16 @@ import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..encoding import Json, Signed
 from ..errors import Expired, LedgerError, Refused, Unanswered
 from .io import Empty, Lock, Queue, Records, Worker, arriving, finish, sleep, take
 from .node import AsyncNode
 from .stream import AsyncStream
-from .submission import AsyncCommitted, AsyncSubmission, BeforeSending
+from .submission import AsyncCommitted, AsyncSession, AsyncSubmission, SendingHook
 
-if TYPE_CHECKING:
-    from .ledger import AsyncLedger
-
-OnRefused = Callable[[Json, Exception], None]
+RefusalHandler = Callable[[Json, Exception], None]
 
 _SEQUENCE = {"content-type": "application/cbor-seq"}
 # Of a user's 25,000 transactions that may wait for a block.
@@ -40,7 +37,7 @@ _NEVER = float("inf")
 
 
 @dataclass
-class _Open:
+class _Entry:
     submission: AsyncSubmission
     place: str
     due: float = _NEVER
@@ -53,18 +50,18 @@ class AsyncBulk:
 
     def __init__(
         self,
-        ledger: AsyncLedger,
+        ledger: AsyncSession,
         sign: Callable[[Json, str], Signed],
-        on_refused: OnRefused | None,
-        before_sending: BeforeSending | None,
+        on_refused: RefusalHandler | None,
+        before_sending: SendingHook | None,
     ) -> None:
         self._ledger = ledger
         self._sign = sign
         self._on_refused = on_refused
         self._before_sending = before_sending
-        self._open: dict[str, _Open] = {}
+        self._open: dict[str, _Entry] = {}
         self._count = 0
-        self._to_send: Queue[_Open | None] = Queue()
+        self._to_send: Queue[_Entry | None] = Queue()
         self._gathering = Lock()
         # What to do about each answer and block. All of it happens where the results are taken.
         self._news: Queue[Callable[[], list[AsyncCommitted]]] = Queue()
@@ -109,7 +106,7 @@ class AsyncBulk:
         for record in records:
             place, self._count = f"records[{self._count}]", self._count + 1
             try:
-                signed.append(_Open(AsyncSubmission(self._ledger, self._sign(record, place), record), place))
+                signed.append(_Entry(AsyncSubmission(self._ledger, self._sign(record, place), record), place))
             except Exception as error:  # also what a token raises
                 self._refuse_for_itself(record, error)
             if self._error is not None:
@@ -162,7 +159,7 @@ class AsyncBulk:
                 return
             self._news.put_nowait(partial(self._answered, batch, answers))
 
-    async def _batch(self) -> list[_Open]:
+    async def _batch(self) -> list[_Entry]:
         """Return what is to be sent next, or nothing at the end."""
         batch, size = [], 0
         async with self._gathering:
@@ -180,7 +177,7 @@ class AsyncBulk:
                     break
         return batch
 
-    async def _offer(self, batch: list[_Open], node: AsyncNode) -> list[dict[str, Any]]:
+    async def _offer(self, batch: list[_Entry], node: AsyncNode) -> list[dict[str, Any]]:
         body = b"".join(one.submission.signed.item for one in batch)
         try:
             answer = await node.json("POST", "/v1/transactions", content=body, headers=_SEQUENCE)
@@ -208,7 +205,7 @@ class AsyncBulk:
             self._give_up(one, Expired(f"transaction {one.submission.id} was not committed in time"))
         return committed
 
-    def _answered(self, batch: list[_Open], answers: list[dict[str, Any]]) -> list[AsyncCommitted]:
+    def _answered(self, batch: list[_Entry], answers: list[dict[str, Any]]) -> list[AsyncCommitted]:
         committed = []
         now = time.monotonic()
         for one, answer in zip(batch, answers, strict=True):
@@ -229,7 +226,7 @@ class AsyncBulk:
                 committed.append(done)
         return committed
 
-    def _refused(self, one: _Open, problem: Refused, now: float) -> None:
+    def _refused(self, one: _Entry, problem: Refused, now: float) -> None:
         submission, problem.place = one.submission, one.place
         if not (problem.is_transient or submission._taken):
             self._give_up(one, problem)
@@ -243,7 +240,7 @@ class AsyncBulk:
             )
             self._give_up(one, unknown if submission._taken else problem)
 
-    def _give_up(self, one: _Open, error: LedgerError) -> None:
+    def _give_up(self, one: _Entry, error: LedgerError) -> None:
         del self._open[one.submission.id]
         self._refuse_for_itself(one.submission.record, error)
 
@@ -265,7 +262,7 @@ class AsyncBulk:
         raise error
 
 
-def _is_about(answer: dict[str, Any], one: _Open) -> bool:
+def _is_about(answer: dict[str, Any], one: _Entry) -> bool:
     return "problem" in answer or answer.get("id") == one.submission.id
 
 

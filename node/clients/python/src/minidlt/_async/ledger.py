@@ -11,13 +11,12 @@ from operator import index
 from pathlib import Path
 from types import TracebackType
 from typing import Any
-from urllib.parse import quote
 
 import cbor2
 
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
-from ..errors import LedgerError, Refused
+from ..errors import LedgerError
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Found, PrivateRecord, Transaction, moment
@@ -26,14 +25,13 @@ from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
 from ..user import User
 from ..values import plain, text
-from .bulk import AsyncBulk, AsyncResults, OnRefused
-from .connection import AsyncConnection
-from .io import Records, aside, begin, sleep
+from .bulk import AsyncBulk, AsyncResults, RefusalHandler
+from .connection import AsyncConnection, route
+from .io import Records, aside, begin
 from .reader import AsyncReader
 from .stream import AsyncStream
-from .submission import AsyncCommitted, AsyncSubmission, BeforeSending, check
+from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
 
-_PAUSE = 0.2
 # The keys of entries begin so on the ledger.
 _KEYS = {
     "users": "user",
@@ -98,7 +96,7 @@ class AsyncLedger:
         private_to: Sequence[str] | None = None,
         attachments: Sequence[str | Path] = (),
         keep_for: timedelta | None = None,
-        before_sending: BeforeSending | None = None,
+        before_sending: SendingHook | None = None,
     ) -> AsyncSubmission:
         """Sign a record and submit it.
 
@@ -124,8 +122,8 @@ class AsyncLedger:
         records: Records,
         *,
         record_type: str | None = None,
-        on_refused: OnRefused | None = None,
-        before_sending: BeforeSending | None = None,
+        on_refused: RefusalHandler | None = None,
+        before_sending: SendingHook | None = None,
     ) -> AsyncIterator[AsyncCommitted]:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
 
@@ -162,7 +160,7 @@ class AsyncLedger:
         what: Mapping[str, Any] | Draft,
         *,
         endorsers: Sequence[User] = (),
-        before_sending: BeforeSending | None = None,
+        before_sending: SendingHook | None = None,
     ) -> AsyncSubmission:
         """Sign any operation and submit it, such as ``{"change": {"change_user": {…}}}``.
 
@@ -197,7 +195,7 @@ class AsyncLedger:
 
     async def proposal(self, transaction: str) -> Draft:
         """Return a proposal. To sign it, read what it does, endorse it, and propose it again."""
-        found = await self.connection.json(_path("proposals", transaction))
+        found = await self.connection.json(route("proposals", transaction))
         draft = await aside(Draft.of_transaction, found["transaction"], self.user.genesis)
         if draft.id != transaction:
             raise LedgerError("the node answered with another proposal")
@@ -206,7 +204,7 @@ class AsyncLedger:
     async def withdraw(self, transaction: str) -> None:
         """Withdraw a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this."""
         own = [self.user.identity.organisation]
-        await self.connection.send("POST", _path("proposals", transaction, "withdraw"), only=own)
+        await self.connection.send("POST", route("proposals", transaction, "withdraw"), only=own)
 
     async def call(self, contract: str, function: str, arguments: Json = None, *, fuel: int = 10_000_000) -> Any:
         """Call a contract, wait for the commit, and return what the function returned."""
@@ -216,12 +214,12 @@ class AsyncLedger:
 
     async def query(self, contract: str, function: str, arguments: Json = None) -> Any:
         """Ask a contract, without submitting anything."""
-        path = _path("contracts", contract, "query", function)
+        path = route("contracts", contract, "query", function)
         headers = {"content-type": "application/json"}
         question = b"" if arguments is None else to_json(arguments, "arguments").encode()
         return (await self.connection.json(path, method="POST", content=question, headers=headers))["result"]
 
-    async def _submitted(self, submission: AsyncSubmission, before_sending: BeforeSending | None) -> AsyncSubmission:
+    async def _submitted(self, submission: AsyncSubmission, before_sending: SendingHook | None) -> AsyncSubmission:
         await submission.submit(before_sending)
         return submission
 
@@ -268,7 +266,7 @@ class AsyncLedger:
 
     async def attachment(self, transaction: str, name: str) -> bytes:
         """Return a file that is attached to a private record."""
-        path = _path("transactions", transaction, "attachments", name)
+        path = route("transactions", transaction, "attachments", name)
         answer = await self.connection.send("GET", path, only=[self.user.identity.organisation])
         return answer.content
 
@@ -291,11 +289,11 @@ class AsyncLedger:
 
     async def _private(self, transaction: str) -> dict[str, Any]:
         own = [self.user.identity.organisation]
-        return await self.connection.json(_path("transactions", transaction, "private"), only=own)
+        return await self.connection.json(route("transactions", transaction, "private"), only=own)
 
     async def _committed_private(self, transaction: str) -> dict[str, Any]:
         # Without its content, which may be lost: then it can still be purged.
-        found = await self.connection.json(_path("transactions", transaction))
+        found = await self.connection.json(route("transactions", transaction))
         check(found)
         private = found["transaction"]["operation"].get("private")
         if private is None:
@@ -354,24 +352,11 @@ class AsyncLedger:
 
     async def receipt(self, transaction: str) -> Proof:
         """Return the proof that a transaction was committed, and with which result."""
-        return await self._receipt(transaction, ReceiptNotReady)
-
-    async def _receipt(self, transaction: str, *passing: type[Refused]) -> Proof:
-        """Return a receipt. These refusals pass."""
-        end = time.monotonic() + self.connection.patience
-        while True:
-            try:
-                answer = await self.connection.send("GET", _path("transactions", transaction, "receipt"))
-                return Proof(answer.text, self.user.genesis, transaction)
-            except passing:
-                # It needs the next block, which comes within half a second.
-                if time.monotonic() > end:
-                    raise
-                await sleep(_PAUSE)
+        return await fetch_receipt(self, transaction, ReceiptNotReady)
 
     async def entries(self, kind: str) -> list[dict[str, Any]]:
         """Return all ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types`` or ``contracts``."""
-        found = await self.connection.json(_path(kind))
+        found = await self.connection.json(route(kind))
         return list(next(value for value in found.values() if isinstance(value, list)))
 
     async def entry(self, kind: str, name: str) -> dict[str, Any]:
@@ -379,18 +364,18 @@ class AsyncLedger:
 
         It is as it was before the last block, because this is the newest state that can be proven.
         """
-        return await self.connection.json(_path(kind, name))
+        return await self.connection.json(route(kind, name))
 
     async def prove(self, kind: str, name: str) -> Proof:
         """Return the proof of an entry, or that there is none."""
-        answer = await self.connection.send("GET", _path(kind, name), params={"proof": "true"})
+        answer = await self.connection.send("GET", route(kind, name), params={"proof": "true"})
         return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{text(name, 'name')}")
 
     async def history(self, kind: str, name: str) -> AsyncIterator[dict[str, Any]]:
         """Yield who changed an entry, the first change first."""
         after = None
         while True:
-            page = await self.connection.json(_path(kind, name, "history"), params={"after": after} if after else None)
+            page = await self.connection.json(route(kind, name, "history"), params={"after": after} if after else None)
             for change in page["changes"]:
                 yield change
             after = page["next"]
@@ -418,7 +403,7 @@ class AsyncLedger:
         stream = AsyncStream(self.connection, await start, {}, network=network, previous=previous)
         async for frame in stream.frames():
             committed = frame["created"] / 1000 if without_lost else None
-            await self._reader.complete(frame["content"], stream.teller, committed=committed)
+            await self._reader.complete(frame["content"], stream.source, committed=committed)
             yield Block.of(frame)
 
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> AsyncIterator[Event]:
@@ -437,11 +422,6 @@ class AsyncLedger:
 
     async def _next_height(self) -> int:
         return int((await self.status())["height"]) + 1
-
-
-def _path(*parts: str) -> str:
-    """Write a path in which each value is one part, whatever characters it has."""
-    return "/v1/" + "/".join(quote(part, safe="") for part in parts)
 
 
 def _condition(name: str, test: str, value: Json) -> str:

@@ -9,15 +9,14 @@ import time
 import warnings
 from collections.abc import AsyncIterator, Collection, Sequence
 from typing import Any
-from urllib.parse import quote
 
 from ..errors import LedgerError, Unreachable
 from ..refusals import NotFound
-from .connection import AsyncConnection
+from .connection import AsyncConnection, route
 from .io import sleep
 from .node import AsyncNode
 
-Question = Sequence[tuple[str, Any]]
+Query = Sequence[tuple[str, Any]]
 
 _PATH = "/v1/transactions"
 _PAUSE = 0.2
@@ -36,30 +35,30 @@ class AsyncReader:
 
     async def transaction(self, ident: str) -> dict[str, Any]:
         """Return what became of a transaction."""
-        found, teller, _ = await self._ask(f"{_PATH}/{quote(ident, safe='')}")
+        found, source, _ = await self._ask(route("transactions", ident))
         if found["status"] == "committed":
-            await self.complete([found["transaction"]], teller)
-        elif teller != self._own:
+            await self.complete([found["transaction"]], source)
+        elif source != self._own:
             _drop_contents([found.get("transaction", {})])
         return found
 
-    async def search(self, question: Question) -> AsyncIterator[dict[str, Any]]:
+    async def search(self, query: Query) -> AsyncIterator[dict[str, Any]]:
         """Yield the transactions that are asked for."""
-        async for page, teller in self._pages(question):
-            await self.complete([one["transaction"] for one in page["transactions"]], teller)
+        async for page, source in self._pages(query):
+            await self.complete([one["transaction"] for one in page["transactions"]], source)
             for one in page["transactions"]:
                 yield one
 
     async def complete(
-        self, transactions: Sequence[dict[str, Any]], teller: str, *, committed: float | None = None
+        self, transactions: Sequence[dict[str, Any]], source: str, *, committed: float | None = None
     ) -> None:
         """Add the private records that were left out of transactions, although the user may see them.
 
-        `teller` is the organisation whose node told of the transactions. Raise `Unreachable` if no own node shows the
+        `source` is the organisation whose node told of the transactions. Raise `Unreachable` if no own node shows the
         records in time. With the time at which they were `committed`, go on without lost ones: their content is null.
         """
         private = [one for one in transactions if "private" in one["operation"]]
-        if teller == self._own:
+        if source == self._own:
             # Null is what this node cannot show now. What is missing is not for this user, or was destroyed.
             missing = [one for one in private if one.get("content", one) is None]
         else:
@@ -118,32 +117,32 @@ class AsyncReader:
             following = page["to"] + 1
         self._next_shares = following
 
-    async def _may_be_private(self, question: Question) -> bool:
+    async def _may_be_private(self, query: Query) -> bool:
         """Whether the organisation holds private records that could be an answer."""
-        if dict(question).get("operation", "private") != "private":
+        if dict(query).get("operation", "private") != "private":
             return False
         nodes = (await self._connection.json("/v1/nodes"))["nodes"]
         if all(node["organisation"] != self._own for node in nodes):
             return False
-        others = [(name, value) for name, value in question if name not in {"where", "operation"}]
+        others = [(name, value) for name, value in query if name not in {"where", "operation"}]
         async for page, _ in self._pages([*others, ("operation", "private")]):
             if await self._held([one["transaction"] for one in page["transactions"]]):
                 return True
         return False
 
-    async def _pages(self, question: Question) -> AsyncIterator[tuple[dict[str, Any], str]]:
+    async def _pages(self, query: Query) -> AsyncIterator[tuple[dict[str, Any], str]]:
         """Yield what is found, page by page, each with the organisation whose node gave it."""
-        is_any_good = all(name != "where" for name, _ in question)
+        is_any_good = all(name != "where" for name, _ in query)
         only: list[str] | None = None
         after: str | None = None
         may_lack = False
         reached = 0
         while True:
-            asked = [*question, *([("after", after)] if after else [])]
-            page, teller = await self._page(asked, only, may_lack, reached)
-            if not is_any_good and teller != self._own:
+            asked = [*query, *([("after", after)] if after else [])]
+            page, source = await self._page(asked, only, may_lack, reached)
+            if not is_any_good and source != self._own:
                 # This node cannot tell which private records meet the conditions.
-                if await self._may_be_private(question):
+                if await self._may_be_private(query):
                     only = [self._own]
                     continue
                 is_any_good = True
@@ -151,14 +150,14 @@ class AsyncReader:
                 may_lack = True
                 why = "the answer is incomplete: the node still lacks private records, and cannot search them"
                 warnings.warn(why, RuntimeWarning, stacklevel=4)
-            yield page, teller
+            yield page, source
             # A page may be empty and still have a next one.
             after, reached = page["next"], page["to"]
             if after is None:
                 return
 
     async def _page(
-        self, question: Question, only: Collection[str] | None, may_lack: bool, reached: int
+        self, query: Query, only: Collection[str] | None, may_lack: bool, reached: int
     ) -> tuple[dict[str, Any], str]:
         """Ask until the node can answer in full: else the answer would lack some, and nobody would notice.
 
@@ -167,11 +166,11 @@ class AsyncReader:
         """
         end = time.monotonic() + self._connection.patience
         while True:
-            page, teller, node = await self._ask(_PATH, only=only, params=question)
+            page, source, node = await self._ask(_PATH, only=only, params=query)
             is_late = time.monotonic() > end
-            is_whole = not page["partial"] and (page["to"] >= reached or ("order", "desc") in question)
+            is_whole = not page["partial"] and (page["to"] >= reached or ("order", "desc") in query)
             if is_whole and (may_lack or is_late or not page.get("lacking")):
-                return page, teller
+                return page, source
             if is_late:
                 why = f"the node knows only the blocks up to {page['to']}"
                 raise LedgerError(f"the answer would be incomplete: {why}")

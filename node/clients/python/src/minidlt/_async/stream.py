@@ -38,7 +38,7 @@ class AsyncStream:
         network: str | None = None,
         previous: str | None = None,
     ) -> None:
-        self.teller = ""
+        self.source = ""
         """The organisation whose node sends the frames."""
         self._next = start
         self._connection = connection
@@ -76,7 +76,7 @@ class AsyncStream:
         try:
             if self._network is not None:
                 await self._check_network(node)
-            self.teller = await node.owner()
+            self.source = await node.owner()
             while not self._ended:
                 try:
                     text = await receive(socket, _QUIET)

@@ -9,8 +9,7 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-from urllib.parse import quote
+from typing import Any, Protocol
 
 from ..encoding import Json, Signed
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
@@ -23,14 +22,12 @@ from ..refusals import (
     ReceiptNotReady,
     WrongNetwork,
 )
-from ..user import Identity
+from ..user import Identity, User
+from .connection import AsyncConnection, route
 from .io import finish, sleep
 from .node import AsyncNode
 
-if TYPE_CHECKING:
-    from .ledger import AsyncLedger
-
-BeforeSending = Callable[[Sequence["AsyncSubmission"]], object]
+SendingHook = Callable[[Sequence["AsyncSubmission"]], object]
 
 _ONE = {"content-type": "application/cbor"}
 _FILE = {"content-type": "application/octet-stream"}
@@ -42,6 +39,15 @@ _BEHIND = 1.0
 _GRACE = 1.0
 # The clocks of the network's members differ by less.
 _CLOCK_WINDOW_MILLIS = 30_000
+# A receipt needs the next block, which comes within half a second.
+_RECEIPT_PAUSE = 0.2
+
+
+class AsyncSession(Protocol):
+    """What a transaction on its way needs of a `Ledger`."""
+
+    user: User
+    connection: AsyncConnection
 
 
 @dataclass(frozen=True)
@@ -55,12 +61,12 @@ class AsyncCommitted:
     """What came of it; for a contract's call also what it returned."""
     record: Json
     """What was submitted: the record, or the operation."""
-    _ledger: AsyncLedger = field(repr=False, compare=False)
+    _ledger: AsyncSession = field(repr=False, compare=False)
 
     async def receipt(self) -> Proof:
         """Return the proof that it was committed, which anybody can check who has the genesis file."""
         # Another node than the one that told of the commit may not have the block yet.
-        return await self._ledger._receipt(self.id, ReceiptNotReady, NotFound)
+        return await fetch_receipt(self._ledger, self.id, ReceiptNotReady, NotFound)
 
 
 class AsyncSubmission:
@@ -68,7 +74,7 @@ class AsyncSubmission:
 
     def __init__(
         self,
-        ledger: AsyncLedger,
+        ledger: AsyncSession,
         signed: Signed,
         record: Json,
         holders: Collection[str] | None = None,
@@ -101,7 +107,7 @@ class AsyncSubmission:
         return json.dumps(kept)
 
     @classmethod
-    def resume(cls, ledger: AsyncLedger, kept: str, record: Json) -> AsyncSubmission:
+    def resume(cls, ledger: AsyncSession, kept: str, record: Json) -> AsyncSubmission:
         """Return the submission of which this text was `kept`."""
         try:
             found = json.loads(kept)
@@ -138,7 +144,7 @@ class AsyncSubmission:
             if time.monotonic() >= end:
                 raise self._unknown(f"transaction {self.id} is not committed yet: {why}")
 
-    async def submit(self, before_sending: BeforeSending | None = None) -> None:
+    async def submit(self, before_sending: SendingHook | None = None) -> None:
         """Send it until a node has taken it."""
         if before_sending is not None:
             await finish(before_sending([self]))
@@ -216,7 +222,7 @@ class AsyncSubmission:
     async def _upload(self, node: AsyncNode, names: Collection[str], end: float | None) -> None:
         for path in self._files:
             if path.name in names:
-                to = f"/v1/transactions/{self.id}/attachments/{quote(path.name, safe='')}"
+                to = route("transactions", self.id, "attachments", path.name)
                 try:
                     # Whoever waits until a certain time is not held longer by a node that has fallen silent.
                     silence = float("inf") if end is None else max(_GRACE, end - time.monotonic())
@@ -263,6 +269,19 @@ class AsyncSubmission:
         connection.leave(node)
         await sleep(_BEHIND)
         return None
+
+
+async def fetch_receipt(ledger: AsyncSession, transaction: str, *passing: type[Refused]) -> Proof:
+    """Return a receipt. These refusals pass."""
+    end = time.monotonic() + ledger.connection.patience
+    while True:
+        try:
+            answer = await ledger.connection.send("GET", route("transactions", transaction, "receipt"))
+            return Proof(answer.text, ledger.user.genesis, transaction)
+        except passing:
+            if time.monotonic() > end:
+                raise
+            await sleep(_RECEIPT_PAUSE)
 
 
 def _is_past(status: dict[str, Any], nodes: Sequence[dict[str, Any]], expires: int) -> bool:

@@ -8,19 +8,16 @@ import warnings
 from collections.abc import Iterator, Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..encoding import Json, Signed
 from ..errors import Expired, LedgerError, Refused, Unanswered
 from .io import Empty, Lock, Queue, Records, Worker, arriving, finish, sleep, take
 from .node import Node
 from .stream import Stream
-from .submission import Committed, Submission, BeforeSending
+from .submission import Committed, Session, Submission, SendingHook
 
-if TYPE_CHECKING:
-    from .ledger import Ledger
-
-OnRefused = Callable[[Json, Exception], None]
+RefusalHandler = Callable[[Json, Exception], None]
 
 _SEQUENCE = {"content-type": "application/cbor-seq"}
 # Of a user's 25,000 transactions that may wait for a block.
@@ -41,7 +38,7 @@ _NEVER = float("inf")
 
 
 @dataclass
-class _Open:
+class _Entry:
     submission: Submission
     place: str
     due: float = _NEVER
@@ -54,18 +51,18 @@ class Bulk:
 
     def __init__(
         self,
-        ledger: Ledger,
+        ledger: Session,
         sign: Callable[[Json, str], Signed],
-        on_refused: OnRefused | None,
-        before_sending: BeforeSending | None,
+        on_refused: RefusalHandler | None,
+        before_sending: SendingHook | None,
     ) -> None:
         self._ledger = ledger
         self._sign = sign
         self._on_refused = on_refused
         self._before_sending = before_sending
-        self._open: dict[str, _Open] = {}
+        self._open: dict[str, _Entry] = {}
         self._count = 0
-        self._to_send: Queue[_Open | None] = Queue()
+        self._to_send: Queue[_Entry | None] = Queue()
         self._gathering = Lock()
         # What to do about each answer and block. All of it happens where the results are taken.
         self._news: Queue[Callable[[], list[Committed]]] = Queue()
@@ -110,7 +107,7 @@ class Bulk:
         for record in records:
             place, self._count = f"records[{self._count}]", self._count + 1
             try:
-                signed.append(_Open(Submission(self._ledger, self._sign(record, place), record), place))
+                signed.append(_Entry(Submission(self._ledger, self._sign(record, place), record), place))
             except Exception as error:  # also what a token raises
                 self._refuse_for_itself(record, error)
             if self._error is not None:
@@ -163,7 +160,7 @@ class Bulk:
                 return
             self._news.put_nowait(partial(self._answered, batch, answers))
 
-    def _batch(self) -> list[_Open]:
+    def _batch(self) -> list[_Entry]:
         """Return what is to be sent next, or nothing at the end."""
         batch, size = [], 0
         with self._gathering:
@@ -181,7 +178,7 @@ class Bulk:
                     break
         return batch
 
-    def _offer(self, batch: list[_Open], node: Node) -> list[dict[str, Any]]:
+    def _offer(self, batch: list[_Entry], node: Node) -> list[dict[str, Any]]:
         body = b"".join(one.submission.signed.item for one in batch)
         try:
             answer = node.json("POST", "/v1/transactions", content=body, headers=_SEQUENCE)
@@ -209,7 +206,7 @@ class Bulk:
             self._give_up(one, Expired(f"transaction {one.submission.id} was not committed in time"))
         return committed
 
-    def _answered(self, batch: list[_Open], answers: list[dict[str, Any]]) -> list[Committed]:
+    def _answered(self, batch: list[_Entry], answers: list[dict[str, Any]]) -> list[Committed]:
         committed = []
         now = time.monotonic()
         for one, answer in zip(batch, answers, strict=True):
@@ -230,7 +227,7 @@ class Bulk:
                 committed.append(done)
         return committed
 
-    def _refused(self, one: _Open, problem: Refused, now: float) -> None:
+    def _refused(self, one: _Entry, problem: Refused, now: float) -> None:
         submission, problem.place = one.submission, one.place
         if not (problem.is_transient or submission._taken):
             self._give_up(one, problem)
@@ -244,7 +241,7 @@ class Bulk:
             )
             self._give_up(one, unknown if submission._taken else problem)
 
-    def _give_up(self, one: _Open, error: LedgerError) -> None:
+    def _give_up(self, one: _Entry, error: LedgerError) -> None:
         del self._open[one.submission.id]
         self._refuse_for_itself(one.submission.record, error)
 
@@ -266,7 +263,7 @@ class Bulk:
         raise error
 
 
-def _is_about(answer: dict[str, Any], one: _Open) -> bool:
+def _is_about(answer: dict[str, Any], one: _Entry) -> bool:
     return "problem" in answer or answer.get("id") == one.submission.id
 
 

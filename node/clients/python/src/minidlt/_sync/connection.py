@@ -6,6 +6,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection
 from typing import Any, TypeVar
+from urllib.parse import quote
 
 import httpx
 
@@ -97,6 +98,11 @@ class Connection:
                 raise _summary(failures)
             sleep(wait)
             pause = min(2 * pause, _LONGEST_PAUSE)
+
+
+def route(*parts: str) -> str:
+    """Write a path in which each value is one part, whatever characters it has."""
+    return "/v1/" + "/".join(quote(part, safe="") for part in parts)
 
 
 def _summary(failures: dict[str, LedgerError]) -> LedgerError:

@@ -12,13 +12,12 @@ from operator import index
 from pathlib import Path
 from types import TracebackType
 from typing import Any
-from urllib.parse import quote
 
 import cbor2
 
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
-from ..errors import LedgerError, Refused
+from ..errors import LedgerError
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Found, PrivateRecord, Transaction, moment
@@ -27,14 +26,13 @@ from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
 from ..user import User
 from ..values import plain, text
-from .bulk import Bulk, Results, OnRefused
-from .connection import Connection
-from .io import Records, aside, begin, sleep
+from .bulk import Bulk, Results, RefusalHandler
+from .connection import Connection, route
+from .io import Records, aside, begin
 from .reader import Reader
 from .stream import Stream
-from .submission import Committed, Submission, BeforeSending, check
+from .submission import Committed, Submission, SendingHook, check, fetch_receipt
 
-_PAUSE = 0.2
 # The keys of entries begin so on the ledger.
 _KEYS = {
     "users": "user",
@@ -99,7 +97,7 @@ class Ledger:
         private_to: Sequence[str] | None = None,
         attachments: Sequence[str | Path] = (),
         keep_for: timedelta | None = None,
-        before_sending: BeforeSending | None = None,
+        before_sending: SendingHook | None = None,
     ) -> Submission:
         """Sign a record and submit it.
 
@@ -125,8 +123,8 @@ class Ledger:
         records: Records,
         *,
         record_type: str | None = None,
-        on_refused: OnRefused | None = None,
-        before_sending: BeforeSending | None = None,
+        on_refused: RefusalHandler | None = None,
+        before_sending: SendingHook | None = None,
     ) -> Iterator[Committed]:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
 
@@ -163,7 +161,7 @@ class Ledger:
         what: Mapping[str, Any] | Draft,
         *,
         endorsers: Sequence[User] = (),
-        before_sending: BeforeSending | None = None,
+        before_sending: SendingHook | None = None,
     ) -> Submission:
         """Sign any operation and submit it, such as ``{"change": {"change_user": {…}}}``.
 
@@ -198,7 +196,7 @@ class Ledger:
 
     def proposal(self, transaction: str) -> Draft:
         """Return a proposal. To sign it, read what it does, endorse it, and propose it again."""
-        found = self.connection.json(_path("proposals", transaction))
+        found = self.connection.json(route("proposals", transaction))
         draft = aside(Draft.of_transaction, found["transaction"], self.user.genesis)
         if draft.id != transaction:
             raise LedgerError("the node answered with another proposal")
@@ -207,7 +205,7 @@ class Ledger:
     def withdraw(self, transaction: str) -> None:
         """Withdraw a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this."""
         own = [self.user.identity.organisation]
-        self.connection.send("POST", _path("proposals", transaction, "withdraw"), only=own)
+        self.connection.send("POST", route("proposals", transaction, "withdraw"), only=own)
 
     def call(self, contract: str, function: str, arguments: Json = None, *, fuel: int = 10_000_000) -> Any:
         """Call a contract, wait for the commit, and return what the function returned."""
@@ -217,12 +215,12 @@ class Ledger:
 
     def query(self, contract: str, function: str, arguments: Json = None) -> Any:
         """Ask a contract, without submitting anything."""
-        path = _path("contracts", contract, "query", function)
+        path = route("contracts", contract, "query", function)
         headers = {"content-type": "application/json"}
         question = b"" if arguments is None else to_json(arguments, "arguments").encode()
         return (self.connection.json(path, method="POST", content=question, headers=headers))["result"]
 
-    def _submitted(self, submission: Submission, before_sending: BeforeSending | None) -> Submission:
+    def _submitted(self, submission: Submission, before_sending: SendingHook | None) -> Submission:
         submission.submit(before_sending)
         return submission
 
@@ -269,7 +267,7 @@ class Ledger:
 
     def attachment(self, transaction: str, name: str) -> bytes:
         """Return a file that is attached to a private record."""
-        path = _path("transactions", transaction, "attachments", name)
+        path = route("transactions", transaction, "attachments", name)
         answer = self.connection.send("GET", path, only=[self.user.identity.organisation])
         return answer.content
 
@@ -292,11 +290,11 @@ class Ledger:
 
     def _private(self, transaction: str) -> dict[str, Any]:
         own = [self.user.identity.organisation]
-        return self.connection.json(_path("transactions", transaction, "private"), only=own)
+        return self.connection.json(route("transactions", transaction, "private"), only=own)
 
     def _committed_private(self, transaction: str) -> dict[str, Any]:
         # Without its content, which may be lost: then it can still be purged.
-        found = self.connection.json(_path("transactions", transaction))
+        found = self.connection.json(route("transactions", transaction))
         check(found)
         private = found["transaction"]["operation"].get("private")
         if private is None:
@@ -355,24 +353,11 @@ class Ledger:
 
     def receipt(self, transaction: str) -> Proof:
         """Return the proof that a transaction was committed, and with which result."""
-        return self._receipt(transaction, ReceiptNotReady)
-
-    def _receipt(self, transaction: str, *passing: type[Refused]) -> Proof:
-        """Return a receipt. These refusals pass."""
-        end = time.monotonic() + self.connection.patience
-        while True:
-            try:
-                answer = self.connection.send("GET", _path("transactions", transaction, "receipt"))
-                return Proof(answer.text, self.user.genesis, transaction)
-            except passing:
-                # It needs the next block, which comes within half a second.
-                if time.monotonic() > end:
-                    raise
-                sleep(_PAUSE)
+        return fetch_receipt(self, transaction, ReceiptNotReady)
 
     def entries(self, kind: str) -> list[dict[str, Any]]:
         """Return all ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types`` or ``contracts``."""
-        found = self.connection.json(_path(kind))
+        found = self.connection.json(route(kind))
         return list(next(value for value in found.values() if isinstance(value, list)))
 
     def entry(self, kind: str, name: str) -> dict[str, Any]:
@@ -380,18 +365,18 @@ class Ledger:
 
         It is as it was before the last block, because this is the newest state that can be proven.
         """
-        return self.connection.json(_path(kind, name))
+        return self.connection.json(route(kind, name))
 
     def prove(self, kind: str, name: str) -> Proof:
         """Return the proof of an entry, or that there is none."""
-        answer = self.connection.send("GET", _path(kind, name), params={"proof": "true"})
+        answer = self.connection.send("GET", route(kind, name), params={"proof": "true"})
         return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{text(name, 'name')}")
 
     def history(self, kind: str, name: str) -> Iterator[dict[str, Any]]:
         """Yield who changed an entry, the first change first."""
         after = None
         while True:
-            page = self.connection.json(_path(kind, name, "history"), params={"after": after} if after else None)
+            page = self.connection.json(route(kind, name, "history"), params={"after": after} if after else None)
             for change in page["changes"]:
                 yield change
             after = page["next"]
@@ -419,7 +404,7 @@ class Ledger:
         stream = Stream(self.connection, start, {}, network=network, previous=previous)
         for frame in stream.frames():
             committed = frame["created"] / 1000 if without_lost else None
-            self._reader.complete(frame["content"], stream.teller, committed=committed)
+            self._reader.complete(frame["content"], stream.source, committed=committed)
             yield Block.of(frame)
 
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> Iterator[Event]:
@@ -438,11 +423,6 @@ class Ledger:
 
     def _next_height(self) -> int:
         return int((self.status())["height"]) + 1
-
-
-def _path(*parts: str) -> str:
-    """Write a path in which each value is one part, whatever characters it has."""
-    return "/v1/" + "/".join(quote(part, safe="") for part in parts)
 
 
 def _condition(name: str, test: str, value: Json) -> str:

@@ -39,7 +39,7 @@ class Stream:
         network: str | None = None,
         previous: str | None = None,
     ) -> None:
-        self.teller = ""
+        self.source = ""
         """The organisation whose node sends the frames."""
         self._next = start
         self._connection = connection
@@ -77,7 +77,7 @@ class Stream:
         try:
             if self._network is not None:
                 self._check_network(node)
-            self.teller = node.owner()
+            self.source = node.owner()
             while not self._ended:
                 try:
                     text = receive(socket, _QUIET)

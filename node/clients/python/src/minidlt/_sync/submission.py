@@ -10,8 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-from urllib.parse import quote
+from typing import Any, Protocol
 
 from ..encoding import Json, Signed
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
@@ -24,14 +23,12 @@ from ..refusals import (
     ReceiptNotReady,
     WrongNetwork,
 )
-from ..user import Identity
+from ..user import Identity, User
+from .connection import Connection, route
 from .io import finish, sleep
 from .node import Node
 
-if TYPE_CHECKING:
-    from .ledger import Ledger
-
-BeforeSending = Callable[[Sequence["Submission"]], object]
+SendingHook = Callable[[Sequence["Submission"]], object]
 
 _ONE = {"content-type": "application/cbor"}
 _FILE = {"content-type": "application/octet-stream"}
@@ -43,6 +40,15 @@ _BEHIND = 1.0
 _GRACE = 1.0
 # The clocks of the network's members differ by less.
 _CLOCK_WINDOW_MILLIS = 30_000
+# A receipt needs the next block, which comes within half a second.
+_RECEIPT_PAUSE = 0.2
+
+
+class Session(Protocol):
+    """What a transaction on its way needs of a `Ledger`."""
+
+    user: User
+    connection: Connection
 
 
 @dataclass(frozen=True)
@@ -56,12 +62,12 @@ class Committed:
     """What came of it; for a contract's call also what it returned."""
     record: Json
     """What was submitted: the record, or the operation."""
-    _ledger: Ledger = field(repr=False, compare=False)
+    _ledger: Session = field(repr=False, compare=False)
 
     def receipt(self) -> Proof:
         """Return the proof that it was committed, which anybody can check who has the genesis file."""
         # Another node than the one that told of the commit may not have the block yet.
-        return self._ledger._receipt(self.id, ReceiptNotReady, NotFound)
+        return fetch_receipt(self._ledger, self.id, ReceiptNotReady, NotFound)
 
 
 class Submission:
@@ -69,7 +75,7 @@ class Submission:
 
     def __init__(
         self,
-        ledger: Ledger,
+        ledger: Session,
         signed: Signed,
         record: Json,
         holders: Collection[str] | None = None,
@@ -102,7 +108,7 @@ class Submission:
         return json.dumps(kept)
 
     @classmethod
-    def resume(cls, ledger: Ledger, kept: str, record: Json) -> Submission:
+    def resume(cls, ledger: Session, kept: str, record: Json) -> Submission:
         """Return the submission of which this text was `kept`."""
         try:
             found = json.loads(kept)
@@ -139,7 +145,7 @@ class Submission:
             if time.monotonic() >= end:
                 raise self._unknown(f"transaction {self.id} is not committed yet: {why}")
 
-    def submit(self, before_sending: BeforeSending | None = None) -> None:
+    def submit(self, before_sending: SendingHook | None = None) -> None:
         """Send it until a node has taken it."""
         if before_sending is not None:
             finish(before_sending([self]))
@@ -217,7 +223,7 @@ class Submission:
     def _upload(self, node: Node, names: Collection[str], end: float | None) -> None:
         for path in self._files:
             if path.name in names:
-                to = f"/v1/transactions/{self.id}/attachments/{quote(path.name, safe='')}"
+                to = route("transactions", self.id, "attachments", path.name)
                 try:
                     # Whoever waits until a certain time is not held longer by a node that has fallen silent.
                     silence = float("inf") if end is None else max(_GRACE, end - time.monotonic())
@@ -264,6 +270,19 @@ class Submission:
         connection.leave(node)
         sleep(_BEHIND)
         return None
+
+
+def fetch_receipt(ledger: Session, transaction: str, *passing: type[Refused]) -> Proof:
+    """Return a receipt. These refusals pass."""
+    end = time.monotonic() + ledger.connection.patience
+    while True:
+        try:
+            answer = ledger.connection.send("GET", route("transactions", transaction, "receipt"))
+            return Proof(answer.text, ledger.user.genesis, transaction)
+        except passing:
+            if time.monotonic() > end:
+                raise
+            sleep(_RECEIPT_PAUSE)
 
 
 def _is_past(status: dict[str, Any], nodes: Sequence[dict[str, Any]], expires: int) -> bool:

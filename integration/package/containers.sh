@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The package in a container, and the four organisations of node/compose by the commands of node/docs/deploy.md.
+# The package in a container, and the four organisations of node/compose by the commands of node/docs/operate/containers.md.
 set -euo pipefail
 
 # shellcheck source=integration/package/roots.sh

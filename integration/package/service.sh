@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Four nodes under systemd, by the commands of node/docs/deploy.md: they start, fail and come back, are upgraded one
+# Four nodes under systemd, by the commands of node/docs/operate: they start, fail and come back, are upgraded one
 # after another, removed, and brought back with their chain.
 # shellcheck disable=SC2016  # What is in single quotes is for other shells.
 set -euo pipefail
@@ -65,10 +65,10 @@ has_booted() {
 # within COMMAND…: runs it in the root that was booted, in /root.
 within() { nsenter --target "$systemd" --all -- "${environment[@]}" timeout "$PATIENCE_SECONDS" "$@"; }
 
-# page NAME NODE: the commands that node/docs/deploy.md marks by this name, for this node.
+# page NAME NODE: the commands that the manual marks by this name, for this node.
 page() {
     awk -v mark="<!-- run by integration/package.sh: $1 -->" '
-        $0 == mark { marked = 1 } /^```/ && marked { marked++; next } marked == 2' "$root/node/docs/deploy.md" |
+        $0 == mark { marked = 1 } /^```/ && marked { marked++; next } marked == 2' "$root"/node/docs/operate/{deploy,upgrade}.md |
         sed "s/node0/$2/g"
 }
 

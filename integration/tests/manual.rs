@@ -1,4 +1,4 @@
-//! Tests the manual: runs its commands exactly as they are printed, and checks its links.
+//! Tests the manual: runs its commands exactly as they are printed, and checks its links and its length.
 
 use std::{
     fs,
@@ -18,7 +18,9 @@ use crate::clients::{node, python_client};
 
 /// Marks the block in which `curl` and `openssl` submit a record.
 const CURL: &str = "<!-- run by integration/tests/manual.rs -->";
-/// Marks the program that uses the client for Python.
+/// Marks blocks that need nothing but a network and the blocks before them.
+const USUAL: &str = "<!-- run by integration/tests/manual.rs: usual -->";
+/// Marks a program in Python.
 const PYTHON: &str = "<!-- run by integration/tests/manual.rs: python -->";
 /// Marks the program that uses the client for TypeScript.
 const TYPESCRIPT: &str = "<!-- run by integration/tests/manual.rs: typescript -->";
@@ -35,12 +37,42 @@ const TOKEN: &str = "<!-- run by integration/tests/manual.rs: token -->";
 /// Marks the blocks in which an organisation joins.
 const JOINS: &str = "<!-- run by integration/tests/manual.rs: joins -->";
 
+/// Most words of a page that is not generated.
+const PAGE_WORDS: usize = 1_500;
+
+#[test]
+fn manual_shows_the_usual_way() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    for (page, expected) in [
+        ("use/tour", r#"{"ISIN":"US0378331005","buyer":"Beta","price":27.18}"#),
+        ("use/records", "560 committed, 0 rejected, 0 dumped"),
+        ("use/queries", r#""price":25.94"#),
+        ("govern/members", "user clerk@Org01 suspended in block "),
+        ("govern/policies", "policy orderers set in block "),
+        ("audit/proofs", "ok: user/trader@Org01 is "),
+        ("operate/recovery", "ok: "),
+        ("operate/certificates", "node node0@Org01 given another key in block "),
+    ] {
+        let script = marked(&format!("node/docs/{page}.md"), USUAL, &[("3401", cluster.base_port)]);
+        let printed = type_in(&cluster, &script);
+        assert!(printed.contains(expected), "{page}: {printed}");
+    }
+}
+
+#[test]
+fn manual_program_encodes_and_signs_transactions() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let program = blocks("node/docs/build/signing.md", PYTHON, "python\n");
+    let printed = run(python_client(&cluster).arg("-c").arg(program.replace("3401", &cluster.base_port.to_string())));
+    assert!(printed.contains(r#""accepted":3"#), "{printed}");
+}
+
 #[test]
 fn manual_commits_a_record_with_curl_and_openssl() {
     for kind in ["secp256k1", "ed25519", "p256"] {
         let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", kind]);
         cluster.start_all();
-        let script = marked("node/docs/applications.md", CURL, &[("3401", cluster.base_port)]);
+        let script = marked("node/docs/build/http.md", CURL, &[("3401", cluster.base_port)]);
         assert!(script.contains("openssl pkeyutl -sign") && script.contains("curl"), "{script}");
         let printed = type_in(&cluster, &script);
         assert!(printed.contains("\"status\":\"committed\""), "{kind}: {printed}");
@@ -51,7 +83,7 @@ fn manual_commits_a_record_with_curl_and_openssl() {
 #[test]
 fn manual_program_in_python_submits_and_verifies() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let program = blocks("node/docs/clients.md", PYTHON, "python\n");
+    let program = blocks("node/docs/build/clients.md", PYTHON, "python\n");
     let printed = run(python_client(&cluster).arg("-c").arg(program));
     let height = printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
     let record = "{'ISIN': 'US0378331005', 'price': 27.18}";
@@ -66,7 +98,7 @@ fn manual_program_in_typescript_submits_and_verifies() {
     fs::create_dir(&modules).expect("a directory");
     symlink(root().join("node/clients/typescript"), modules.join("minidlt")).expect("a link");
     let program = cluster.directory.path().join("trade.mjs");
-    fs::write(&program, blocks("node/docs/clients.md", TYPESCRIPT, "js\n")).expect("written");
+    fs::write(&program, blocks("node/docs/build/clients.md", TYPESCRIPT, "js\n")).expect("written");
     let printed = run(node(&cluster).arg(program));
     let height = printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
     let record = "{ ISIN: 'US0378331005', price: 27.18 }";
@@ -102,7 +134,7 @@ fn type_in(cluster: &Cluster, script: &str) -> String {
 #[test]
 fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let printed = type_in(&cluster, &marked("node/docs/record-types.md", TYPES, &[]));
+    let printed = type_in(&cluster, &marked("node/docs/govern/record-types.md", TYPES, &[]));
     assert!(printed.contains("record type trade set in block "), "{printed}");
     assert!(printed.contains("1 committed, 0 rejected, 0 dumped"), "{printed}");
     let (_, id) = printed.rsplit_once("transaction ").expect("an id");
@@ -117,7 +149,7 @@ fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
 #[test]
 fn manual_contract_is_deployed_called_and_queried() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let printed = type_in(&cluster, &marked("node/docs/contracts.md", CONTRACT, &[]));
+    let printed = type_in(&cluster, &marked("node/docs/build/contracts.md", CONTRACT, &[]));
     assert!(printed.contains("contract registry deployed in block ") && printed.contains(", in force"), "{printed}");
     assert!(printed.contains("contract registry invoked in block "), "{printed}");
     let found = printed.lines().last().expect("an answer");
@@ -127,7 +159,8 @@ fn manual_contract_is_deployed_called_and_queried() {
 #[test]
 fn manual_private_record_is_shown_disclosed_shared_and_purged() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let printed = type_in(&cluster, &marked("node/docs/private-records.md", PRIVATE, &[]));
+    let printed = type_in(&cluster, &marked("node/docs/use/private-records.md", PRIVATE, &[]));
+    assert!(cluster.directory.path().join("invoices/invoice.txt").exists());
     let record = r#"{"ISIN":"US0378331005","date":"2026-12-21","price":27.18,"volume":100}"#;
     let expected = [
         "1 committed, 0 rejected, 0 dumped",
@@ -175,27 +208,22 @@ fn manual_settlement_succeeds_and_fails_without_enough_cash() {
 }
 
 #[test]
-fn manual_token_signs_records_changes_and_proposals() {
+fn manual_token_signs_records_and_proposals() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "p256"]);
     cluster.start_all();
-    let printed = type_in(&cluster, &marked("node/docs/tokens.md", TOKEN, &[("3401", cluster.base_port)]));
+    let printed = type_in(&cluster, &marked("node/docs/use/tokens.md", TOKEN, &[("3401", cluster.base_port)]));
     let expected = [
         "signed by payer@Org01; the file has 0 endorsements",
         "the record kept in block ",
-        "user reader@Org04 enrolled in block ",
-        "endorsed by admin-Org04@Org04; the file has 1 endorsement",
-        "policy orderers: proposed to be set",
-        r#""endorsers":[{"name":"admin-Org04","organisation":"Org04"}]"#,
+        r#""endorsers":[{"name":"payer","organisation":"Org01"}]"#,
     ];
     let mut rest = printed.as_str();
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
     }
-    assert!(cluster.directory.path().join("receipt.json").exists());
-    assert!(cluster.user("admin-Org02").join("user.key").exists(), "later pages sign with it");
     let mut python = python_client(&cluster);
     python.env("SOFTHSM2_CONF", cluster.directory.path().join("softhsm2.conf")).env("PIN", "1234");
-    assert!(run(python.arg("-c").arg(blocks("node/docs/tokens.md", PYTHON, "python\n"))).starts_with("block "));
+    assert!(run(python.arg("-c").arg(blocks("node/docs/use/tokens.md", PYTHON, "python\n"))).starts_with("block "));
 }
 
 #[test]
@@ -205,7 +233,7 @@ fn manual_steps_let_a_fifth_organisation_join() {
     // The page uses `network/` and the default ports. Only the ports are different here.
     let ports = [("3401", cluster.base_port), ("3441", own), ("3442", own + 1), ("3443", own + 2)];
     let _node = Started(cluster.directory.path().join("org05/node4.pid"));
-    let printed = type_in(&cluster, &marked("node/docs/joining.md", JOINS, &ports));
+    let printed = type_in(&cluster, &marked("node/docs/govern/joining.md", JOINS, &ports));
     assert!(printed.contains("node node4@Org05 enrolled in block "), "{printed}");
     assert!(printed.contains("node node4@Org05 changed in block "), "{printed}");
     assert!(printed.contains("1 committed, 0 rejected, 0 dumped"), "{printed}");
@@ -232,15 +260,33 @@ impl Drop for Started {
     }
 }
 
-/// Finds all pages below a directory.
-fn pages(directory: &Path, found: &mut Vec<PathBuf>) {
+/// Finds the files below a directory, except what tools and earlier releases left.
+fn files(directory: &Path, found: &mut Vec<PathBuf>) {
+    let skipped = ["target", "node_modules", "dist", "corpus"];
     for entry in fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path()) {
-        if entry.is_dir() && !entry.ends_with("target") && !entry.ends_with("node_modules") {
-            pages(&entry, found);
-        } else if entry.extension().is_some_and(|extension| extension == "md") {
+        if !entry.is_dir() {
             found.push(entry);
+        } else if !directory.ends_with("released") && !skipped.iter().any(|name| entry.ends_with(name)) {
+            files(&entry, found);
         }
     }
+}
+
+/// Returns all files of text, each with its text.
+fn texts() -> Vec<(PathBuf, String)> {
+    let mut all = vec![root().join("README.md")];
+    for folder in ["protocol", "config", "actors", "node", "integration"] {
+        files(&root().join(folder), &mut all);
+    }
+    all.into_iter().filter_map(|file| fs::read_to_string(&file).ok().map(|text| (file, text))).collect()
+}
+
+/// Returns all pages, each with its text.
+fn pages() -> Vec<(PathBuf, String)> {
+    let mut pages = texts();
+    pages.retain(|(file, _)| file.extension().is_some_and(|extension| extension == "md"));
+    assert!(pages.len() > 20, "only {} pages", pages.len());
+    pages
 }
 
 /// Returns the anchor that GitHub gives to a heading.
@@ -252,13 +298,8 @@ fn anchor(heading: &str) -> String {
 
 #[test]
 fn manual_links_lead_to_existing_pages_and_headings() {
-    let mut all = vec![root().join("README.md")];
-    for folder in ["protocol", "config", "actors", "node", "integration"] {
-        pages(&root().join(folder), &mut all);
-    }
     let mut broken = Vec::new();
-    for page in &all {
-        let text = fs::read_to_string(page).expect("a page");
+    for (page, text) in pages() {
         let links = text.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
         for link in links.filter(|link| !link.contains("://")) {
             let (file, heading) = link.split_once('#').unwrap_or((link, ""));
@@ -272,5 +313,29 @@ fn manual_links_lead_to_existing_pages_and_headings() {
             }
         }
     }
-    assert!(all.len() > 20 && broken.is_empty(), "{broken:#?}");
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+#[test]
+fn manual_has_the_pages_that_messages_and_comments_name() {
+    let mut missing = Vec::new();
+    for (file, text) in texts() {
+        for rest in text.split("node/docs/").skip(1) {
+            let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && !"/._-".contains(letter));
+            let page = Path::new(rest[..end.unwrap_or(rest.len())].trim_end_matches('.'));
+            let is_page = page.extension().is_some_and(|extension| extension == "md");
+            if is_page && !root().join("node/docs").join(page).exists() {
+                missing.push(format!("{}: {}", file.display(), page.display()));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
+fn manual_pages_are_short() {
+    let written = pages().into_iter().filter(|(_, text)| !text.starts_with("<!-- Generated"));
+    let counted = written.map(|(page, text)| (page, text.split_whitespace().count()));
+    let long: Vec<_> = counted.filter(|(_, words)| *words > PAGE_WORDS).collect();
+    assert!(long.is_empty(), "more than {PAGE_WORDS} words: {long:#?}");
 }

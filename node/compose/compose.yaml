@@ -1,5 +1,5 @@
 # Four organisations, each with its node in a container that has its own keys alone, beside the network's genesis.
-# How to lay them out is in ../docs/deploy.md.
+# How to lay them out is in ../docs/operate/containers.md.
 
 x-node: &node
   image: minidlt

@@ -111,9 +111,9 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
   take("operation", "admin", () => "operation");
 
   test("are all that it shows", async () => {
-    const pages = (await readdir(manual)).filter((name) => name.endsWith(".md"));
+    const pages = (await readdir(manual, { recursive: true })).filter((name) => name.endsWith(".md"));
     const texts = await Promise.all(pages.map((name) => readFile(new URL(name, manual), "utf8")));
-    const shown = texts.flatMap((text) => [...text.matchAll(/\(pictures\/([^)]+)\)/g)].map(([, name]) => name));
+    const shown = texts.flatMap((text) => [...text.matchAll(/\(\.\.\/pictures\/([^)]+)\)/g)].map(([, name]) => name));
     assert.deepEqual([...new Set(shown)].sort(), (await readdir(output)).sort());
   });
 });

@@ -46,7 +46,7 @@ pub enum SchemaError {
     Form(String),
     #[error("'$schema' is {0:?}; schemas are of {DRAFT}")]
     Draft(String),
-    #[error("the keyword {keyword:?} at {at} is not known here; node/docs/record-types.md lists those that are")]
+    #[error("the keyword {keyword:?} at {at} is not known here; node/docs/govern/record-types.md lists those that are")]
     Keyword { keyword: String, at: String },
     #[error("the pattern {pattern:?} at {at}: {reason}")]
     Pattern { pattern: String, at: String, reason: String },

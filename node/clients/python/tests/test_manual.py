@@ -46,7 +46,7 @@ class Orders:
 
 class Manual(unittest.TestCase):
     def test_killed_program_puts_each_order_on_the_ledger_once(self):
-        page = (CLIENT.parents[1] / "docs/clients.md").read_text(encoding="utf-8")
+        page = (CLIENT.parents[1] / "docs/build/exactly-once.md").read_text(encoding="utf-8")
         program = page.split(MARK)[1].split("```")[0]
         chain = Orders()
         self.addCleanup(chain.ended.set)

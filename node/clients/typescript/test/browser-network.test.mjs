@@ -84,7 +84,7 @@ describe("a web page", { skip }, () => {
   });
 
   test("does what the manual shows", async () => {
-    const manual = await readFile(new URL("../../../docs/clients.md", import.meta.url), "utf8");
+    const manual = await readFile(new URL("../../../docs/build/browser.md", import.meta.url), "utf8");
     const example = manual.split("browser-network.test.mjs -->\n```js\n")[1].split("```")[0];
     const { nodes, genesis } = await pageUser(directory);
     const stdin = { contents: example.replace("https://localhost:3401", nodes[0]), resolveDir: import.meta.dirname };

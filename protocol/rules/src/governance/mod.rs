@@ -5,7 +5,7 @@
 //! registry after the changes before it. A change that fails then is committed as failed. Of two conflicting changes,
 //! the first one wins, because each names the `revision` of the entry that it changes.
 //!
-//! [`RULES`] lists who may author which operation; `node/docs/governance.md` shows the same table.
+//! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is generated from it.
 
 pub mod ca;
 mod change;

@@ -4,7 +4,6 @@ mod any_changes;
 pub mod blocks;
 mod cas;
 mod rules_version;
-mod table;
 mod validators;
 
 use std::{

@@ -148,7 +148,7 @@ fn schemas_that_are_refused() {
     ] {
         let error = schema(&json!({"properties": {"a": {keyword: "#"}}})).unwrap_err();
         let expected = format!(
-            "the keyword {keyword:?} at /properties/a is not known here; node/docs/record-types.md lists those that are"
+            "the keyword {keyword:?} at /properties/a is not known here; node/docs/govern/record-types.md lists those that are"
         );
         assert_eq!(error, expected);
     }

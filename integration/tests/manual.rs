@@ -54,7 +54,9 @@ fn manual_shows_the_usual_way() {
         ("operate/certificates", "node node0@Org01 given another key in block "),
     ] {
         let script = marked(&format!("node/docs/{page}.md"), USUAL, &[("3401", cluster.base_port)]);
-        let printed = type_in(&cluster, &script);
+        // A script is faster than a person: the other nodes may not have the proposal yet.
+        let at_first_node = format!("proposals sign --node https://localhost:{}", cluster.base_port);
+        let printed = type_in(&cluster, &script.replace("proposals sign", &at_first_node));
         assert!(printed.contains(expected), "{page}: {printed}");
     }
 }

@@ -1,8 +1,8 @@
 /** Takes files, and shows what each of them proves. Texts of others are only ever set as text. */
 
-import { fromBase64 } from "../src/bytes.js";
-import { adviceFor, explain } from "../src/explain.js";
-import { Verifier } from "../src/verifier.js";
+import { fromBase64 } from "../src/encoding/bytes.js";
+import { adviceFor, explain } from "../src/proofs/explanation.js";
+import { Verifier } from "../src/proofs/verifier.js";
 
 // A receipt has some kilobytes, and a recovery genesis some megabytes.
 const MAX_FILE_BYTES = 64 << 20;

@@ -1,10 +1,10 @@
 /** Client for minidlt in web pages. Node.js has all of it, too. */
 
 export type * as api from "./api.js";
-export { fromBase64, toBase64, toHex } from "./bytes.js";
-export { encodeJson } from "./cbor.js";
-export { Draft, type DraftOptions } from "./draft.js";
-export { type Member, type Signed, type Signer, messageOf, sign } from "./encoding.js";
+export { fromBase64, toBase64, toHex } from "./encoding/bytes.js";
+export { encodeJson } from "./encoding/cbor.js";
+export { Draft, type DraftOptions } from "./submissions/draft.js";
+export { type Member, type Signed, type Signer, messageOf, sign } from "./encoding/transaction.js";
 export {
   BadDraft,
   BadProof,
@@ -20,15 +20,15 @@ export {
   Unreachable,
   Untrusted,
 } from "./errors.js";
-export { type Explanation, adviceFor, explain, visible } from "./explain.js";
-export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpening } from "./hiding.js";
-export { type Identity, parseIdentity } from "./identity.js";
-export { parseJson, writeJson } from "./json.js";
-export type { Custody, Kept } from "./kept.js";
-export { type Key, type KeyKind, type SecretKey, parseKey, secretKey, withLowerS } from "./keys.js";
+export { type Explanation, adviceFor, explain, visible } from "./proofs/explanation.js";
+export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpening } from "./proofs/openings.js";
+export { type Identity, parseIdentity } from "./encoding/identity.js";
+export { parseJson, writeJson } from "./encoding/json.js";
+export type { Custody, Kept } from "./submissions/checkpoint.js";
+export { type Key, type KeyKind, type SecretKey, parseKey, secretKey, withLowerS } from "./encoding/keys.js";
 export { FUEL, Ledger } from "./ledger.js";
-export type { Block, ContractEvent, Found, Kinds, PrivateRecord, Transaction } from "./model.js";
-export type { Operation } from "./operation.js";
+export type { Block, ContractEvent, Found, Kinds, PrivateRecord, Transaction } from "./queries/model.js";
+export type { Operation } from "./encoding/operation.js";
 export type {
   BlocksOptions,
   Condition,
@@ -41,8 +41,8 @@ export type {
   SubmitOptions,
 } from "./options.js";
 export type { Attachable, User } from "./platform.js";
-export { type Attachment, type PrivateContent, rootOf } from "./private.js";
-export { Proof, networkOf, verify } from "./proofs.js";
+export { type Attachment, type PrivateContent, rootOf } from "./encoding/private-content.js";
+export { Proof, networkOf, verify } from "./proofs/proof.js";
 export * as refusals from "./refusals.js";
-export type { Committed, Outcome, Submission, WaitOptions } from "./submission.js";
-export type { Proven, ProvenEntry, ProvenFields, ProvenTransaction } from "./verifier.js";
+export type { Committed, Outcome, Submission, WaitOptions } from "./submissions/submission.js";
+export type { Proven, ProvenEntry, ProvenFields, ProvenTransaction } from "./proofs/verifier.js";

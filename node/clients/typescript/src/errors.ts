@@ -1,6 +1,6 @@
 /** What can go wrong. */
 
-import type { Submission } from "./submission.js";
+import type { Submission } from "./submissions/submission.js";
 
 /** Every error of this package. */
 export class LedgerError extends Error {

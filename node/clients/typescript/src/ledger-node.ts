@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 
 import { Ledger as AnyLedger } from "./ledger.js";
 import type { LedgerOptions } from "./options.js";
-import { type User, readUser } from "./user.js";
+import { type User, readUser } from "./user/directory.js";
 
 /**
  * A ledger, used as one of its users, with the user's certificate.

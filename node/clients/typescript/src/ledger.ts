@@ -3,18 +3,18 @@
 import { platform } from "#platform";
 
 import type * as api from "./api.js";
-import { Bulk } from "./bulk.js";
-import { fromHex, toHex } from "./bytes.js";
-import { compareNames, encode } from "./cbor.js";
-import { checkNetwork, followChain } from "./chain.js";
-import { Connection, route } from "./connection.js";
-import { Contents } from "./contents.js";
-import { Draft } from "./draft.js";
-import { type Member, type Signer, sign } from "./encoding.js";
+import { Bulk } from "./submissions/bulk.js";
+import { fromHex, toHex } from "./encoding/bytes.js";
+import { compareNames, encode } from "./encoding/cbor.js";
+import { checkNetwork, followChain } from "./queries/chain.js";
+import { Connection, route } from "./transport/connection.js";
+import { Contents } from "./queries/contents.js";
+import { Draft } from "./submissions/draft.js";
+import { type Member, type Signer, sign } from "./encoding/transaction.js";
 import { LedgerError, type Refused } from "./errors.js";
-import { find } from "./finding.js";
-import { askedJson, memberAsWritten, parseJson } from "./json.js";
-import { type Custody, type Kept, restored } from "./kept.js";
+import { find } from "./queries/search.js";
+import { askedJson, memberAsWritten, parseJson } from "./encoding/json.js";
+import { type Custody, type Kept, restored } from "./submissions/checkpoint.js";
 import {
   type Block,
   type ContractEvent,
@@ -24,8 +24,8 @@ import {
   type Transaction,
   blockOf,
   transactionOf,
-} from "./model.js";
-import type { Operation } from "./operation.js";
+} from "./queries/model.js";
+import type { Operation } from "./encoding/operation.js";
 import {
   BLOCKS_OPTIONS,
   type BlocksOptions,
@@ -42,15 +42,15 @@ import {
   type SubmitOptions,
   known,
 } from "./options.js";
-import { pause } from "./pause.js";
+import { pause } from "./support/pause.js";
 import type { Node, User } from "./platform.js";
-import { contentToSend, copyOf, rootOf } from "./private.js";
-import { textOf } from "./problems.js";
-import { Proof, disclose, networkOf } from "./proofs.js";
+import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
+import { textOf } from "./transport/problems.js";
+import { Proof, disclose, networkOf } from "./proofs/proof.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
-import { type Following, follow } from "./stream.js";
-import { type Committed, type Outcome, Submission, neverCommitted } from "./submission.js";
-import { isBytes } from "./values.js";
+import { type Following, follow } from "./queries/stream.js";
+import { type Committed, type Outcome, Submission, neverCommitted } from "./submissions/submission.js";
+import { isBytes } from "./encoding/values.js";
 
 const RECEIPT_PATIENCE_MS = 60_000;
 const RECEIPT_PAUSE_MS = 200;

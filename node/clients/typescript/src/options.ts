@@ -1,8 +1,8 @@
 /** What the methods of `Ledger` can be told. */
 
-import type { Member } from "./encoding.js";
+import type { Member } from "./encoding/transaction.js";
 import type { Attachable } from "./platform.js";
-import type { Submission } from "./submission.js";
+import type { Submission } from "./submissions/submission.js";
 
 /** The names of all options of a kind. It does not compile if one is missing. */
 type Names<Options> = Readonly<Record<keyof Options, true>>;

@@ -1,7 +1,7 @@
-import { attachmentOf } from "./attachment.js";
+import { attachmentOf } from "./encoding/attachment.js";
 import { LedgerError } from "./errors.js";
 import type { Platform } from "./platform.js";
-import { WebNode } from "./web-node.js";
+import { WebNode } from "./transport/web-node.js";
 
 export const platform: Platform = {
   connect: ({ nodes = [location.origin] }) => nodes.map((url) => new WebNode(url)),

@@ -5,12 +5,12 @@ import { readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 
-import { attachmentOf } from "./attachment.js";
+import { attachmentOf } from "./encoding/attachment.js";
 import { LedgerError } from "./errors.js";
 import type { Platform, User } from "./platform.js";
-import type { Attachment } from "./private.js";
-import { TlsNode } from "./tls-node.js";
-import type { User as CertifiedUser } from "./user.js";
+import type { Attachment } from "./encoding/private-content.js";
+import { TlsNode } from "./transport/tls-node.js";
+import type { User as CertifiedUser } from "./user/directory.js";
 
 export const platform: Platform = {
   connect(user) {

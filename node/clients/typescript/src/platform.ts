@@ -3,8 +3,8 @@
  * `platform-node.ts` or `platform-browser.ts`.
  */
 
-import type { Member } from "./encoding.js";
-import type { Attachment } from "./private.js";
+import type { Member } from "./encoding/transaction.js";
+import type { Attachment } from "./encoding/private-content.js";
 
 export interface Platform {
   /** Returns the nodes of a user. They are not connected yet. */

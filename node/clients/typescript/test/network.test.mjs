@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 
 import { Ledger, Untrusted, readUser, refusals, verify } from "minidlt";
 
-import { explain } from "../dist/explain.js";
+import { explain } from "../dist/proofs/explanation.js";
 import { authorityOf, certificateOf } from "./certificates.mjs";
 import { admin, trader } from "./scenarios.mjs";
 

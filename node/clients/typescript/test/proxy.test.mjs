@@ -11,7 +11,7 @@ import { inspect } from "node:util";
 
 import { Unreachable, Untrusted } from "minidlt";
 
-import { Tunnel } from "../dist/proxy.js";
+import { Tunnel } from "../dist/transport/proxy.js";
 import { block, closeAll, committed, node, open, status, stream, tlsOf } from "./nodes.mjs";
 
 const PASSWORD = "s3cret/@";

@@ -6,9 +6,9 @@ import { describe, test } from "node:test";
 
 import { BadProof, Proof, encodeJson, messageOf, rootOf, secretKey, sign, verify } from "minidlt";
 
-import { encode } from "../dist/cbor.js";
-import { structure } from "../dist/operation.js";
-import { contentToSend } from "../dist/private.js";
+import { encode } from "../dist/encoding/cbor.js";
+import { structure } from "../dist/encoding/operation.js";
+import { contentToSend } from "../dist/encoding/private-content.js";
 
 const vectors = JSON.parse(readFileSync(new URL("../../../../protocol/tests/vectors.json", import.meta.url), "utf8"));
 const bytes = (hex) => Uint8Array.from(Buffer.from(hex, "hex"));

@@ -1,14 +1,14 @@
 /** Transactions that others endorse before they are sent, in the form that `minidlt endorse` reads and writes. */
 
-import type * as api from "./api.js";
-import { fromBase64, fromHex, toBase64 } from "./bytes.js";
-import { encode } from "./cbor.js";
-import { type Member, type Signed, messageOf, sign } from "./encoding.js";
-import { BadDraft } from "./errors.js";
-import type { Identity } from "./identity.js";
-import type { Operation } from "./operation.js";
-import { known } from "./options.js";
-import { ask, networkOf } from "./proofs.js";
+import type * as api from "../api.js";
+import { fromBase64, fromHex, toBase64 } from "../encoding/bytes.js";
+import { encode } from "../encoding/cbor.js";
+import { type Member, type Signed, messageOf, sign } from "../encoding/transaction.js";
+import { BadDraft } from "../errors.js";
+import type { Identity } from "../encoding/identity.js";
+import type { Operation } from "../encoding/operation.js";
+import { known } from "../options.js";
+import { ask, networkOf } from "../proofs/proof.js";
 
 const DAY_MS = 86_400_000;
 

@@ -1,6 +1,6 @@
 /** The connections with a node, in Node.js. The user's certificate opens them, and the node's own one is checked. */
 
-import "./require.js";
+import "../support/require.js";
 
 import { X509Certificate } from "node:crypto";
 import { open } from "node:fs/promises";
@@ -12,9 +12,9 @@ import { Pool, buildConnector } from "undici";
 import { WebSocket } from "ws";
 
 import { isIssued, isProven } from "./authority.js";
-import { chunksOf } from "./bytes.js";
-import { CertificateExpired, LedgerError, Unanswered, Unreachable, Untrusted, lost } from "./errors.js";
-import { visible } from "./explain.js";
+import { chunksOf } from "../encoding/bytes.js";
+import { CertificateExpired, LedgerError, Unanswered, Unreachable, Untrusted, lost } from "../errors.js";
+import { visible } from "../proofs/explanation.js";
 import {
   ANSWER_TIMEOUT_MS,
   answerTimeoutOf,
@@ -23,10 +23,10 @@ import {
   MAX_ANSWER_BYTES,
   type Node,
   type Question,
-} from "./platform.js";
+} from "../platform.js";
 import { Tunnel } from "./proxy.js";
 import { framesOf } from "./tls-frames.js";
-import { type User, withCertificateOfFiles } from "./user.js";
+import { type User, withCertificateOfFiles } from "../user/directory.js";
 
 // A node lets a user wait for 128 commits at a time.
 const MAX_CONNECTIONS = 100;

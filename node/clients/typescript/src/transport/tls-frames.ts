@@ -4,8 +4,8 @@ import type { IncomingMessage } from "node:http";
 
 import { type WebSocket, createWebSocketStream } from "ws";
 
-import type { Refused } from "./errors.js";
-import { QUIET_MS } from "./platform.js";
+import type { Refused } from "../errors.js";
+import { QUIET_MS } from "../platform.js";
 import { refusalOf } from "./problems.js";
 
 const MAX_PROBLEM_BYTES = 64 << 10;

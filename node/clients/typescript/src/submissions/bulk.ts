@@ -2,18 +2,18 @@
 
 import { platform } from "#platform";
 
-import type * as api from "./api.js";
-import { concat } from "./bytes.js";
-import type { Connection } from "./connection.js";
-import { Expired, LedgerError, type Problem, Refused, Unanswered } from "./errors.js";
-import { parseJson } from "./json.js";
-import type { SubmitAllOptions } from "./options.js";
-import { pause } from "./pause.js";
-import type { Answer } from "./platform.js";
-import { refused, textOf } from "./problems.js";
-import { GatewayNotPermitted } from "./refusals.js";
-import { FirstOf } from "./signals.js";
-import { follow } from "./stream.js";
+import type * as api from "../api.js";
+import { concat } from "../encoding/bytes.js";
+import type { Connection } from "../transport/connection.js";
+import { Expired, LedgerError, type Problem, Refused, Unanswered } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import type { SubmitAllOptions } from "../options.js";
+import { pause } from "../support/pause.js";
+import type { Answer } from "../platform.js";
+import { refused, textOf } from "../transport/problems.js";
+import { GatewayNotPermitted } from "../refusals.js";
+import { FirstOf } from "../support/signals.js";
+import { follow } from "../queries/stream.js";
 import type { Committed, Outcome, Submission } from "./submission.js";
 
 // Of a user's 25,000 transactions that may wait for a block.

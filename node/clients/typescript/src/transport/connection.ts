@@ -2,13 +2,13 @@
 
 import { platform } from "#platform";
 
-import { CertificateExpired, LedgerError, Refused, Unanswered, Unreachable, Untrusted, lost } from "./errors.js";
-import { parseJson } from "./json.js";
-import { pause } from "./pause.js";
-import type { Answer, Node, Question, User } from "./platform.js";
+import { CertificateExpired, LedgerError, Refused, Unanswered, Unreachable, Untrusted, lost } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import { pause } from "../support/pause.js";
+import type { Answer, Node, Question, User } from "../platform.js";
 import { accepted, textOf } from "./problems.js";
-import { FirstOf } from "./signals.js";
-import { scalarOf } from "./values.js";
+import { FirstOf } from "../support/signals.js";
+import { scalarOf } from "../encoding/values.js";
 
 const PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5000;

@@ -1,12 +1,12 @@
 /** What a node tells of itself. */
 
-import type * as api from "./api.js";
-import { Unanswered } from "./errors.js";
-import { parseJson } from "./json.js";
-import type { Node } from "./platform.js";
+import type * as api from "../api.js";
+import { Unanswered } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import type { Node } from "../platform.js";
 import { accepted, textOf } from "./problems.js";
-import { FirstOf } from "./signals.js";
-import { Watch } from "./watch.js";
+import { FirstOf } from "../support/signals.js";
+import { Watch } from "../support/watchdog.js";
 
 // A node that takes longer is as good as gone.
 const PATIENCE_MS = 10_000;

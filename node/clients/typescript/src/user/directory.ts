@@ -1,6 +1,6 @@
 /** The directory of a user, as `minidlt init` writes it. */
 
-import "./require.js";
+import "../support/require.js";
 
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -9,9 +9,9 @@ import { join } from "node:path";
 
 import { parse } from "yaml";
 
-import type { Identity } from "./identity.js";
+import type { Identity } from "../encoding/identity.js";
 import { readKey } from "./pem.js";
-import type { User as AnyUser } from "./platform.js";
+import type { User as AnyUser } from "../platform.js";
 
 /** Where the certificate of a user is, which `minidlt renew` replaces. */
 export interface CertificateFiles {

@@ -1,6 +1,6 @@
 /** Operations, from the form in which the API shows them to the form that is signed. */
 
-import type * as api from "./api.js";
+import type * as api from "../api.js";
 import { fromBase64, fromHex } from "./bytes.js";
 import { type Structure, encodeJson } from "./cbor.js";
 import { type Identity, parseIdentity } from "./identity.js";

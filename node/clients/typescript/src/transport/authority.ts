@@ -4,13 +4,13 @@ import { X509Certificate } from "node:crypto";
 
 import { decode } from "cbor2/decoder";
 
-import type * as api from "./api.js";
-import { fromBase64 } from "./bytes.js";
-import { BadProof } from "./errors.js";
-import type { Node } from "./platform.js";
+import type * as api from "../api.js";
+import { fromBase64 } from "../encoding/bytes.js";
+import { BadProof } from "../errors.js";
+import type { Node } from "../platform.js";
 import { accepted, textOf } from "./problems.js";
-import { Proof } from "./proofs.js";
-import type { ProvenEntry } from "./verifier.js";
+import { Proof } from "../proofs/proof.js";
+import type { ProvenEntry } from "../proofs/verifier.js";
 
 /** Whether this very CA issued a certificate. Both are PEM, or DER. */
 export function isIssued(certificate: string | Buffer, ca: string): boolean {

@@ -2,7 +2,7 @@
 
 import { platform } from "#platform";
 
-import { BadProof } from "./errors.js";
+import { BadProof } from "../errors.js";
 import { type ErrorClass, type Proven, Verifier } from "./verifier.js";
 
 let verifier: Promise<Verifier> | undefined;

@@ -2,12 +2,12 @@
 
 import { platform } from "#platform";
 
-import type * as api from "./api.js";
-import type { Connection, Query } from "./connection.js";
+import type * as api from "../api.js";
+import type { Connection, Query } from "../transport/connection.js";
 import type { Contents } from "./contents.js";
-import { askedJson } from "./json.js";
+import { askedJson } from "../encoding/json.js";
 import { type Found, foundOf } from "./model.js";
-import { SEARCH, type Search, known } from "./options.js";
+import { SEARCH, type Search, known } from "../options.js";
 import { type Page, pageOf, pagesOf } from "./pages.js";
 
 const PAGE = 100;

@@ -1,9 +1,9 @@
 /** What nodes refuse. */
 
-import { type Problem, Refused, kindOf } from "./errors.js";
-import { parseJson } from "./json.js";
-import type { Answer } from "./platform.js";
-import * as refusals from "./refusals.js";
+import { type Problem, Refused, kindOf } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import type { Answer } from "../platform.js";
+import * as refusals from "../refusals.js";
 
 const CLASSES = new Map(Object.values(refusals).map((refusal) => [refusal.kind, refusal]));
 

@@ -1,9 +1,9 @@
 /** What the ledger holds, as the API tells it. */
 
-import type * as api from "./api.js";
-import type { Identity } from "./identity.js";
-import { writeNonceAsText } from "./json.js";
-import type { Attachment } from "./private.js";
+import type * as api from "../api.js";
+import type { Identity } from "../encoding/identity.js";
+import { writeNonceAsText } from "../encoding/json.js";
+import type { Attachment } from "../encoding/private-content.js";
 
 /** A transaction on the ledger, or one that waits for a block. */
 export interface Transaction {

@@ -1,7 +1,7 @@
 /** Websockets of browsers. */
 
-import { CONNECT_TIMEOUT_MS, QUIET_MS } from "./platform.js";
-import { Watch } from "./watch.js";
+import { CONNECT_TIMEOUT_MS, QUIET_MS } from "../platform.js";
+import { Watch } from "../support/watchdog.js";
 
 // Browsers take whatever comes, however slowly it is read.
 const MAX_KEPT_CHARACTERS = 16 << 20;

@@ -1,7 +1,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 
 import { chunksOf, toHex } from "./bytes.js";
-import type { Attachment } from "./private.js";
+import type { Attachment } from "./private-content.js";
 
 /** Reads the hash of a file, which need not fit into memory. */
 export async function attachmentOf(file: File): Promise<Attachment> {

@@ -1,7 +1,7 @@
 /** The connections with a node, in web pages. The browser sees to certificates. */
 
-import { chunksOf } from "./bytes.js";
-import { Unanswered, Unreachable, lost } from "./errors.js";
+import { chunksOf } from "../encoding/bytes.js";
+import { Unanswered, Unreachable, lost } from "../errors.js";
 import {
   ANSWER_TIMEOUT_MS,
   answerTimeoutOf,
@@ -10,10 +10,10 @@ import {
   MAX_ANSWER_BYTES,
   type Node,
   type Question,
-} from "./platform.js";
+} from "../platform.js";
 import { refusalOf } from "./problems.js";
 import { statusOf } from "./status.js";
-import { Watch } from "./watch.js";
+import { Watch } from "../support/watchdog.js";
 import { framesOf } from "./web-frames.js";
 
 // A node takes a file that comes at this speed, 256 KiB in 30 s. Browsers do not tell how far they are.

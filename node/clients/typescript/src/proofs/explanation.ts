@@ -3,7 +3,7 @@
 import { decode } from "cbor2/decoder";
 import { stringify } from "lossless-json";
 
-import { fromBase64, toHex } from "./bytes.js";
+import { fromBase64, toHex } from "../encoding/bytes.js";
 import type { Proven, ProvenEntry, ProvenFields, ProvenTransaction } from "./verifier.js";
 
 /** A proof in words. */

@@ -1,11 +1,11 @@
 /** Answers about many transactions. Nobody would notice what is missing, so only a node that can answer in full counts. */
 
-import type * as api from "./api.js";
-import type { Connection, Query } from "./connection.js";
-import { LedgerError } from "./errors.js";
-import { parseJson } from "./json.js";
-import { pause } from "./pause.js";
-import { textOf } from "./problems.js";
+import type * as api from "../api.js";
+import type { Connection, Query } from "../transport/connection.js";
+import { LedgerError } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import { pause } from "../support/pause.js";
+import { textOf } from "../transport/problems.js";
 
 const INDEX_PAUSE_MS = 1000;
 

@@ -1,10 +1,10 @@
 /** Fields of records that the ledger shows as salted hashes. */
 
-import { toBase64 } from "./bytes.js";
-import { encodeJson } from "./cbor.js";
-import { known } from "./options.js";
-import { ask } from "./proofs.js";
-import { jsonOf } from "./values.js";
+import { toBase64 } from "../encoding/bytes.js";
+import { encodeJson } from "../encoding/cbor.js";
+import { known } from "../options.js";
+import { ask } from "./proof.js";
+import { jsonOf } from "../encoding/values.js";
 
 const SALT_BYTES = 16;
 

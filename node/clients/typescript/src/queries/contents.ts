@@ -1,13 +1,13 @@
 /** The contents of private records that an answer lacks. */
 
-import type * as api from "./api.js";
-import { type Connection, type Request, isTransient, route } from "./connection.js";
-import { LedgerError, Unreachable } from "./errors.js";
+import type * as api from "../api.js";
+import { type Connection, type Request, isTransient, route } from "../transport/connection.js";
+import { LedgerError, Unreachable } from "../errors.js";
 import { pagesOf } from "./pages.js";
-import { pause } from "./pause.js";
-import type { User } from "./platform.js";
-import { NotFound, NotReady } from "./refusals.js";
-import type { Outcome } from "./submission.js";
+import { pause } from "../support/pause.js";
+import type { User } from "../platform.js";
+import { NotFound, NotReady } from "../refusals.js";
+import type { Outcome } from "../submissions/submission.js";
 
 const AT_ONCE = 16;
 const BEHIND_MS = 250;

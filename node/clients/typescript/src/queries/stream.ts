@@ -1,13 +1,13 @@
 /** The stream of blocks and events, continued after every break. */
 
-import { type Connection, type Query, isTransient, mayBeThisNodes, pathWith } from "./connection.js";
-import { LedgerError, Unreachable, lost } from "./errors.js";
-import { parseJson } from "./json.js";
-import { pause } from "./pause.js";
-import type { Node } from "./platform.js";
-import { FirstOf } from "./signals.js";
-import { isCutOff } from "./status.js";
-import { Watch } from "./watch.js";
+import { type Connection, type Query, isTransient, mayBeThisNodes, pathWith } from "../transport/connection.js";
+import { LedgerError, Unreachable, lost } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import { pause } from "../support/pause.js";
+import type { Node } from "../platform.js";
+import { FirstOf } from "../support/signals.js";
+import { isCutOff } from "../transport/status.js";
+import { Watch } from "../support/watchdog.js";
 
 const PAUSE_MS = 500;
 // A connection that held so long was sound, also if no frame came. But its node may be cut off from the others.

@@ -5,10 +5,10 @@
  * answer's size, in 4 bytes, and of the answer.
  */
 
-import type * as api from "./api.js";
-import { BadProof } from "./errors.js";
-import type { Identity } from "./identity.js";
-import { parseJson, writeJson, writeNonceAsText } from "./json.js";
+import type * as api from "../api.js";
+import { BadProof } from "../errors.js";
+import type { Identity } from "../encoding/identity.js";
+import { parseJson, writeJson, writeNonceAsText } from "../encoding/json.js";
 
 /** What every sound proof says. */
 interface Sound {

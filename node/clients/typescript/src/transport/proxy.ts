@@ -3,8 +3,8 @@
 import { request as httpRequest } from "node:http";
 import { BlockList, type Socket, isIP } from "node:net";
 
-import { LedgerError, Unreachable } from "./errors.js";
-import { CONNECT_TIMEOUT_MS } from "./platform.js";
+import { LedgerError, Unreachable } from "../errors.js";
+import { CONNECT_TIMEOUT_MS } from "../platform.js";
 
 const THIS_MACHINE = ["localhost", "127.0.0.0/8", "::1"];
 

@@ -1,8 +1,8 @@
 /** What a program stores of a submission, to go on with it after a restart. */
 
-import { fromBase64, toBase64 } from "./bytes.js";
-import type { Signed } from "./encoding.js";
-import type { Attachable } from "./platform.js";
+import { fromBase64, toBase64 } from "../encoding/bytes.js";
+import type { Signed } from "../encoding/transaction.js";
+import type { Attachable } from "../platform.js";
 
 /** Where a transaction may be sent, and the files that belong to it. */
 export interface Custody {

@@ -1,7 +1,7 @@
 import { createPrivateKey, sign } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 
-import { type Key, withLowerS } from "./keys.js";
+import { type Key, withLowerS } from "../encoding/keys.js";
 
 /** The kinds of keys, by the names that Node.js gives to their curves. */
 const KINDS: Readonly<Record<string, "secp256k1" | "p256">> = { secp256k1: "secp256k1", prime256v1: "p256" };

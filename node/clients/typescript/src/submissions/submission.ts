@@ -1,18 +1,18 @@
 /** Submits a signed transaction, and waits until it is committed. */
 
-import type * as api from "./api.js";
-import { type Connection, type Request, route } from "./connection.js";
-import type { Signed } from "./encoding.js";
-import { Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable } from "./errors.js";
-import { parseJson } from "./json.js";
-import { type Custody, type Kept, keptOf } from "./kept.js";
-import { pause } from "./pause.js";
-import { type KeepOptions, known } from "./options.js";
-import type { Answer, Attachable } from "./platform.js";
-import { textOf } from "./problems.js";
-import type { Proof } from "./proofs.js";
-import { AttachmentMissing, AttachmentsOnTheirWay, ExpiredTransaction, NotFound, WrongNetwork } from "./refusals.js";
-import { FirstOf } from "./signals.js";
+import type * as api from "../api.js";
+import { type Connection, type Request, route } from "../transport/connection.js";
+import type { Signed } from "../encoding/transaction.js";
+import { Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable } from "../errors.js";
+import { parseJson } from "../encoding/json.js";
+import { type Custody, type Kept, keptOf } from "./checkpoint.js";
+import { pause } from "../support/pause.js";
+import { type KeepOptions, known } from "../options.js";
+import type { Answer, Attachable } from "../platform.js";
+import { textOf } from "../transport/problems.js";
+import type { Proof } from "../proofs/proof.js";
+import { AttachmentMissing, AttachmentsOnTheirWay, ExpiredTransaction, NotFound, WrongNetwork } from "../refusals.js";
+import { FirstOf } from "../support/signals.js";
 
 // A node waits so long for a commit before it answers.
 const WAIT_MS = 20_000;

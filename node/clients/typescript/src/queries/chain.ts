@@ -1,10 +1,10 @@
 /** The stream of whole blocks, for as long as they are one chain. */
 
-import type * as api from "./api.js";
-import type { Connection } from "./connection.js";
-import { ChainReplaced } from "./errors.js";
-import type { Node } from "./platform.js";
-import { statusOf } from "./status.js";
+import type * as api from "../api.js";
+import type { Connection } from "../transport/connection.js";
+import { ChainReplaced } from "../errors.js";
+import type { Node } from "../platform.js";
+import { statusOf } from "../transport/status.js";
 import { type Following, type Told, follow } from "./stream.js";
 
 /** Throws `ChainReplaced` if a node serves another network than the user's files are for. */

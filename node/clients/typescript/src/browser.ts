@@ -3,7 +3,11 @@
 export type * as api from "./api.js";
 export { fromBase64, toBase64, toHex } from "./encoding/bytes.js";
 export { encodeJson } from "./encoding/cbor.js";
-export { Draft, type DraftOptions } from "./submissions/draft.js";
+export { type Identity, parseIdentity } from "./encoding/identity.js";
+export { parseJson, writeJson } from "./encoding/json.js";
+export { type Key, type KeyKind, type SecretKey, parseKey, secretKey, withLowerS } from "./encoding/keys.js";
+export type { Operation } from "./encoding/operation.js";
+export { type Attachment, type PrivateContent, rootOf } from "./encoding/private-content.js";
 export { type Member, type Signed, type Signer, messageOf, sign } from "./encoding/transaction.js";
 export {
   BadDraft,
@@ -20,29 +24,17 @@ export {
   Unreachable,
   Untrusted,
 } from "./errors.js";
+export { FUEL, Ledger } from "./ledger.js";
+export type { BlocksOptions, EndorseOptions, FollowOptions, LedgerOptions, SubmitOptions } from "./options.js";
+export type { Attachable, User } from "./platform.js";
 export { type Explanation, adviceFor, explain, visible } from "./proofs/explanation.js";
 export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpening } from "./proofs/openings.js";
-export { type Identity, parseIdentity } from "./encoding/identity.js";
-export { parseJson, writeJson } from "./encoding/json.js";
-export type { Custody, Kept } from "./submissions/checkpoint.js";
-export { type Key, type KeyKind, type SecretKey, parseKey, secretKey, withLowerS } from "./encoding/keys.js";
-export { FUEL, Ledger } from "./ledger.js";
-export type { Block, ContractEvent, Found, Kinds, PrivateRecord, Transaction } from "./queries/model.js";
-export type { Operation } from "./encoding/operation.js";
-export type {
-  BlocksOptions,
-  Condition,
-  EndorseOptions,
-  FollowOptions,
-  KeepOptions,
-  LedgerOptions,
-  Search,
-  SubmitAllOptions,
-  SubmitOptions,
-} from "./options.js";
-export type { Attachable, User } from "./platform.js";
-export { type Attachment, type PrivateContent, rootOf } from "./encoding/private-content.js";
 export { Proof, networkOf, verify } from "./proofs/proof.js";
-export * as refusals from "./refusals.js";
-export type { Committed, Outcome, Submission, WaitOptions } from "./submissions/submission.js";
 export type { Proven, ProvenEntry, ProvenFields, ProvenTransaction } from "./proofs/verifier.js";
+export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transaction } from "./queries/model.js";
+export type { Condition, Search } from "./queries/search.js";
+export * as refusals from "./refusals.js";
+export type { SubmitAllOptions } from "./submissions/bulk.js";
+export type { Custody, Kept } from "./submissions/checkpoint.js";
+export { Draft, type DraftOptions } from "./submissions/draft.js";
+export type { Committed, KeepOptions, Submission, WaitOptions } from "./submissions/submission.js";

@@ -1,31 +1,15 @@
 /** What can go wrong. */
 
-import type { Submission } from "./submissions/submission.js";
-
 /** Every error of this package. */
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
   declare readonly record?: unknown;
-  // Not a plain member, so that it is not printed with every error.
-  #submissions: readonly Submission[] = [];
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
     this.name = new.target.name;
-  }
-
-  /**
-   * What may still be committed: `committed()` of each sends the same bytes again, and waits.
-   *
-   * A record that is submitted anew instead may be on the ledger twice.
-   */
-  get submissions(): readonly Submission[] {
-    return this.#submissions;
-  }
-
-  /** @internal */
-  set submissions(submissions: readonly Submission[]) {
-    this.#submissions = submissions;
+    // Not a plain member, so that it is not printed with every error. `submission.ts` declares it.
+    Object.defineProperty(this, "submissions", { value: [], writable: true });
   }
 }
 

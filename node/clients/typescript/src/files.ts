@@ -3,8 +3,8 @@
 import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
-import { Draft } from "./submissions/draft.js";
 import type { Keep } from "./proofs/openings.js";
+import { Draft } from "./submissions/draft.js";
 
 /** Has openings added to a file, which only its owner can read. */
 export function keepIn(path: string): Keep {

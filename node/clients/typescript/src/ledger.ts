@@ -3,29 +3,14 @@
 import { platform } from "#platform";
 
 import type * as api from "./api.js";
-import { Bulk } from "./submissions/bulk.js";
 import { fromHex, toHex } from "./encoding/bytes.js";
 import { compareNames, encode } from "./encoding/cbor.js";
-import { checkNetwork, followChain } from "./queries/chain.js";
-import { Connection, route } from "./transport/connection.js";
-import { Contents } from "./queries/contents.js";
-import { Draft } from "./submissions/draft.js";
-import { type Member, type Signer, sign } from "./encoding/transaction.js";
-import { LedgerError, type Refused } from "./errors.js";
-import { find } from "./queries/search.js";
 import { askedJson, memberAsWritten, parseJson } from "./encoding/json.js";
-import { type Custody, type Kept, restored } from "./submissions/checkpoint.js";
-import {
-  type Block,
-  type ContractEvent,
-  type Found,
-  type Kinds,
-  type PrivateRecord,
-  type Transaction,
-  blockOf,
-  transactionOf,
-} from "./queries/model.js";
 import type { Operation } from "./encoding/operation.js";
+import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
+import { type Member, type Signer, sign } from "./encoding/transaction.js";
+import { isBytes } from "./encoding/values.js";
+import { LedgerError, type Refused } from "./errors.js";
 import {
   BLOCKS_OPTIONS,
   type BlocksOptions,
@@ -37,20 +22,34 @@ import {
   type LedgerOptions,
   SUBMIT_ALL_OPTIONS,
   SUBMIT_OPTIONS,
-  type Search,
-  type SubmitAllOptions,
   type SubmitOptions,
-  known,
 } from "./options.js";
-import { pause } from "./support/pause.js";
 import type { Node, User } from "./platform.js";
-import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
-import { textOf } from "./transport/problems.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
+import { checkNetwork, followChain } from "./queries/chain.js";
+import { Contents } from "./queries/contents.js";
+import {
+  type Block,
+  type ContractEvent,
+  type Found,
+  type Kinds,
+  type Outcome,
+  type PrivateRecord,
+  type Transaction,
+  blockOf,
+  transactionOf,
+} from "./queries/model.js";
+import { type Search, find } from "./queries/search.js";
+import { type StreamOptions, follow } from "./queries/stream.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
-import { type Following, follow } from "./queries/stream.js";
-import { type Committed, type Outcome, Submission, neverCommitted } from "./submissions/submission.js";
-import { isBytes } from "./encoding/values.js";
+import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
+import { type Custody, type Kept, readCheckpoint } from "./submissions/checkpoint.js";
+import { Draft } from "./submissions/draft.js";
+import { type Committed, Submission, neverCommitted } from "./submissions/submission.js";
+import { known } from "./support/option-names.js";
+import { pause } from "./support/pause.js";
+import { Connection, route } from "./transport/connection.js";
+import { textOf } from "./transport/problems.js";
 
 const RECEIPT_PATIENCE_MS = 60_000;
 const RECEIPT_PAUSE_MS = 200;
@@ -161,7 +160,7 @@ export class Ledger {
    * @param record what the result is to have as its `record`
    */
   resume(kept: Kept, record?: unknown): Submission {
-    const { custody, ...signed } = restored(kept);
+    const { custody, ...signed } = readCheckpoint(kept);
     return new Submission(signed, this.#connection, this.#receipts, record, custody);
   }
 
@@ -413,7 +412,7 @@ export class Ledger {
       this.#from(start),
       () => this.#network(),
       previous,
-      this.#following(signal),
+      this.#streamOptions(signal),
     );
     return map(frames, async ({ node, frame }) => {
       const lostAt = withoutLost ? frame.height : undefined;
@@ -432,8 +431,8 @@ export class Ledger {
       const network = await this.#network();
       if (network) await checkNetwork(node, network, end);
     };
-    const following = { ...this.#following(signal), check };
-    const frames = follow<EventsFrame>(this.#connection, this.#from(start), query, following);
+    const streamOptions = { ...this.#streamOptions(signal), check };
+    const frames = follow<EventsFrame>(this.#connection, this.#from(start), query, streamOptions);
     return map(frames, ({ frame: { height, events } }) => events.map((event) => ({ height, ...event })));
   }
 
@@ -442,7 +441,7 @@ export class Ledger {
     return this.user.genesis ? toHex((await this.#theSigner()).network) : undefined;
   }
 
-  #following(signal: AbortSignal | undefined): Following {
+  #streamOptions(signal: AbortSignal | undefined): StreamOptions {
     const warn = (text: string) => {
       if (this.#hasWarned) return;
       this.#hasWarned = true;

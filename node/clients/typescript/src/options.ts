@@ -2,24 +2,9 @@
 
 import type { Member } from "./encoding/transaction.js";
 import type { Attachable } from "./platform.js";
-import type { Submission } from "./submissions/submission.js";
-
-/** The names of all options of a kind. It does not compile if one is missing. */
-type Names<Options> = Readonly<Record<keyof Options, true>>;
-
-/**
- * Returns options if all of them exist. A misspelt one must not be left out: without `privateTo`, everybody gets the
- * record.
- */
-export function known<Options extends object>(options: Options, names: Names<Options>): Options {
-  const expected = Object.keys(names).join(", ");
-  if (typeof options !== "object" || Array.isArray(options)) {
-    throw new TypeError(`an object with options is expected, which may have: ${expected}`);
-  }
-  const unknown = Object.keys(options).filter((name) => !Object.hasOwn(names, name));
-  if (unknown.length > 0) throw new TypeError(`unknown option ${unknown.join(", ")}; there are: ${expected}`);
-  return options;
-}
+import type { SubmitAllOptions } from "./submissions/bulk.js";
+import type { KeepOptions } from "./submissions/submission.js";
+import type { Names } from "./support/option-names.js";
 
 export interface LedgerOptions {
   /** How long to try if no node answers. Default: a minute. */
@@ -29,16 +14,6 @@ export interface LedgerOptions {
 }
 
 export const LEDGER_OPTIONS: Names<LedgerOptions> = { patienceMs: true, lifetimeMs: true };
-
-export interface KeepOptions {
-  /**
-   * Gets what was signed before it is sent for the first time, and is waited for. If it throws, none of that is sent.
-   *
-   * Store the `kept` of each submission, and `Ledger.resume` goes on with it after your program has ended. What it did not
-   * get was never sent, and is not among the `submissions` of an error.
-   */
-  readonly beforeSending?: (submissions: readonly Submission[]) => Promise<void> | void;
-}
 
 export interface SubmitOptions extends KeepOptions {
   /** The name of the record's type. */
@@ -63,18 +38,6 @@ export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
   beforeSending: true,
 };
 
-export interface SubmitAllOptions extends KeepOptions {
-  /** The name of the records' type. */
-  readonly recordType?: string;
-  /**
-   * Gets each record that was not committed, and the reason. Only after `Unreachable` it may still be: wait for the
-   * `submissions` of the reason. Without it, no more records are taken after the first of these. The error, which has this
-   * `record`, is thrown when everything sent before is committed.
-   */
-  readonly onRefused?: (record: unknown, reason: Error) => void;
-  readonly signal?: AbortSignal;
-}
-
 export const SUBMIT_ALL_OPTIONS: Names<SubmitAllOptions> = {
   recordType: true,
   onRefused: true,
@@ -88,48 +51,6 @@ export interface EndorseOptions extends KeepOptions {
 }
 
 export const ENDORSE_OPTIONS: Names<EndorseOptions> = { endorsers: true, beforeSending: true };
-
-/** What a record must hold, such as `["price", "ge", 27]`. */
-export type Condition = readonly [
-  field: string,
-  test: "eq" | "ge" | "gt" | "le" | "lt",
-  value: string | number | bigint | boolean | null,
-];
-
-/** Which transactions to find. All must hold. */
-export interface Search {
-  /** One record of the transaction must meet all conditions. */
-  readonly where?: readonly Condition[];
-  /** Such as `trader@Org01`. */
-  readonly author?: string;
-  readonly organisation?: string;
-  /** Such as `record`, `change` or `enrol_user`. */
-  readonly operation?: string;
-  readonly recordType?: string;
-  readonly contract?: string;
-  /** The first and the last block. */
-  readonly from?: number;
-  readonly to?: number;
-  /** The earliest and the latest time of the block. */
-  readonly since?: Date;
-  readonly until?: Date;
-  /** Begin with the newest. */
-  readonly newest?: boolean;
-}
-
-export const SEARCH: Names<Search> = {
-  where: true,
-  author: true,
-  organisation: true,
-  operation: true,
-  recordType: true,
-  contract: true,
-  from: true,
-  to: true,
-  since: true,
-  until: true,
-  newest: true,
-};
 
 export interface FollowOptions {
   /** The first block. Without it, only new ones come. */

@@ -1,10 +1,8 @@
 import { attachmentOf } from "./encoding/attachment.js";
 import { LedgerError } from "./errors.js";
 import type { Platform } from "./platform.js";
-import { WebNode } from "./transport/web-node.js";
 
 export const platform: Platform = {
-  connect: ({ nodes = [location.origin] }) => nodes.map((url) => new WebNode(url)),
   attachmentOf: async (file) => {
     if (typeof file === "string") throw new TypeError(`${file}: web pages attach a File, not a path`);
     return attachmentOf(file);

@@ -6,17 +6,11 @@ import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 
 import { attachmentOf } from "./encoding/attachment.js";
-import { LedgerError } from "./errors.js";
-import type { Platform, User } from "./platform.js";
 import type { Attachment } from "./encoding/private-content.js";
-import { TlsNode } from "./transport/tls-node.js";
-import type { User as CertifiedUser } from "./user/directory.js";
+import { LedgerError } from "./errors.js";
+import type { Platform } from "./platform.js";
 
 export const platform: Platform = {
-  connect(user) {
-    if (!isCertified(user)) throw new TypeError("in Node.js, a user has a certificate: see readUser");
-    return user.nodes.map((url) => new TlsNode(url, user));
-  },
   attachmentOf: (file) => (typeof file === "string" ? attachmentAt(file) : attachmentOf(file)),
   verifierCode,
   turn: () => setImmediate(),
@@ -34,10 +28,6 @@ async function verifierCode(): Promise<Uint8Array<ArrayBuffer>> {
     const advice = "copy node_modules/minidlt/dist/verifier.wasm beside your bundle, or leave minidlt out of it";
     throw new LedgerError(`verifier.wasm cannot be read: ${(cause as Error).message}; ${advice}`, { cause });
   }
-}
-
-function isCertified(user: User): user is CertifiedUser {
-  return "certificate" in user;
 }
 
 /** Hashes several times faster than what browsers use. */

@@ -1,14 +1,13 @@
 /**
  * What differs between Node.js and web pages. The `imports` of package.json choose who provides it as `#platform`:
- * `platform-node.ts` or `platform-browser.ts`.
+ * `platform-node.ts` or `platform-browser.ts`. Likewise `#nodes`, whose `nodesOf` returns the nodes of a user before they
+ * are connected: `transport/tls-node.ts` or `transport/web-node.ts`.
  */
 
-import type { Member } from "./encoding/transaction.js";
 import type { Attachment } from "./encoding/private-content.js";
+import type { Member } from "./encoding/transaction.js";
 
 export interface Platform {
-  /** Returns the nodes of a user. They are not connected yet. */
-  connect(user: User): readonly Node[];
   /** Reads how large a file is, and its hash. */
   attachmentOf(file: Attachable): Promise<Attachment>;
   /** Returns the code of the verifier. */

@@ -7,16 +7,16 @@ import { type Identity, parseIdentity } from "./identity.js";
 import { checkDepth, isBytes, membersOf, scalarOf, unicodeOf } from "./values.js";
 
 /** An operation as one may write it: identities also as `name@organisation`, and bytes as such. */
-export type Operation = Written<api.SignedOperation>;
+export type Operation = Input<api.SignedOperation>;
 
-type Written<T> = [api.Identity] extends [T]
+type Input<T> = [api.Identity] extends [T]
   ? Exclude<T, api.Identity> | Identity | string
   : T extends string
     ? T | Uint8Array
     : T extends readonly (infer Item)[]
-      ? readonly Written<Item>[]
+      ? readonly Input<Item>[]
       : T extends object
-        ? { readonly [Name in keyof T]: Written<T[Name]> }
+        ? { readonly [Name in keyof T]: Input<T[Name]> }
         : T;
 
 type Reader = (value: unknown, path: string, depth: number) => Structure;

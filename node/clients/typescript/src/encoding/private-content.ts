@@ -4,8 +4,8 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { decode } from "cbor2/decoder";
 
 import { concat, fromHex, uint64 } from "./bytes.js";
-import { type Identity } from "./identity.js";
 import { type Structure, compareBytes, compareNames, encode, encodeJson } from "./cbor.js";
+import { type Identity } from "./identity.js";
 
 const UTF8 = new TextEncoder();
 const PRIVATE = UTF8.encode("minidlt/private/v1\0");

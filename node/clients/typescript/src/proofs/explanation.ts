@@ -33,9 +33,9 @@ export function adviceFor(reason: string): string {
   return "The file was changed, or is damaged. It proves nothing. Ask for it again.";
 }
 
-type Said = Omit<Explanation, "basis">;
+type Summary = Omit<Explanation, "basis">;
 
-function explainTransaction(proven: ProvenTransaction | ProvenFields): Said {
+function explainTransaction(proven: ProvenTransaction | ProvenFields): Summary {
   const { author, created, operation } = proven.transaction;
   const { status, reason, result } = proven.result;
   const who = `${author.name}@${author.organisation}`;
@@ -65,7 +65,7 @@ function explainTransaction(proven: ProvenTransaction | ProvenFields): Said {
   };
 }
 
-function explainEntry({ key, value, height, created }: ProvenEntry): Said {
+function explainEntry({ key, value, height, created }: ProvenEntry): Summary {
   const when = `On ${time(created)}, after block ${height}, the ledger held`;
   const limits = "What the ledger holds now: this may have changed since.";
   if (value === null) return { summary: `${when} nothing under this name.`, rows: [["Name", visible(key)]], limits };

@@ -2,9 +2,9 @@
 
 import { toBase64 } from "../encoding/bytes.js";
 import { encodeJson } from "../encoding/cbor.js";
-import { known } from "../options.js";
-import { ask } from "./proof.js";
 import { jsonOf } from "../encoding/values.js";
+import { known } from "../support/option-names.js";
+import { ask } from "./proof.js";
 
 const SALT_BYTES = 16;
 

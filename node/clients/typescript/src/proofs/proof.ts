@@ -2,6 +2,7 @@
 
 import { platform } from "#platform";
 
+import type * as api from "../api.js";
 import { BadProof } from "../errors.js";
 import { type ErrorClass, type Proven, Verifier } from "./verifier.js";
 
@@ -70,10 +71,8 @@ export class Proof {
 
   /** The block that it is about, as the proof says. Only `verify` shows that this is true. */
   get height(): number {
-    const said = JSON.parse(this.text) as Said;
+    const said = JSON.parse(this.text) as api.Receipt | api.StateProof | { readonly receipt: api.Receipt };
     // The state after a block is certified by the header of the next one.
     return "header" in said ? said.header.header.height - 1 : ("receipt" in said ? said.receipt : said).height;
   }
 }
-
-type Said = { height: number } | { receipt: { height: number } } | { header: { header: { height: number } } };

@@ -6,12 +6,12 @@
  */
 
 import type * as api from "../api.js";
-import { BadProof } from "../errors.js";
 import type { Identity } from "../encoding/identity.js";
 import { parseJson, writeJson, writeNonceAsText } from "../encoding/json.js";
+import { BadProof } from "../errors.js";
 
 /** What every sound proof says. */
-interface Sound {
+interface ProofFacts {
   /** The id of the network. */
   readonly network: string;
   /** The block of the transaction. For an entry of the ledger, it is as it was after this block. */
@@ -21,7 +21,7 @@ interface Sound {
 }
 
 /** A transaction was committed, with this result. */
-export interface ProvenTransaction extends Sound {
+export interface ProvenTransaction extends ProofFacts {
   readonly kind: "receipt";
   readonly id: string;
   readonly result: api.Result;
@@ -29,7 +29,7 @@ export interface ProvenTransaction extends Sound {
 }
 
 /** A private record has these fields. */
-export interface ProvenFields extends Sound {
+export interface ProvenFields extends ProofFacts {
   readonly kind: "disclosure";
   readonly id: string;
   readonly result: api.Result;
@@ -41,7 +41,7 @@ export interface ProvenFields extends Sound {
 }
 
 /** The ledger holds this under a name, or nothing. */
-export interface ProvenEntry extends Sound {
+export interface ProvenEntry extends ProofFacts {
   readonly kind: "state_proof";
   /** Such as `user/trader@Org01`. */
   readonly key: string;

@@ -1,11 +1,11 @@
 /** The stream of whole blocks, for as long as they are one chain. */
 
 import type * as api from "../api.js";
-import type { Connection } from "../transport/connection.js";
 import { ChainReplaced } from "../errors.js";
 import type { Node } from "../platform.js";
+import type { Connection } from "../transport/connection.js";
 import { statusOf } from "../transport/status.js";
-import { type Following, type Told, follow } from "./stream.js";
+import { type StreamOptions, type Delivery, follow } from "./stream.js";
 
 /** Throws `ChainReplaced` if a node serves another network than the user's files are for. */
 export async function checkNetwork(node: Node, network: string, signal: AbortSignal): Promise<void> {
@@ -28,8 +28,8 @@ export async function* followChain(
   start: Promise<number>,
   networkKnown: () => Promise<string | undefined>,
   previous: string | undefined,
-  following: Following,
-): AsyncGenerator<Told<api.Block>, void> {
+  streamOptions: StreamOptions,
+): AsyncGenerator<Delivery<api.Block>, void> {
   const network = await networkKnown();
   const check = (node: Node, signal: AbortSignal) => checkNetwork(node, network ?? "", signal);
   let last = previous;
@@ -41,14 +41,16 @@ export async function* followChain(
     if (!heights.every((height) => height !== null && height < next - 1)) return;
     throw new ChainReplaced(`${node.url}: block ${next - 1} had the hash ${last}, and no node has it any more`);
   };
-  const checked = { ...following, checkSilence, ...(network && { check }) };
-  for await (const told of follow<api.Block>(connection, next, {}, checked)) {
-    const { height, hash, previous } = told.frame;
+  const checked = { ...streamOptions, checkSilence, ...(network && { check }) };
+  for await (const delivery of follow<api.Block>(connection, next, {}, checked)) {
+    const { height, hash, previous } = delivery.frame;
     if (last && previous !== last) {
-      throw new ChainReplaced(`${told.node}: block ${height - 1} has the hash ${previous}, but ${last} was expected`);
+      throw new ChainReplaced(
+        `${delivery.node}: block ${height - 1} has the hash ${previous}, but ${last} was expected`,
+      );
     }
     last = hash;
     next = height + 1;
-    yield told;
+    yield delivery;
   }
 }

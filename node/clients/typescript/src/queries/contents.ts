@@ -1,19 +1,18 @@
 /** The contents of private records that an answer lacks. */
 
 import type * as api from "../api.js";
-import { type Connection, type Request, isTransient, route } from "../transport/connection.js";
 import { LedgerError, Unreachable } from "../errors.js";
-import { pagesOf } from "./pages.js";
-import { pause } from "../support/pause.js";
 import type { User } from "../platform.js";
 import { NotFound, NotReady } from "../refusals.js";
-import type { Outcome } from "../submissions/submission.js";
+import { pause } from "../support/pause.js";
+import { type Connection, type Request, isTransient, route } from "../transport/connection.js";
+import type { Outcome } from "./model.js";
+import { pagesOf } from "./pages.js";
 
 const AT_ONCE = 16;
 const BEHIND_MS = 250;
 
-/** How to complete transactions. */
-interface Completing {
+interface CompletionOptions {
   readonly signal?: AbortSignal | undefined;
   /** The block of the transactions, if these may lack what is lost. Else, this is an error. */
   readonly lostAt?: number | undefined;
@@ -47,7 +46,7 @@ export class Contents {
    *
    * Throws if no node of the organisation shows one of them in time.
    */
-  async complete(node: string, told: api.Transaction[], completing: Completing = {}): Promise<api.Transaction[]> {
+  async complete(node: string, told: api.Transaction[], options: CompletionOptions = {}): Promise<api.Transaction[]> {
     const transactions = await this.believed(node, told);
     const isPrivate = transactions.some(({ operation }) => operation.private);
     if (!isPrivate || this.#areAsTheyCome) return transactions;
@@ -57,7 +56,7 @@ export class Contents {
     const complete = [...transactions];
     const left = lacking.values();
     const fetchSome = async () => {
-      for (const [at, one] of left) complete[at] = await this.#fetch(one, completing);
+      for (const [at, one] of left) complete[at] = await this.#fetch(one, options);
     };
     await Promise.all(Array.from({ length: AT_ONCE }, fetchSome));
     return complete;
@@ -100,19 +99,19 @@ export class Contents {
     this.#nextShares = next;
   }
 
-  async #fetch(one: api.Transaction, completing: Completing): Promise<api.Transaction> {
+  async #fetch(one: api.Transaction, options: CompletionOptions): Promise<api.Transaction> {
     try {
-      return await this.#fromOwnNode(one, completing);
+      return await this.#fromOwnNode(one, options);
     } catch (error) {
       if (!mayPass(error)) throw error;
       const what = `only nodes of ${this.organisation} can show the private record of transaction ${one.id}`;
       const advice = "if the record is lost for good, read on with blocks({ withoutLost: true }), or have it purged";
-      const then = completing.lostAt === undefined ? `; ${advice}` : "";
+      const then = options.lostAt === undefined ? `; ${advice}` : "";
       throw new Unreachable(`${what}: ${error.message}${then}`, { cause: error });
     }
   }
 
-  async #fromOwnNode(one: api.Transaction, { signal, lostAt }: Completing): Promise<api.Transaction> {
+  async #fromOwnNode(one: api.Transaction, { signal, lostAt }: CompletionOptions): Promise<api.Transaction> {
     const request = { only: [this.organisation], signal };
     const end = performance.now() + this.#connection.patienceMs;
     for (;;) {

@@ -23,6 +23,9 @@ export interface Transaction {
   readonly json: api.Transaction;
 }
 
+/** What becomes of a transaction. */
+export type Outcome = api.Committed | api.Pending | api.Dumped | api.Rejected;
+
 /** A transaction that was found, and its place. */
 export interface Found {
   readonly height: number;

@@ -1,10 +1,10 @@
 /** Answers about many transactions. Nobody would notice what is missing, so only a node that can answer in full counts. */
 
 import type * as api from "../api.js";
-import type { Connection, Query } from "../transport/connection.js";
-import { LedgerError } from "../errors.js";
 import { parseJson } from "../encoding/json.js";
+import { LedgerError } from "../errors.js";
 import { pause } from "../support/pause.js";
+import type { Connection, Query } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
 
 const INDEX_PAUSE_MS = 1000;

@@ -3,14 +3,56 @@
 import { platform } from "#platform";
 
 import type * as api from "../api.js";
+import { askedJson } from "../encoding/json.js";
+import { type Names, known } from "../support/option-names.js";
 import type { Connection, Query } from "../transport/connection.js";
 import type { Contents } from "./contents.js";
-import { askedJson } from "../encoding/json.js";
 import { type Found, foundOf } from "./model.js";
-import { SEARCH, type Search, known } from "../options.js";
 import { type Page, pageOf, pagesOf } from "./pages.js";
 
 const PAGE = 100;
+
+/** What a record must hold, such as `["price", "ge", 27]`. */
+export type Condition = readonly [
+  field: string,
+  test: "eq" | "ge" | "gt" | "le" | "lt",
+  value: string | number | bigint | boolean | null,
+];
+
+/** Which transactions to find. All must hold. */
+export interface Search {
+  /** One record of the transaction must meet all conditions. */
+  readonly where?: readonly Condition[];
+  /** Such as `trader@Org01`. */
+  readonly author?: string;
+  readonly organisation?: string;
+  /** Such as `record`, `change` or `enrol_user`. */
+  readonly operation?: string;
+  readonly recordType?: string;
+  readonly contract?: string;
+  /** The first and the last block. */
+  readonly from?: number;
+  readonly to?: number;
+  /** The earliest and the latest time of the block. */
+  readonly since?: Date;
+  readonly until?: Date;
+  /** Begin with the newest. */
+  readonly newest?: boolean;
+}
+
+const SEARCH: Names<Search> = {
+  where: true,
+  author: true,
+  organisation: true,
+  operation: true,
+  recordType: true,
+  contract: true,
+  from: true,
+  to: true,
+  since: true,
+  until: true,
+  newest: true,
+};
 
 interface Question extends Query {
   readonly operation?: string;
@@ -62,7 +104,7 @@ function timeOf(date: Date | undefined, name: string): number | undefined {
 /** Whether the user's organisation holds private records that could be an answer. */
 async function mayBePrivate(connection: Connection, contents: Contents, question: Question): Promise<boolean> {
   if (question.operation !== undefined && question.operation !== "private") return false;
-  const { nodes } = await connection.json<{ readonly nodes: readonly api.Node[] }>("/v1/nodes");
+  const { nodes } = await connection.json<api.Nodes>("/v1/nodes");
   if (!nodes.some(({ organisation }) => organisation === contents.organisation)) return false;
   for await (const page of pagesOf(connection, { ...question, where: [], operation: "private" })) {
     const own = await contents.ownOf(page.transactions.map(({ transaction }) => transaction));

@@ -1,27 +1,26 @@
 /** The stream of blocks and events, continued after every break. */
 
-import { type Connection, type Query, isTransient, mayBeThisNodes, pathWith } from "../transport/connection.js";
-import { LedgerError, Unreachable, lost } from "../errors.js";
 import { parseJson } from "../encoding/json.js";
-import { pause } from "../support/pause.js";
+import { LedgerError, Unreachable, lost } from "../errors.js";
 import type { Node } from "../platform.js";
-import { FirstOf } from "../support/signals.js";
+import { pause } from "../support/pause.js";
+import { AnySignal } from "../support/signals.js";
+import { Watchdog } from "../support/watchdog.js";
+import { type Connection, type Query, isTransient, mayBeThisNodes, pathWith } from "../transport/connection.js";
 import { isCutOff } from "../transport/status.js";
-import { Watch } from "../support/watchdog.js";
 
 const PAUSE_MS = 500;
 // A connection that held so long was sound, also if no frame came. But its node may be cut off from the others.
 const SILENT_MS = 15_000;
 
 /** What a node has sent. */
-export interface Told<Frame> {
+export interface Delivery<Frame> {
   /** The address of the node. */
   readonly node: string;
   readonly frame: Frame;
 }
 
-/** How to follow. */
-export interface Following {
+export interface StreamOptions {
   readonly signal?: AbortSignal | undefined;
   /** Throws if the frames of a node are not to be read. */
   readonly check?: (node: Node, signal: AbortSignal) => Promise<void>;
@@ -36,9 +35,9 @@ export async function* follow<Frame extends { readonly height: number }>(
   connection: Connection,
   start: number | Promise<number>,
   query: Query,
-  following: Following = {},
-): AsyncGenerator<Told<Frame>, never> {
-  using end = new FirstOf(connection.closing, following.signal);
+  streamOptions: StreamOptions = {},
+): AsyncGenerator<Delivery<Frame>, never> {
+  using end = new AnySignal(connection.closing, streamOptions.signal);
   const { signal } = end;
   // Contracts have no events in most blocks.
   const hasAllBlocks = query.contract === undefined;
@@ -50,10 +49,10 @@ export async function* follow<Frame extends { readonly height: number }>(
       let failure: LedgerError;
       let begin = Infinity;
       try {
-        await following.check?.(node, signal);
+        await streamOptions.check?.(node, signal);
         begin = performance.now();
         const path = pathWith("/v1/events", { from: next, ...query });
-        for await (const text of framesOf(node, path, connection, signal, following)) {
+        for await (const text of framesOf(node, path, connection, signal, streamOptions)) {
           const frame = parseJson(text) as Frame;
           if (frame.height < next) continue;
           if (hasAllBlocks && frame.height > next) throw new Unreachable(`${node.url} left out block ${next}`);
@@ -84,10 +83,10 @@ async function* framesOf(
   path: string,
   connection: Connection,
   signal: AbortSignal,
-  { warn, checkSilence }: Following,
+  { warn, checkSilence }: StreamOptions,
 ): AsyncGenerator<string, void> {
   const leaving = new AbortController();
-  using end = new FirstOf(signal, leaving.signal);
+  using end = new AnySignal(signal, leaving.signal);
   const look = async () => {
     try {
       await checkSilence?.(node, end.signal);
@@ -95,21 +94,21 @@ async function* framesOf(
     } catch (error) {
       leaving.abort(error);
     }
-    if (!end.signal.aborted) watch.expect(SILENT_MS);
+    if (!end.signal.aborted) watchdog.expect(SILENT_MS);
   };
-  const watch = new Watch(() => void look());
+  const watchdog = new Watchdog(() => void look());
   const isLookedAt = warn !== undefined || checkSilence !== undefined || connection.nodes.length > 1;
   try {
-    if (isLookedAt) watch.expect(SILENT_MS);
+    if (isLookedAt) watchdog.expect(SILENT_MS);
     for await (const frame of node.frames(path, end.signal)) {
-      watch.stop();
+      watchdog.stop();
       yield frame;
-      if (isLookedAt) watch.expect(SILENT_MS);
+      if (isLookedAt) watchdog.expect(SILENT_MS);
     }
     end.signal.throwIfAborted();
   } finally {
     leaving.abort();
-    watch.stop();
+    watchdog.stop();
   }
 }
 
@@ -117,7 +116,7 @@ async function leaveIfCutOff(
   node: Node,
   connection: Connection,
   signal: AbortSignal,
-  warn: Following["warn"],
+  warn: StreamOptions["warn"],
 ): Promise<void> {
   if (!(await isCutOff(node, signal))) return;
   const reason = `${node.url} is connected with no other node, so it may not know the last blocks`;

@@ -4,17 +4,17 @@ import { platform } from "#platform";
 
 import type * as api from "../api.js";
 import { concat } from "../encoding/bytes.js";
-import type { Connection } from "../transport/connection.js";
-import { Expired, LedgerError, type Problem, Refused, Unanswered } from "../errors.js";
 import { parseJson } from "../encoding/json.js";
-import type { SubmitAllOptions } from "../options.js";
-import { pause } from "../support/pause.js";
+import { Expired, LedgerError, type Problem, Refused, Unanswered } from "../errors.js";
 import type { Answer } from "../platform.js";
-import { refused, textOf } from "../transport/problems.js";
-import { GatewayNotPermitted } from "../refusals.js";
-import { FirstOf } from "../support/signals.js";
+import type { Outcome } from "../queries/model.js";
 import { follow } from "../queries/stream.js";
-import type { Committed, Outcome, Submission } from "./submission.js";
+import { GatewayNotPermitted } from "../refusals.js";
+import { pause } from "../support/pause.js";
+import { AnySignal } from "../support/signals.js";
+import type { Connection } from "../transport/connection.js";
+import { refused, textOf } from "../transport/problems.js";
+import type { Committed, KeepOptions, Submission } from "./submission.js";
 
 // Of a user's 25,000 transactions that may wait for a block.
 const MAX_OPEN = 10_000;
@@ -26,14 +26,26 @@ const GATHER_MS = 20;
 const PAUSE_MS = 1000;
 const STALE_MS = 5000;
 
+export interface SubmitAllOptions extends KeepOptions {
+  /** The name of the records' type. */
+  readonly recordType?: string;
+  /**
+   * Gets each record that was not committed, and the reason. Only after `Unreachable` it may still be: wait for the
+   * `submissions` of the reason. Without it, no more records are taken after the first of these. The error, which has this
+   * `record`, is thrown when everything sent before is committed.
+   */
+  readonly onRefused?: (record: unknown, reason: Error) => void;
+  readonly signal?: AbortSignal;
+}
+
 /** What `/v1/events?view=ids` sends. */
-interface Ids {
+interface IdsFrame {
   readonly height: number;
   readonly created: number;
   readonly ids: readonly string[];
 }
 
-interface Open {
+interface PendingRecord {
   readonly submission: Submission;
   /** Which of the records it is, from 0. */
   readonly place: number;
@@ -52,8 +64,8 @@ export class Bulk {
   readonly #onRefused: SubmitAllOptions["onRefused"];
   readonly #beforeSending: SubmitAllOptions["beforeSending"];
   readonly #end = new AbortController();
-  readonly #first: FirstOf;
-  readonly #open = new Map<string, Open>();
+  readonly #first: AnySignal;
+  readonly #open = new Map<string, PendingRecord>();
   readonly #results: Committed[] = [];
   /** Settled when the caller is not about to keep anything. */
   #keeping: Promise<void> = Promise.resolve();
@@ -73,7 +85,7 @@ export class Bulk {
     this.#sign = sign;
     this.#onRefused = onRefused;
     this.#beforeSending = beforeSending;
-    this.#first = new FirstOf(signal, this.#end.signal);
+    this.#first = new AnySignal(signal, this.#end.signal);
   }
 
   /** Begins to submit at once. Returns each record when it is committed. */
@@ -174,7 +186,7 @@ export class Bulk {
   }
 
   /** Has the caller keep what is sent for the first time. If this fails, the others are sent the next time. */
-  async #isKept(fresh: readonly Open[]): Promise<boolean> {
+  async #isKept(fresh: readonly PendingRecord[]): Promise<boolean> {
     if (fresh.length === 0) return true;
     try {
       this.#keeping = Promise.resolve(this.#beforeSending?.(fresh.map(({ submission }) => submission)));
@@ -187,7 +199,7 @@ export class Bulk {
     }
   }
 
-  async #send(batch: readonly Open[]): Promise<void> {
+  async #send(batch: readonly PendingRecord[]): Promise<void> {
     const request = {
       type: "application/cbor-seq",
       body: concat(...batch.map(({ submission }) => submission.signed.item)),
@@ -214,7 +226,7 @@ export class Bulk {
   }
 
   /** Tries again what was refused, if that may help. */
-  #postpone(one: Open, reason: Refused): void {
+  #postpone(one: PendingRecord, reason: Refused): void {
     if (!one.mayBeKnown && !reason.isTransient) return this.#giveUp(one, reason);
     const now = performance.now();
     one.refusedSince ??= now;
@@ -224,7 +236,12 @@ export class Bulk {
   }
 
   async #follow(start: number): Promise<void> {
-    for await (const { frame } of follow<Ids>(this.#connection, start, { view: "ids" }, { signal: this.#signal })) {
+    for await (const { frame } of follow<IdsFrame>(
+      this.#connection,
+      start,
+      { view: "ids" },
+      { signal: this.#signal },
+    )) {
       const { height, created, ids } = frame;
       for (const id of ids) {
         const one = this.#open.get(id);
@@ -237,7 +254,7 @@ export class Bulk {
     }
   }
 
-  #settle(one: Open, outcome: Outcome): void {
+  #settle(one: PendingRecord, outcome: Outcome): void {
     try {
       const committed = one.submission.settle(outcome);
       if (committed === undefined) return;
@@ -250,7 +267,7 @@ export class Bulk {
     this.#endIfDone();
   }
 
-  #giveUp(one: Open, reason: Error): void {
+  #giveUp(one: PendingRecord, reason: Error): void {
     this.#open.delete(one.submission.id);
     this.#refuse(one.submission.record, one.place, reason);
     this.#endIfDone();
@@ -274,8 +291,8 @@ function about(record: unknown, place: number, reason: Error): Error {
 }
 
 /** Returns what became of each. Throws if another node should be asked. */
-function entriesOf(answer: Answer, batch: readonly Open[]): readonly Entry[] {
-  const { transactions } = parseJson(textOf(answer)) as { readonly transactions: readonly Entry[] };
+function entriesOf(answer: Answer, batch: readonly PendingRecord[]): readonly Entry[] {
+  const { transactions } = parseJson(textOf(answer)) as api.Submitted;
   const isSound = transactions.every((entry, at) => "problem" in entry || entry.id === batch[at]?.submission.id);
   if (!isSound || transactions.length !== batch.length) {
     throw new Unanswered(`${answer.node} answered about other transactions`);
@@ -287,7 +304,7 @@ function entriesOf(answer: Answer, batch: readonly Open[]): readonly Entry[] {
   return transactions;
 }
 
-function* batches(list: readonly Open[]): Generator<readonly Open[], void> {
+function* batches(list: readonly PendingRecord[]): Generator<readonly PendingRecord[], void> {
   let [begin, bytes] = [0, 0];
   for (const [at, { submission }] of list.entries()) {
     const size = submission.signed.item.length;

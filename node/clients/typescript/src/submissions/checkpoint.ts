@@ -20,8 +20,8 @@ export interface Kept extends Signed {
   readonly custody?: Custody;
 }
 
-/** Returns what is to be stored. `JSON.stringify` makes a text of it that `restored` reads. */
-export function keptOf({ id, expires, item }: Signed, custody: Custody | undefined): Kept {
+/** Returns what is to be stored. `JSON.stringify` makes a text of it that `readCheckpoint` reads. */
+export function checkpointOf({ id, expires, item }: Signed, custody: Custody | undefined): Kept {
   const bytes = item.subarray();
   writtenAs(bytes, () => toBase64(item));
   if (custody === undefined) return { id, expires, item: bytes };
@@ -35,7 +35,7 @@ export function keptOf({ id, expires, item }: Signed, custody: Custody | undefin
 }
 
 /** Reads what was stored, also as JSON. */
-export function restored({ id, expires, item, custody }: Kept): Kept {
+export function readCheckpoint({ id, expires, item, custody }: Kept): Kept {
   return {
     id,
     expires,

@@ -3,17 +3,17 @@
 import type * as api from "../api.js";
 import { fromBase64, fromHex, toBase64 } from "../encoding/bytes.js";
 import { encode } from "../encoding/cbor.js";
-import { type Member, type Signed, messageOf, sign } from "../encoding/transaction.js";
-import { BadDraft } from "../errors.js";
 import type { Identity } from "../encoding/identity.js";
 import type { Operation } from "../encoding/operation.js";
-import { known } from "../options.js";
+import { type Member, type Signed, messageOf, sign } from "../encoding/transaction.js";
+import { BadDraft } from "../errors.js";
 import { ask, networkOf } from "../proofs/proof.js";
+import { known } from "../support/option-names.js";
 
 const DAY_MS = 86_400_000;
 
 /** An operation as the API shows it. A module is replaced by its hash and size. */
-type Shown = Omit<api.SignedOperation, "contract"> & { readonly contract?: api.ToldContractChange };
+type DraftOperation = Omit<api.SignedOperation, "contract"> & { readonly contract?: api.ToldContractChange };
 
 /** What the verifier says of a draft. */
 interface Answer {
@@ -21,7 +21,7 @@ interface Answer {
   readonly id: string;
   readonly author: Identity;
   readonly expires: number;
-  readonly operation: Shown;
+  readonly operation: DraftOperation;
   readonly record: unknown;
   readonly endorsers: readonly Identity[];
   readonly transaction: string;
@@ -41,7 +41,7 @@ export class Draft {
   /** It is committed before this time, or never. */
   readonly expires: Date;
   /** What it does. */
-  readonly operation: Shown;
+  readonly operation: DraftOperation;
   /** The private record, if it holds one. Its `operation` has only the root and the holders. */
   readonly record: unknown;
   readonly endorsers: readonly Identity[];

@@ -1,18 +1,19 @@
 /** Submits a signed transaction, and waits until it is committed. */
 
 import type * as api from "../api.js";
-import { type Connection, type Request, route } from "../transport/connection.js";
+import { parseJson } from "../encoding/json.js";
 import type { Signed } from "../encoding/transaction.js";
 import { Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable } from "../errors.js";
-import { parseJson } from "../encoding/json.js";
-import { type Custody, type Kept, keptOf } from "./checkpoint.js";
-import { pause } from "../support/pause.js";
-import { type KeepOptions, known } from "../options.js";
 import type { Answer, Attachable } from "../platform.js";
-import { textOf } from "../transport/problems.js";
 import type { Proof } from "../proofs/proof.js";
+import type { Outcome } from "../queries/model.js";
 import { AttachmentMissing, AttachmentsOnTheirWay, ExpiredTransaction, NotFound, WrongNetwork } from "../refusals.js";
-import { FirstOf } from "../support/signals.js";
+import { known } from "../support/option-names.js";
+import { pause } from "../support/pause.js";
+import { AnySignal } from "../support/signals.js";
+import { type Connection, type Request, route } from "../transport/connection.js";
+import { textOf } from "../transport/problems.js";
+import { type Custody, type Kept, checkpointOf } from "./checkpoint.js";
 
 // A node waits so long for a commit before it answers.
 const WAIT_MS = 20_000;
@@ -27,8 +28,18 @@ const CLOCK_WINDOW_MS = 30_000;
 const MAX_UPLOADS = 5;
 const UPLOAD_PAUSE_MS = 1000;
 
-/** What becomes of a transaction. */
-export type Outcome = api.Committed | api.Pending | api.Dumped | api.Rejected;
+declare module "../errors.js" {
+  interface LedgerError {
+    /**
+     * What may still be committed: `committed()` of each sends the same bytes again, and waits.
+     *
+     * A record that is submitted anew instead may be on the ledger twice.
+     */
+    get submissions(): readonly Submission[];
+    /** @internal */
+    set submissions(submissions: readonly Submission[]);
+  }
+}
 
 /** Fetches the receipt of a transaction that was committed. */
 export type Receipts = (transaction: string) => Promise<Proof>;
@@ -54,6 +65,16 @@ export class Committed {
   receipt(): Promise<Proof> {
     return this.#receipts(this.id);
   }
+}
+
+export interface KeepOptions {
+  /**
+   * Gets what was signed before it is sent for the first time, and is waited for. If it throws, none of that is sent.
+   *
+   * Store the `kept` of each submission, and `Ledger.resume` goes on with it after your program has ended. What it did not
+   * get was never sent, and is not among the `submissions` of an error.
+   */
+  readonly beforeSending?: (submissions: readonly Submission[]) => Promise<void> | void;
 }
 
 /** How to wait. */
@@ -92,7 +113,7 @@ export class Submission {
 
   /** What `Ledger.resume` makes this submission of again. It holds what was signed, and no key. */
   get kept(): Kept {
-    return keptOf(this.signed, this.#custody);
+    return checkpointOf(this.signed, this.#custody);
   }
 
   /**
@@ -121,7 +142,7 @@ export class Submission {
     const { timeoutMs = TIMEOUT_MS, signal } = known(options, { timeoutMs: true, signal: true });
     const end = performance.now() + timeoutMs;
     const limit = AbortSignal.timeout(Math.min(Math.ceil(timeoutMs), MAX_TIMEOUT_MS));
-    using first = new FirstOf(signal, limit);
+    using first = new AnySignal(signal, limit);
     let reason: unknown;
     try {
       while (performance.now() < end) {
@@ -232,7 +253,7 @@ export class Submission {
    */
   async #isIdle({ node, height, peers, consensus, mempool }: api.Status, request: Request): Promise<boolean> {
     if (consensus.active || mempool.transactions > 0) return false;
-    const { nodes } = await this.#connection.json<{ readonly nodes: readonly api.Node[] }>("/v1/nodes", request);
+    const { nodes } = await this.#connection.json<api.Nodes>("/v1/nodes", request);
     const validators = nodes.filter(
       ({ standing = "active", roles }) => standing === "active" && roles.includes("orderer"),
     );
@@ -265,7 +286,7 @@ export class Submission {
           continue;
         }
         if (!(error instanceof AttachmentMissing)) throw error;
-        const names = (error.problem.missing ?? []) as readonly string[];
+        const { missing: names = [] } = error.problem as Partial<api.Problem>;
         const missing = [...(this.#custody?.files ?? [])].filter(([name]) => names.includes(name));
         if (missing.length === 0 || uploads === MAX_UPLOADS) throw error;
         if (uploads++ > 0) await pause(UPLOAD_PAUSE_MS, request.signal);

@@ -6,7 +6,7 @@ symbols.dispose ??= Symbol("Symbol.dispose");
 symbols.asyncDispose ??= Symbol("Symbol.asyncDispose");
 
 /** Ends with the first of some signals, until it is disposed of. */
-export class FirstOf implements Disposable {
+export class AnySignal implements Disposable {
   // AbortSignal.any would do. But in Node.js 20, each call takes memory for as long as one of the signals lives.
   readonly #end = new AbortController();
   readonly #signals: readonly AbortSignal[];

@@ -1,5 +1,5 @@
 /** Ends what takes too long. */
-export class Watch {
+export class Watchdog {
   readonly #end: () => void;
   #timer: ReturnType<typeof setTimeout> | undefined;
 

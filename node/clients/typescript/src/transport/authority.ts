@@ -8,9 +8,9 @@ import type * as api from "../api.js";
 import { fromBase64 } from "../encoding/bytes.js";
 import { BadProof } from "../errors.js";
 import type { Node } from "../platform.js";
-import { accepted, textOf } from "./problems.js";
 import { Proof } from "../proofs/proof.js";
 import type { ProvenEntry } from "../proofs/verifier.js";
+import { accepted, textOf } from "./problems.js";
 
 /** Whether this very CA issued a certificate. Both are PEM, or DER. */
 export function isIssued(certificate: string | Buffer, ca: string): boolean {

@@ -1,14 +1,14 @@
 /** Requests to the user's nodes: repeated if they are lost, and sent to another node if one fails. */
 
-import { platform } from "#platform";
+import { nodesOf } from "#nodes";
 
-import { CertificateExpired, LedgerError, Refused, Unanswered, Unreachable, Untrusted, lost } from "../errors.js";
 import { parseJson } from "../encoding/json.js";
-import { pause } from "../support/pause.js";
-import type { Answer, Node, Question, User } from "../platform.js";
-import { accepted, textOf } from "./problems.js";
-import { FirstOf } from "../support/signals.js";
 import { scalarOf } from "../encoding/values.js";
+import { CertificateExpired, LedgerError, Refused, Unanswered, Unreachable, Untrusted, lost } from "../errors.js";
+import type { Answer, Node, Question, User } from "../platform.js";
+import { pause } from "../support/pause.js";
+import { AnySignal } from "../support/signals.js";
+import { accepted, textOf } from "./problems.js";
 
 const PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5000;
@@ -38,7 +38,7 @@ export class Connection {
     /** How long to try if no node answers. */
     readonly patienceMs: number,
   ) {
-    this.#nodes = platform.connect(user);
+    this.#nodes = nodesOf(user);
     if (this.#nodes.length === 0) throw new TypeError("the user has no nodes");
   }
 
@@ -78,7 +78,7 @@ export class Connection {
     request: Request = {},
     read: (answer: Answer) => Result,
   ): Promise<Result> {
-    using end = new FirstOf(this.closing, request.signal);
+    using end = new AnySignal(this.closing, request.signal);
     const { signal } = end;
     const latest = performance.now() + (request.patienceMs ?? this.patienceMs);
     for (let longest = PAUSE_MS; ; longest = Math.min(2 * longest, LONGEST_PAUSE_MS)) {

@@ -1,7 +1,7 @@
 /** What nodes refuse. */
 
-import { type Problem, Refused, kindOf } from "../errors.js";
 import { parseJson } from "../encoding/json.js";
+import { type Problem, Refused, kindOf } from "../errors.js";
 import type { Answer } from "../platform.js";
 import * as refusals from "../refusals.js";
 

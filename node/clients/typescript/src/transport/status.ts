@@ -1,26 +1,26 @@
 /** What a node tells of itself. */
 
 import type * as api from "../api.js";
-import { Unanswered } from "../errors.js";
 import { parseJson } from "../encoding/json.js";
+import { Unanswered } from "../errors.js";
 import type { Node } from "../platform.js";
+import { AnySignal } from "../support/signals.js";
+import { Watchdog } from "../support/watchdog.js";
 import { accepted, textOf } from "./problems.js";
-import { FirstOf } from "../support/signals.js";
-import { Watch } from "../support/watchdog.js";
 
 // A node that takes longer is as good as gone.
 const PATIENCE_MS = 10_000;
 
 export async function statusOf(node: Node, signal: AbortSignal): Promise<api.Status> {
   const late = new AbortController();
-  using end = new FirstOf(signal, late.signal);
-  const watch = new Watch(() => late.abort(new Unanswered(`${node.url}: it did not tell its status in time`)));
-  watch.expect(PATIENCE_MS);
+  using end = new AnySignal(signal, late.signal);
+  const watchdog = new Watchdog(() => late.abort(new Unanswered(`${node.url}: it did not tell its status in time`)));
+  watchdog.expect(PATIENCE_MS);
   try {
     const answer = await node.ask({ method: "GET", path: "/v1/status", signal: end.signal });
     return parseJson(textOf(accepted(answer))) as api.Status;
   } finally {
-    watch.stop();
+    watchdog.stop();
   }
 }
 

@@ -11,10 +11,8 @@ import { type PeerCertificate, type SecureContext, checkServerIdentity, createSe
 import { Pool, buildConnector } from "undici";
 import { WebSocket } from "ws";
 
-import { isIssued, isProven } from "./authority.js";
 import { chunksOf } from "../encoding/bytes.js";
 import { CertificateExpired, LedgerError, Unanswered, Unreachable, Untrusted, lost } from "../errors.js";
-import { visible } from "../proofs/explanation.js";
 import {
   ANSWER_TIMEOUT_MS,
   answerTimeoutOf,
@@ -23,10 +21,13 @@ import {
   MAX_ANSWER_BYTES,
   type Node,
   type Question,
+  type User as AnyUser,
 } from "../platform.js";
+import { visible } from "../proofs/explanation.js";
+import { type User, withCertificateOfFiles } from "../user/directory.js";
+import { isIssued, isProven } from "./authority.js";
 import { Tunnel } from "./proxy.js";
 import { framesOf } from "./tls-frames.js";
-import { type User, withCertificateOfFiles } from "../user/directory.js";
 
 // A node lets a user wait for 128 commits at a time.
 const MAX_CONNECTIONS = 100;
@@ -47,7 +48,16 @@ interface Access {
   readonly pool: Pool;
 }
 
-export class TlsNode implements Node {
+export function nodesOf(user: AnyUser): readonly Node[] {
+  if (!isCertified(user)) throw new TypeError("in Node.js, a user has a certificate: see readUser");
+  return user.nodes.map((url) => new TlsNode(url, user));
+}
+
+function isCertified(user: AnyUser): user is User {
+  return "certificate" in user;
+}
+
+class TlsNode implements Node {
   /** By the certificate that it showed. Unknown before the first connection. */
   #owner: string | undefined;
   /** The last certificate that was found good. */

@@ -1,7 +1,7 @@
 /** Websockets of browsers. */
 
 import { CONNECT_TIMEOUT_MS, QUIET_MS } from "../platform.js";
-import { Watch } from "../support/watchdog.js";
+import { Watchdog } from "../support/watchdog.js";
 
 // Browsers take whatever comes, however slowly it is read.
 const MAX_KEPT_CHARACTERS = 16 << 20;
@@ -22,14 +22,14 @@ export async function* framesOf(address: URL, signal: AbortSignal): AsyncGenerat
     socket.close();
     wake();
   };
-  const watch = new Watch(close);
-  watch.expect(CONNECT_TIMEOUT_MS);
+  const watchdog = new Watchdog(close);
+  watchdog.expect(CONNECT_TIMEOUT_MS);
   socket.onopen = () => {
     isOpened = true;
-    watch.expect(QUIET_MS);
+    watchdog.expect(QUIET_MS);
   };
   socket.onmessage = ({ data }: MessageEvent<string>) => {
-    watch.expect(QUIET_MS);
+    watchdog.expect(QUIET_MS);
     if (frames.length > 0 && kept + data.length > MAX_KEPT_CHARACTERS) return close();
     frames.push(data);
     kept += data.length;
@@ -51,7 +51,7 @@ export async function* framesOf(address: URL, signal: AbortSignal): AsyncGenerat
       }
     }
   } finally {
-    watch.stop();
+    watchdog.stop();
     signal.removeEventListener("abort", close);
     socket.close();
   }

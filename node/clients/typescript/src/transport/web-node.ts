@@ -10,16 +10,21 @@ import {
   MAX_ANSWER_BYTES,
   type Node,
   type Question,
+  type User,
 } from "../platform.js";
+import { Watchdog } from "../support/watchdog.js";
 import { refusalOf } from "./problems.js";
 import { statusOf } from "./status.js";
-import { Watch } from "../support/watchdog.js";
 import { framesOf } from "./web-frames.js";
 
 // A node takes a file that comes at this speed, 256 KiB in 30 s. Browsers do not tell how far they are.
 const SLOWEST_BYTES_PER_MS = (256 << 10) / 30_000;
 
-export class WebNode implements Node {
+export function nodesOf({ nodes = [location.origin] }: User): readonly Node[] {
+  return nodes.map((url) => new WebNode(url));
+}
+
+class WebNode implements Node {
   #owner: string | undefined;
 
   constructor(readonly url: string) {
@@ -29,8 +34,8 @@ export class WebNode implements Node {
 
   async ask({ method, path, type, body, file, signal }: Question): Promise<Answer> {
     const end = new AbortController();
-    const watch = new Watch(() => end.abort(new Unanswered(`${this.url}: no answer came in time`)));
-    watch.expect(answerTimeoutOf(path) + sizeOf(file) / SLOWEST_BYTES_PER_MS);
+    const watchdog = new Watchdog(() => end.abort(new Unanswered(`${this.url}: no answer came in time`)));
+    watchdog.expect(answerTimeoutOf(path) + sizeOf(file) / SLOWEST_BYTES_PER_MS);
     try {
       const response = await fetch(new URL(path, this.url), {
         method,
@@ -45,7 +50,7 @@ export class WebNode implements Node {
         node: this.url,
         status: response.status,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
-        body: await this.#read(response, watch),
+        body: await this.#read(response, watchdog),
       };
     } catch (error) {
       signal.throwIfAborted();
@@ -57,15 +62,15 @@ export class WebNode implements Node {
         : "its api_origins must name this page, and the browser needs the user's certificate";
       throw new Unanswered(`${this.url}: ${error.message}; ${hint}`, { cause: error });
     } finally {
-      watch.stop();
+      watchdog.stop();
     }
   }
 
-  async #read(response: Response, watch: Watch): Promise<Uint8Array> {
+  async #read(response: Response, watchdog: Watchdog): Promise<Uint8Array> {
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     for await (const chunk of chunksOf(response.body ?? new Blob().stream())) {
-      watch.expect(ANSWER_TIMEOUT_MS);
+      watchdog.expect(ANSWER_TIMEOUT_MS);
       bytes += chunk.length;
       if (bytes > MAX_ANSWER_BYTES) throw new Unanswered(`${this.url}: the answer is too large`);
       chunks.push(chunk);

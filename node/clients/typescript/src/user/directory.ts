@@ -1,5 +1,6 @@
 /** The directory of a user, as `minidlt init` writes it. */
 
+import type * as api from "../api.js";
 import "../support/require.js";
 
 import { X509Certificate } from "node:crypto";
@@ -10,8 +11,8 @@ import { join } from "node:path";
 import { parse } from "yaml";
 
 import type { Identity } from "../encoding/identity.js";
-import { readKey } from "./pem.js";
 import type { User as AnyUser } from "../platform.js";
+import { readKey } from "./pem.js";
 
 /** Where the certificate of a user is, which `minidlt renew` replaces. */
 export interface CertificateFiles {
@@ -49,24 +50,14 @@ interface Settings {
   readonly tls?: { readonly certificate?: string; readonly key?: string };
 }
 
-interface Genesis {
-  readonly organisations: readonly {
-    readonly name: string;
-    readonly ca: string;
-    readonly former_ca?: string;
-    /** Only organisations that were removed before the network was recovered have one. */
-    readonly standing?: unknown;
-  }[];
-}
-
 /** Reads a user's directory, such as `network/users/trader`. */
 export async function readUser(directory: string): Promise<User> {
   const read = (path: string) => readFile(join(directory, path), "utf8");
   const { identity, nodes, tls = {}, ...settings } = texts<Settings>(await read("user.yaml"));
   const genesis = await read(settings.genesis ?? "../../genesis.yaml");
-  const active = texts<Genesis>(organisationsIn(genesis)).organisations.filter(
-    ({ standing }) => standing === undefined,
-  );
+  const { organisations } = texts<Pick<api.Genesis, "organisations">>(organisationsIn(genesis));
+  // Only organisations that were removed before the network was recovered have a standing.
+  const active = organisations.filter(({ standing }) => standing === undefined);
   const authorities = new Map(
     active.map(({ name, ca, former_ca }) => [name, former_ca === undefined ? [ca] : [ca, former_ca]]),
   );

@@ -3,21 +3,21 @@
 import type { ComponentChildren, ComponentType } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { type Path, usePath } from "./browser/router.js";
+import { type ScreenProps, usePath } from "./browser/router.js";
 import { Connection } from "./frame/connection.js";
-import { Safely } from "./frame/error-boundary.js";
-import { Guest } from "./frame/guest.js";
-import { Interrupted } from "./frame/interruption.js";
-import { Behind } from "./frame/lag.js";
+import { ErrorBoundary } from "./frame/error-boundary.js";
+import { GuestNotice } from "./frame/guest.js";
+import { InterruptionNotice } from "./frame/interruption.js";
+import { LagNotice } from "./frame/lag.js";
 import { Menu } from "./frame/menu.js";
-import { LiveContext, useFollowed } from "./ledger/feed.js";
-import { ProposalsContext, useFollowedProposals } from "./ledger/proposals.js";
+import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
+import { ProposalsContext, useProposalPolling } from "./ledger/proposals.js";
 import { type Session, SessionContext, hasRole, openSession } from "./ledger/session.js";
 import { StatusProvider } from "./ledger/status.js";
 import { Contracts } from "./screens/contracts/screen.js";
 import { Inbox } from "./screens/inbox/screen.js";
 import { YourKey } from "./screens/key/screen.js";
-import { Blocks } from "./screens/ledger/screen.js";
+import { LedgerScreen } from "./screens/ledger/screen.js";
 import { Members } from "./screens/members/screen.js";
 import { Operation } from "./screens/operation/screen.js";
 import { Overview } from "./screens/overview/screen.js";
@@ -26,13 +26,8 @@ import { RecordTypes } from "./screens/record-types/screen.js";
 import { Submit } from "./screens/submit/screen.js";
 import { Transaction } from "./screens/transaction/screen.js";
 import { SigningProvider } from "./signing/provider.js";
-import { useLoaded } from "./ui/load.js";
-import { Fetched, Notice } from "./ui/notice.js";
-
-/** What a screen is told: the parts of the address behind its name. */
-export interface ScreenProps {
-  readonly path: Path;
-}
+import { useResource } from "./ui/load.js";
+import { ResourceView, Notice } from "./ui/notice.js";
 
 interface Screen {
   readonly title: string;
@@ -46,7 +41,7 @@ interface Screen {
 
 const SCREENS: Readonly<Record<string, Screen>> = {
   overview: { title: "Overview", screen: Overview, isEarly: true },
-  ledger: { title: "Ledger", screen: Blocks },
+  ledger: { title: "Ledger", screen: LedgerScreen },
   transaction: { title: "Transaction", screen: Transaction, below: "ledger" },
   submit: { title: "Submit", screen: Submit, isFor: (session) => hasRole(session, "submitter") },
   inbox: { title: "Inbox", screen: Inbox, isFor: ({ me }) => me.roles.length > 0 },
@@ -67,15 +62,15 @@ const UNKNOWN: Screen = { title: "Overview", screen: Overview, below: "overview"
 const STATUS_PAUSE_MS = { overview: 1000, others: 5000 };
 
 export function App() {
-  const [session, again] = useLoaded(openSession, []);
+  const [session, again] = useResource(openSession, []);
   if (session.state === "ready") return <Frame session={session.value} />;
   return (
     <div class="frame">
       <Menu links={[]} title="" />
       <main>
-        <Fetched of={session} again={again}>
+        <ResourceView of={session} again={again}>
           {() => null}
-        </Fetched>
+        </ResourceView>
       </main>
     </div>
   );
@@ -83,10 +78,10 @@ export function App() {
 
 function Frame({ session }: { readonly session: Session }) {
   const [name = "", ...path] = usePath();
-  const [genesis, again] = useLoaded(session.complete, [session]);
+  const [genesis, again] = useResource(session.complete, [session]);
   const place = useRef<HTMLElement>(null);
   const [, setDrawn] = useState(0);
-  const { title, screen: Shown, below = name, isFor, isEarly } = SCREENS[name] ?? UNKNOWN;
+  const { title, screen: Component, below = name, isFor, isEarly } = SCREENS[name] ?? UNKNOWN;
   const address = [name, ...path].join("/");
   const opened = useRef(address);
   useLayoutEffect(() => {
@@ -106,10 +101,10 @@ function Frame({ session }: { readonly session: Session }) {
     .map(([name, { title }]) => ({ name, title, isCurrent: name === below }));
   return (
     <SessionContext.Provider value={session}>
-      <Following
+      <Providers
         session={session}
         redraw={() => setDrawn((times) => times + 1)}
-        statusPauseMs={STATUS_PAUSE_MS[Shown === Overview ? "overview" : "others"]}
+        statusPauseMs={STATUS_PAUSE_MS[Component === Overview ? "overview" : "others"]}
       >
         <SigningProvider>
           <button class="skip" onClick={() => place.current?.focus()}>
@@ -119,31 +114,31 @@ function Frame({ session }: { readonly session: Session }) {
             <Menu links={links} title={(SCREENS[below] ?? UNKNOWN).title} who={session.me.identity} />
             <main ref={place} tabIndex={-1} aria-label={title}>
               {/* The overview tells it itself. */}
-              {Shown !== Overview && <Connection />}
-              <Guest />
-              <Behind />
-              <Interrupted />
+              {Component !== Overview && <Connection />}
+              <GuestNotice />
+              <LagNotice />
+              <InterruptionNotice />
               {isFor?.(session) === false ? (
                 <NotForYou title={title} />
               ) : isEarly || genesis.state === "ready" ? (
-                <Safely key={name}>
-                  <Shown path={path} />
-                </Safely>
+                <ErrorBoundary key={name}>
+                  <Component path={path} />
+                </ErrorBoundary>
               ) : (
-                <Fetched of={genesis} again={again}>
+                <ResourceView of={genesis} again={again}>
                   {() => null}
-                </Fetched>
+                </ResourceView>
               )}
             </main>
           </div>
         </SigningProvider>
-      </Following>
+      </Providers>
     </SessionContext.Provider>
   );
 }
 
 /** Follows what all screens show. What is in it is drawn again only where it uses that. */
-function Following(given: {
+function Providers(given: {
   readonly session: Session;
   /** Is called when the person's roles have changed. */
   readonly redraw: () => void;
@@ -151,7 +146,7 @@ function Following(given: {
   readonly children: ComponentChildren;
 }) {
   const { session, redraw, statusPauseMs, children } = given;
-  const live = useFollowed(session);
+  const live = useBlockStream(session);
   useEffect(() => {
     if (live.changed === undefined) return;
     session.renew().then(
@@ -160,12 +155,12 @@ function Following(given: {
       () => undefined,
     );
   }, [live.changed]);
-  const proposals = useFollowedProposals();
+  const proposals = useProposalPolling();
   return (
     <StatusProvider pauseMs={statusPauseMs}>
-      <LiveContext.Provider value={live}>
+      <BlockFeedContext.Provider value={live}>
         <ProposalsContext.Provider value={proposals}>{children}</ProposalsContext.Provider>
-      </LiveContext.Provider>
+      </BlockFeedContext.Provider>
     </StatusProvider>
   );
 }

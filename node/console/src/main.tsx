@@ -4,7 +4,7 @@ import { render } from "preact";
 
 import "./app.css";
 import { App } from "./app.js";
-import { refuseDropped } from "./browser/file-drop.js";
+import { refuseFileDrops } from "./browser/file-drop.js";
 
-refuseDropped();
+refuseFileDrops();
 render(<App />, document.body);

@@ -5,7 +5,10 @@ import { test } from "node:test";
 
 import { bundled } from "./bundled.mjs";
 
-const { Writer, lineOf } = await bundled(`export { Writer, lineOf } from "./screens/ledger/export.js"`);
+const { Writer, lineOf } = await bundled(`
+  export { lineOf } from "./formats/csv.js";
+  export { Writer } from "./screens/ledger/export.js";
+`);
 
 test("no cell is a formula, whatever separates cells", () => {
   assert.equal(lineOf(["=1", "a;=1", "a\n=1", 'a;"=1', "a=1-2"]), `'=1,a;'=1,"a\n'=1","a;""'=1",a=1-2\n`);

@@ -5,13 +5,13 @@ import { test } from "node:test";
 
 import { bundled } from "./bundled.mjs";
 
-const { added, askedOf, pathOf, understand } = await bundled(`
-  export { added, askedOf, pathOf } from "./screens/ledger/query.js";
-  export { understand } from "./screens/ledger/parser.js";
+const { added, queryOf, pathOf, parseSearch } = await bundled(`
+  export { added, pathOf, queryOf } from "./screens/ledger/query.js";
+  export { parseSearch } from "./screens/ledger/parser.js";
 `);
 
-const whereOf = (text) => understand(text).asked?.where;
-const faultOf = (text) => understand(text).fault;
+const whereOf = (text) => parseSearch(text).query?.where;
+const faultOf = (text) => parseSearch(text).fault;
 
 test("conditions", () => {
   const price = (...tests) => tests.map(([test, value]) => ["price", test, value]);
@@ -36,12 +36,12 @@ test("conditions", () => {
 
 test("what cannot be searched for", () => {
   for (const text of ["price != 3", "price ≠ 3", "price <> 3"]) {
-    const { fault, instead } = understand(text);
+    const { fault, instead } = parseSearch(text);
     assert.equal(fault, "unequal", text);
     assert.deepEqual(instead, [["price", "lt", 3], ["price", "gt", 3]]); // prettier-ignore
   }
-  assert.equal(understand("qty = 1, price != 3").instead, undefined, "the other condition would be missing");
-  assert.equal(understand("active != true").instead, undefined);
+  assert.equal(parseSearch("qty = 1, price != 3").instead, undefined, "the other condition would be missing");
+  assert.equal(parseSearch("active != true").instead, undefined);
   assert.equal(faultOf("price < 3 or price > 4"), "or");
   assert.equal(faultOf("3a9f00b1c2d4"), "id");
   assert.equal(faultOf("Larkspur"), "field");
@@ -64,5 +64,5 @@ test("a new condition takes the place of one that compares the same", () => {
 
 test("an address keeps numbers and identifiers apart", () => {
   const where = [["rate", "eq", 1e-7], ["mass", "eq", 1e21], ["cusip", "eq", "12345E012"]]; // prettier-ignore
-  assert.deepEqual(askedOf(pathOf({ where })).where, where);
+  assert.deepEqual(queryOf(pathOf({ where })).where, where);
 });

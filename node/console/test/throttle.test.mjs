@@ -5,20 +5,20 @@ import { test } from "node:test";
 
 import { bundled } from "./bundled.mjs";
 
-const { Gathered } = await bundled(`export { Gathered } from "./ledger/throttle.js";`);
+const { Throttle } = await bundled(`export { Throttle } from "./ledger/throttle.js";`);
 
 test("what comes fast is given on together", async () => {
   const given = [];
-  const gathered = new Gathered(200, (items) => given.push(items));
+  const throttle = new Throttle(200, (items) => given.push(items));
   const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-  gathered.add(1);
+  throttle.add(1);
   await pause(50);
-  for (const item of [2, 3, 4]) gathered.add(item);
+  for (const item of [2, 3, 4]) throttle.add(item);
   assert.deepEqual(given, [[1]]);
   await pause(300);
   assert.deepEqual(given, [[1], [2, 3, 4]]);
-  gathered.add(5);
-  gathered.end();
+  throttle.add(5);
+  throttle.end();
   await pause(50);
   assert.equal(given.length, 2);
 });

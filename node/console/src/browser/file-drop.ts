@@ -7,7 +7,7 @@ export function hasFiles({ dataTransfer, target }: DragEvent): boolean {
 }
 
 /** Keeps the browser from showing a file in the place of the page if no screen takes it. */
-export function refuseDropped(): void {
+export function refuseFileDrops(): void {
   const refuse = (event: DragEvent) => {
     if (event.defaultPrevented || !hasFiles(event)) return;
     event.preventDefault();

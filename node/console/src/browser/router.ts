@@ -5,6 +5,11 @@ import { useLayoutEffect, useState } from "preact/hooks";
 /** The parts of the address, such as `["ledger", "3f98…"]`. */
 export type Path = readonly string[];
 
+/** What a screen is told: the parts of the address behind its name. */
+export interface ScreenProps {
+  readonly path: Path;
+}
+
 function current(): Path {
   const parts = location.hash.replace(/^#\/?/, "").split("/");
   try {

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { elsewhere } from "../ledger/other-nodes.js";
+import { otherNodesAdvice } from "../ledger/other-nodes.js";
 import { useSession } from "../ledger/session.js";
 import { isThere, useNodeStatus, refusalOf } from "../ledger/status.js";
 import { Time } from "../ui/time.js";
@@ -12,9 +12,9 @@ const TOLD_MS = 4000;
  * node is back is only for screen readers: others see this go.
  */
 export function Connection() {
-  const followed = useNodeStatus();
+  const nodeState = useNodeStatus();
   const { identity } = useSession().me;
-  const isLost = !isThere(followed);
+  const isLost = !isThere(nodeState);
   const wasLost = useRef(false);
   const [isBack, setBack] = useState(false);
   useEffect(() => {
@@ -27,10 +27,10 @@ export function Connection() {
   }, [isLost]);
   return (
     <p class={isLost ? "notice warn" : "unseen"} role="status">
-      {isLost && followed.lost && (
+      {isLost && nodeState.lost && (
         <>
-          This node has not answered since <Time ms={followed.lost.since} short />. What you see is older.{" "}
-          {refusalOf(followed) ?? elsewhere(followed.status, identity)}
+          This node has not answered since <Time ms={nodeState.lost.since} short />. What you see is older.{" "}
+          {refusalOf(nodeState) ?? otherNodesAdvice(nodeState.status, identity)}
         </>
       )}
       {!isLost && isBack && "This node answers again."}

@@ -4,7 +4,7 @@ import { useErrorBoundary } from "preact/hooks";
 import { asError } from "../ui/load.js";
 
 /** Keeps a mistake in a screen from taking the menu with it. */
-export function Safely({ children }: { readonly children: ComponentChildren }) {
+export function ErrorBoundary({ children }: { readonly children: ComponentChildren }) {
   const [error, again] = useErrorBoundary((error: unknown) => reportError(error)) as [unknown, () => void];
   if (error === undefined || error === null) return <>{children}</>;
   return (

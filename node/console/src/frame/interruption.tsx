@@ -3,13 +3,13 @@ import { useEffect } from "preact/hooks";
 import { href, usePath } from "../browser/router.js";
 import { useSession } from "../ledger/session.js";
 import { Notice } from "../ui/notice.js";
-import { useObserved } from "../ui/observable.js";
+import { useObservable } from "../ui/observable.js";
 
 /** Tells on every screen that a submission was interrupted, until the person has looked after it. */
-export function Interrupted() {
+export function InterruptionNotice() {
   const { journal } = useSession();
   const [screen] = usePath();
-  useObserved(journal);
+  useObservable(journal);
   useEffect(() => {
     // If the node does not answer, this is done the next time.
     const load = () => void journal.load().catch(() => undefined);

@@ -2,17 +2,17 @@
 
 import { useRef } from "preact/hooks";
 
-import { useLive } from "../ledger/feed.js";
+import { useBlockFeed } from "../ledger/feed.js";
 import { isThere, useNodeStatus } from "../ledger/status.js";
 import { Notice } from "../ui/notice.js";
 
 /** So long, a block may be on its way. */
 const LATE_MS = 15_000;
 
-export function Behind() {
-  const followed = useNodeStatus();
-  const { status } = followed;
-  const newest = useLive().blocks[0]?.height ?? 0;
+export function LagNotice() {
+  const nodeState = useNodeStatus();
+  const { status } = nodeState;
+  const newest = useBlockFeed().blocks[0]?.height ?? 0;
   const network = useRef<string>(undefined);
   const since = useRef<number>(undefined);
   network.current ??= status?.network.id;
@@ -20,7 +20,7 @@ export function Behind() {
   if (status && status.network.id !== network.current) {
     return <Notice tone="warn">The members carry this network on with a new genesis file. Reload this page.</Notice>;
   }
-  if (since.current === undefined || Date.now() - since.current < LATE_MS || !isThere(followed)) return null;
+  if (since.current === undefined || Date.now() - since.current < LATE_MS || !isThere(nodeState)) return null;
   return (
     <Notice tone="warn">
       New blocks do not come to this page, so its lists may be older. Reload it. If it does not open then, your

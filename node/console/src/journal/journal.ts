@@ -6,11 +6,11 @@
 import type { Ledger } from "minidlt/browser";
 
 import { heldLocks, hold } from "../browser/locks.js";
-import { Observed } from "../ui/observable.js";
-import { type Repeated, type Whose, forgetSubmitted, remember, repeatedIn } from "./duplicates.js";
-import { printsOf } from "./fingerprints.js";
+import { Observable } from "../ui/observable.js";
+import { type Duplicates, type Owner, forgetSubmitted, remember, duplicatesIn } from "./duplicates.js";
+import { fingerprintsOf } from "./fingerprints.js";
 import { Log, lockOf } from "./log.js";
-import { type Begun, placesOf, remove, written } from "./store.js";
+import { type Heading, placesOf, remove, readLogs } from "./store.js";
 
 /** What is still to be submitted. */
 export interface Rest {
@@ -19,7 +19,7 @@ export interface Rest {
   readonly before?: Log;
 }
 
-export class Journal extends Observed {
+export class Journal extends Observable {
   /** What was begun, and neither ended nor is under way in a window. The oldest comes first. */
   interrupted: readonly Log[] = [];
   #underWay: readonly Log[] = [];
@@ -42,11 +42,11 @@ export class Journal extends Observed {
 
   /** Looks for what was interrupted. Other windows may change it at any time. */
   async load(): Promise<void> {
-    const whose = await this.#whose();
+    const owner = await this.#owner();
     try {
       // Asked first: what ends meanwhile is not read any more.
       const held = await heldLocks();
-      const logs = (await written(whose)).map(({ of, parts }) => new Log(this, whose, of, parts));
+      const logs = (await readLogs(owner)).map(({ of, parts }) => new Log(this, owner, of, parts));
       const free = logs.filter(({ name }) => !held.has(name));
       this.#underWay = logs.filter(({ name }) => held.has(name));
       this.interrupted = free.filter((log) => !isDone(log));
@@ -77,10 +77,10 @@ export class Journal extends Observed {
    *
    * @param before the interrupted submission of which they are the rest
    */
-  async begin(begun: Omit<Begun, "time">, before?: Log): Promise<Log | undefined> {
+  async begin(heading: Omit<Heading, "time">, before?: Log): Promise<Log | undefined> {
     const committed = before?.committed ?? [];
-    const of = { ...begun, total: begun.total + committed.length, time: Date.now() };
-    const log = new Log(this, await this.#whose(), of, [{ at: 0, sent: new Set(), committed }]);
+    const of = { ...heading, total: heading.total + committed.length, time: Date.now() };
+    const log = new Log(this, await this.#owner(), of, [{ at: 0, sent: new Set(), committed }]);
     try {
       await log.begin(before);
     } catch (error) {
@@ -92,14 +92,14 @@ export class Journal extends Observed {
   }
 
   /** Tells how many of these records were submitted from this browser before. */
-  async repeated(records: readonly unknown[]): Promise<Repeated | undefined> {
+  async duplicates(records: readonly unknown[]): Promise<Duplicates | undefined> {
     // A browser that keeps nothing has nothing to tell.
-    return repeatedIn(await this.#whose(), records).catch(() => undefined);
+    return duplicatesIn(await this.#owner(), records).catch(() => undefined);
   }
 
   /** Remembers records that were signed without a log, because others must sign them, too. */
   async remember(records: readonly unknown[]): Promise<void> {
-    await remember(await this.#whose(), await printsOf(records)).catch(() => undefined);
+    await remember(await this.#owner(), await fingerprintsOf(records)).catch(() => undefined);
   }
 
   /** Removes all submissions of this user from this browser, but for those that a window is at. */
@@ -113,7 +113,7 @@ export class Journal extends Observed {
   }
 
   /** Asked once: a page belongs to one network. */
-  async #whose(): Promise<Whose> {
+  async #owner(): Promise<Owner> {
     this.#network ??= (await this.ledger.status()).network.id;
     return [this.#network, this.user];
   }

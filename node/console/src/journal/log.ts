@@ -1,31 +1,45 @@
 /** The records of one submission, written down before they are sent, and what became of them. */
 
-import { type Submission, parseJson, writeJson } from "minidlt/browser";
+import { type Ledger, type Submission, parseJson, writeJson } from "minidlt/browser";
 
 import { hold } from "../browser/locks.js";
-import { type Whose, remember } from "./duplicates.js";
-import { printOf, printsOf } from "./fingerprints.js";
-import type { Journal } from "./journal.js";
+import { type Owner, remember } from "./duplicates.js";
+import { fingerprintOf, fingerprintsOf } from "./fingerprints.js";
 import { without } from "./lists.js";
-import { type Begun, type Part, type Place, type Sent, remove, writeBegun, writePart, written } from "./store.js";
+import {
+  type Heading,
+  type Part,
+  type Place,
+  type SentRecord,
+  remove,
+  writeHeading,
+  writePart,
+  readLogs,
+} from "./store.js";
 
 const ELSEWHERE = "Another window has gone on with this submission. Look at it there, or reload this page.";
 const NOT_KEPT = "Not sent, because this browser could not keep it. The disk may be full.";
+
+/** What a log needs of the journal that it is in. */
+interface Journal {
+  readonly ledger: Ledger;
+  load(): Promise<void>;
+}
 
 export class Log {
   readonly #journal: Journal;
   readonly #place: Place;
   #parts: Part[];
   /** In which part a record stands that may be committed. Two records may be the same text. */
-  readonly #open = new Map<unknown, { readonly one: Sent; readonly part: Part }[]>();
+  readonly #open = new Map<unknown, { readonly one: SentRecord; readonly part: Part }[]>();
   #writing: Promise<unknown> = Promise.resolve();
   #isForgotten = false;
   #release: () => Promise<void> = () => Promise.resolve();
 
   constructor(
     journal: Journal,
-    [network, user]: Whose,
-    readonly of: Begun,
+    [network, user]: Owner,
+    readonly of: Heading,
     parts: readonly Part[],
   ) {
     this.#journal = journal;
@@ -58,7 +72,7 @@ export class Log {
     if (before) await before.#take();
     try {
       await this.#hold();
-      await writeBegun(this.#place, { of: this.of, parts: this.#parts }, before && before.#place).catch(notKept);
+      await writeHeading(this.#place, { of: this.of, parts: this.#parts }, before && before.#place).catch(notKept);
     } catch (error) {
       await this.#release();
       throw error;
@@ -92,7 +106,7 @@ export class Log {
     const sent = await Promise.all(
       submissions.map(async ({ kept, record }) => {
         const json = writeJson(record);
-        return { kept, json, print: await printOf(json) };
+        return { kept, json, print: await fingerprintOf(json) };
       }),
     );
     const part: Part = { at: this.#parts.length, sent: new Set(sent), committed: [] };
@@ -141,7 +155,7 @@ export class Log {
 
   /** Leaves out the records that it has put on the ledger. Equal ones count one by one. */
   async without(records: readonly unknown[]): Promise<readonly unknown[]> {
-    const prints = await printsOf(records);
+    const prints = await fingerprintsOf(records);
     return without(records, this.committed, (_, at) => prints[at]);
   }
 
@@ -149,7 +163,7 @@ export class Log {
   async #take(): Promise<void> {
     await this.#hold();
     try {
-      const [now] = await written(this.#place);
+      const [now] = await readLogs(this.#place);
       if (now === undefined) throw new Error(ELSEWHERE);
       this.#parts = [...now.parts];
     } catch (error) {
@@ -164,7 +178,7 @@ export class Log {
     this.#release = release;
   }
 
-  #track(record: unknown, one: Sent, part: Part): void {
+  #track(record: unknown, one: SentRecord, part: Part): void {
     const same = this.#open.get(record);
     if (same) same.push({ one, part });
     else this.#open.set(record, [{ one, part }]);

@@ -6,15 +6,25 @@
 import type { Kept } from "minidlt/browser";
 
 import { rangeOf, using } from "../browser/database.js";
-import type { Terms } from "../screens/submit/run.js";
 
 const JOURNAL = { database: "minidlt-journal", store: "parts" };
 
 /** The place of a submission: the network's id, the user, and when it was begun. */
 export type Place = readonly [network: string, user: string, time: number];
 
+/** What belongs to all records of a submission. */
+export interface Terms {
+  /** The name of the record type. */
+  readonly recordType?: string;
+  /** The organisations that get the records. Without it, all members do. */
+  readonly privateTo?: readonly string[];
+  readonly attachments?: readonly File[];
+  /** After this time, all holders destroy private records. */
+  readonly keepForMs?: number;
+}
+
 /** What a person began to submit. */
-export interface Begun {
+export interface Heading {
   readonly time: number;
   readonly total: number;
   /** The fingerprints of all its records. Older releases did not keep them. */
@@ -25,7 +35,7 @@ export interface Begun {
 }
 
 /** A record that may be on the ledger. */
-export interface Sent {
+export interface SentRecord {
   readonly kept: Kept;
   readonly json: string;
   readonly print: string;
@@ -34,20 +44,20 @@ export interface Sent {
 /** Some records, which were sent together. */
 export interface Part {
   readonly at: number;
-  readonly sent: Set<Sent>;
+  readonly sent: Set<SentRecord>;
   /** The fingerprints of those that are on the ledger. */
   readonly committed: string[];
 }
 
-export interface Written {
-  readonly of: Begun;
+export interface StoredLog {
+  readonly of: Heading;
   readonly parts: readonly Part[];
 }
 
-type Row = { readonly of: Begun } | (Part & { readonly time: number });
+type Row = { readonly of: Heading } | (Part & { readonly time: number });
 
 /** Returns the submissions at a place or below it. The oldest comes first. */
-export async function written(place: readonly (string | number)[]): Promise<readonly Written[]> {
+export async function readLogs(place: readonly (string | number)[]): Promise<readonly StoredLog[]> {
   const rows = await using(JOURNAL, "readonly", (store) => store.getAll(rangeOf(place)) as IDBRequest<Row[]>);
   return rows.flatMap((row) => {
     if (!("of" in row)) return [];
@@ -57,7 +67,7 @@ export async function written(place: readonly (string | number)[]): Promise<read
 }
 
 /** Writes down what is begun, in the place of another submission if it is the rest of that: all of it, or nothing. */
-export async function writeBegun(place: Place, { of, parts }: Written, before?: Place): Promise<void> {
+export async function writeHeading(place: Place, { of, parts }: StoredLog, before?: Place): Promise<void> {
   await using(JOURNAL, "readwrite", (store) => {
     if (before) store.delete(rangeOf(before));
     for (const part of parts) put(store, place, part);

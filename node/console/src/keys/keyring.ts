@@ -11,7 +11,7 @@ import { type Key, type KeyKind, type SecretKey, type api, parseKey, toBase64, w
 
 import { pemBlock } from "../formats/der.js";
 import { nameOf } from "../formats/words.js";
-import { Observed } from "../ui/observable.js";
+import { Observable } from "../ui/observable.js";
 import { forgetKeys, keepKey, keepMade, keptKey, madeKey } from "./store.js";
 
 /** Why a file is not taken. What it says is for the person. */
@@ -21,7 +21,7 @@ export class BadKey extends Error {}
 export const KEY_RULES = 2;
 
 /** A key that was made here, to take the place of the old one. */
-export interface MadeKey {
+export interface NewKeyPair {
   readonly publicKey: string;
   /** The text of its file, which only the person gets. It is forgotten when the page is closed. */
   readonly pem?: string;
@@ -34,11 +34,11 @@ const ALGORITHMS: Readonly<Partial<Record<KeyKind, { name: string; namedCurve?: 
   p256: { name: "ECDSA", namedCurve: "P-256" },
 };
 
-export class Keyring extends Observed implements Key {
+export class Keyring extends Observable implements Key {
   #isAtHome = false;
   #key: Key | undefined;
   #isKept = false;
-  #made: MadeKey | undefined;
+  #made: NewKeyPair | undefined;
   /** The key that the ledger has. */
   #publicKey: string | undefined;
   /** How often the ledger's entry of the user had changed when the node told of it last. */
@@ -79,7 +79,7 @@ export class Keyring extends Observed implements Key {
   }
 
   /** The key that was made here and is not in force yet. */
-  get made(): MadeKey | undefined {
+  get made(): NewKeyPair | undefined {
     return this.#made;
   }
 
@@ -141,7 +141,7 @@ export class Keyring extends Observed implements Key {
   }
 
   /** Signs with the new key from now on, because the ledger has it. */
-  async replace({ publicKey, pem }: MadeKey): Promise<void> {
+  async replace({ publicKey, pem }: NewKeyPair): Promise<void> {
     this.#publicKey = publicKey;
     this.#made = undefined;
     // What the browser keeps takes its place, if it keeps it.

@@ -5,7 +5,7 @@ import { createContext } from "preact";
 import { useContext, useLayoutEffect, useMemo, useState } from "preact/hooks";
 
 import type { Session } from "./session.js";
-import { Gathered } from "./throttle.js";
+import { Throttle } from "./throttle.js";
 
 /** How many blocks are kept. They come one by one: the last ones together could hold up the page when it opens. */
 const KEPT = 50;
@@ -15,27 +15,27 @@ const AWAY_MS = 30_000;
 /** A busy network commits more blocks a second than anybody can read. */
 const SHOWN_EVERY_MS = 400;
 
-export interface Live {
+export interface BlockFeed {
   /** The newest first. */
   readonly blocks: readonly Block[];
   /** The height of the newest block that changed members, rules or contracts. Left out until there is one. */
   readonly changed?: number | undefined;
 }
 
-export const LiveContext = createContext<Live>({ blocks: [] });
+export const BlockFeedContext = createContext<BlockFeed>({ blocks: [] });
 
-export function useLive(): Live {
-  return useContext(LiveContext);
+export function useBlockFeed(): BlockFeed {
+  return useContext(BlockFeedContext);
 }
 
 /** Follows the chain for as long as the component is there, also after an error. */
-export function useFollowed({ ledger }: Session): Live {
-  const [live, setLive] = useState<Live>({ blocks: [] });
+export function useBlockStream({ ledger }: Session): BlockFeed {
+  const [live, setLive] = useState<BlockFeed>({ blocks: [] });
   const [changed, setChanged] = useState<number>();
   // Before the screens ask for anything, so that no change comes between their answers and the first block.
   useLayoutEffect(() => {
     const end = new AbortController();
-    const gathered = new Gathered<Block>(SHOWN_EVERY_MS, (fresh) =>
+    const throttle = new Throttle<Block>(SHOWN_EVERY_MS, (fresh) =>
       setLive(({ blocks }) => ({ blocks: [...fresh.toReversed(), ...blocks].slice(0, KEPT) })),
     );
     void (async () => {
@@ -58,7 +58,7 @@ export function useFollowed({ ledger }: Session): Live {
               setChanged(block.height);
             }
             start = block.height + 1;
-            gathered.add(block);
+            throttle.add(block);
           }
         } catch {
           // The connection's state is shown elsewhere.
@@ -69,7 +69,7 @@ export function useFollowed({ ledger }: Session): Live {
     })();
     return () => {
       end.abort();
-      gathered.end();
+      throttle.end();
     };
   }, [ledger]);
   return useMemo(() => ({ ...live, changed }), [live, changed]);

@@ -10,7 +10,7 @@ for (const answer of asked.values()) answer.catch(() => undefined);
 signal.addEventListener("abort", () => asked.clear());
 
 /** Returns the answer to an early question, once. */
-export function takeEarly(path: string): Promise<Response> | undefined {
+export function takePrefetched(path: string): Promise<Response> | undefined {
   const answer = asked.get(path);
   asked.delete(path);
   return answer;

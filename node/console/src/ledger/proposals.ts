@@ -20,7 +20,7 @@ export function useProposals(): Proposals {
 }
 
 /** Follows the proposals for as long as the component is there. */
-export function useFollowedProposals(): Proposals {
+export function useProposalPolling(): Proposals {
   const [proposals, setProposals] = useState<Proposals>();
   const isSeen = useSeen();
   useEffect(() => {

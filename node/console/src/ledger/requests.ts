@@ -2,7 +2,7 @@
 
 import { type Problem, parseJson, writeJson } from "minidlt/browser";
 
-import { takeEarly } from "./prefetch.js";
+import { takePrefetched } from "./prefetch.js";
 
 /** What a node answers instead of doing it. */
 export class NodeProblem extends Error {
@@ -35,7 +35,7 @@ async function ask<Contents>(path: string, init: RequestInit): Promise<Contents>
 
 async function request(path: string, init?: RequestInit): Promise<Response> {
   try {
-    const early = takeEarly(path)?.catch(() => fetch(path, init));
+    const early = takePrefetched(path)?.catch(() => fetch(path, init));
     return await (early ?? fetch(path, init));
   } catch (error) {
     // The browser's own words for a lost connection tell nobody anything.

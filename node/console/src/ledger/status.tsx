@@ -17,7 +17,7 @@ const HIDDEN_PAUSE_MS = 30_000;
 /** Two answers tell when something happened between them if they lie no further apart. */
 const FRESH_MS = 60_000;
 
-export interface Followed {
+export interface NodeState {
   /** What the node told last. */
   readonly status?: api.Status;
   /** When it told that. All times are those of this browser, in ms since 1970. */
@@ -30,16 +30,16 @@ export interface Followed {
   readonly undecidedSince?: number;
 }
 
-const StatusContext = createContext<Followed>({ gone: new Map() });
+const StatusContext = createContext<NodeState>({ gone: new Map() });
 
-export function useNodeStatus(): Followed {
+export function useNodeStatus(): NodeState {
   return useContext(StatusContext);
 }
 
 /** Follows the status for all that is in it. */
 export function StatusProvider(given: { readonly pauseMs: number; readonly children: ComponentChildren }) {
   const { pauseMs, children } = given;
-  const [followed, setFollowed] = useState<Followed>({ gone: new Map() });
+  const [nodeState, setNodeState] = useState<NodeState>({ gone: new Map() });
   useLayoutEffect(() => {
     const end = new AbortController();
     void (async () => {
@@ -47,31 +47,34 @@ export function StatusProvider(given: { readonly pauseMs: number; readonly child
         try {
           const inTime = AbortSignal.any([end.signal, AbortSignal.timeout(PATIENCE_MS)]);
           const status = await get<api.Status>("/v1/status", inTime);
-          setFollowed((before) => withStatus(before, status, Date.now()));
+          setNodeState((before) => withStatus(before, status, Date.now()));
         } catch (error) {
           if (end.signal.aborted) return;
           const since = Date.now();
-          setFollowed((before) => ({ ...before, lost: { since: before.lost?.since ?? since, error: asError(error) } }));
+          setNodeState((before) => ({
+            ...before,
+            lost: { since: before.lost?.since ?? since, error: asError(error) },
+          }));
         }
         await pause(pauseMs, end.signal);
       }
     })();
     return () => end.abort();
   }, [pauseMs]);
-  return <StatusContext.Provider value={followed}>{children}</StatusContext.Provider>;
+  return <StatusContext.Provider value={nodeState}>{children}</StatusContext.Provider>;
 }
 
 /** Whether what the node told last still counts: it answers, or is only busy. */
-export function isThere({ lost }: Followed): boolean {
+export function isThere({ lost }: NodeState): boolean {
   return lost === undefined || (lost.error instanceof NodeProblem && Date.now() - lost.since < BUSY_MS);
 }
 
 /** Why a node that answers tells nothing more, for example because this person is suspended. */
-export function refusalOf({ lost }: Followed): string | undefined {
+export function refusalOf({ lost }: NodeState): string | undefined {
   return lost?.error instanceof NodeProblem ? `It says: ${lost.error.message}.` : undefined;
 }
 
-function withStatus(before: Followed, status: api.Status, now: number): Followed {
+function withStatus(before: NodeState, status: api.Status, now: number): NodeState {
   // After a pause, such as that of a closed laptop, this page did not see when things happened.
   const isFresh = before.at !== undefined && now - before.at < FRESH_MS;
   const connected = isFresh ? before.status?.peers.filter(({ state }) => state === "connected").map(nameOf) : undefined;

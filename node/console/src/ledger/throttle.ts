@@ -1,5 +1,5 @@
 /** Takes what comes one by one, and gives it on together: the first at once, and then at most once in `everyMs`. */
-export class Gathered<Item> {
+export class Throttle<Item> {
   #waiting: Item[] = [];
   #timer: ReturnType<typeof setTimeout> | undefined;
   #given = -Infinity;

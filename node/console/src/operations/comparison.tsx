@@ -6,27 +6,19 @@ import type { ComponentChildren } from "preact";
 import { enumerate } from "../formats/words.js";
 import { purposeOf, rulesVersion } from "../registry/policy.js";
 import { type Registry, WithRegistry, memberOf, useRegistry } from "../registry/registry.js";
-import { Table } from "../ui/table.js";
 import { TransactionLink } from "../ui/values.js";
 import { approvalNote, contractRows } from "./contracts.js";
-import { Exact } from "./exact-value.js";
+import { ExactValue } from "./exact-value.js";
 import { FieldChanges } from "./fields.js";
 import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
 import { Records } from "./records.js";
+import { type Row, RowTable } from "./rows.js";
 import { policyRow, recordTypeRows } from "./rules.js";
 
 /** What people are shown of an operation. In the place of a module stand its hash and its size. */
-type Told = Draft["operation"];
+type DraftOperation = Draft["operation"];
 
-/** A member of an entry. What stays as it is is left out. */
-export interface Row {
-  readonly what: string;
-  /** Left out where there is nothing yet. */
-  readonly now?: ComponentChildren;
-  readonly then: ComponentChildren;
-}
-
-interface Compared {
+interface Difference {
   /** What one has to know besides. */
   readonly note?: ComponentChildren;
   readonly rows: readonly Row[];
@@ -37,7 +29,7 @@ interface Compared {
 }
 
 interface ComparisonProps {
-  readonly operation: Told;
+  readonly operation: DraftOperation;
   /** Whether everybody has signed it. Then the entry may have changed by this very operation. */
   readonly isComplete?: boolean;
 }
@@ -69,24 +61,10 @@ function Rows({ operation, isComplete = false }: ComparisonProps) {
   );
 }
 
-function RowTable({ rows }: { readonly rows: readonly Row[] }) {
-  if (rows.length === 0) return null;
-  const hasNow = rows.some(({ now }) => now !== undefined);
-  return (
-    <Table
-      columns={hasNow ? ["What", "Now", "Afterwards"] : ["What", "Value"]}
-      rows={rows.map(({ what, now, then }) => ({
-        key: what,
-        cells: [<span class="quiet">{what}</span>, ...(hasNow ? [now ?? "–"] : []), then],
-      }))}
-    />
-  );
-}
-
 const NOTHING: Registry = { users: [], nodes: [], organisations: [], policies: [], recordTypes: [], contracts: [] };
 
 /** What a change set that is on the ledger. What there is now may have come later, so it says nothing of that. */
-export function Changed({ change }: { readonly change: api.Change }) {
+export function ChangeView({ change }: { readonly change: api.Change }) {
   const { note, rows } = compareChange(change, NOTHING);
   return (
     <WithRegistry>
@@ -96,7 +74,7 @@ export function Changed({ change }: { readonly change: api.Change }) {
   );
 }
 
-function compare(operation: Told, registry: Registry): Compared {
+function compare(operation: DraftOperation, registry: Registry): Difference {
   const { change, contract, invoke, custody } = operation;
   if (change) return compareChange(change, registry);
   if (contract) return compareContract(contract, registry);
@@ -106,7 +84,7 @@ function compare(operation: Told, registry: Registry): Compared {
 
 function callRows({ arguments: given = null, needs }: api.Invocation): readonly Row[] {
   return [
-    { what: "Arguments", then: given === null ? "none" : <Exact of={given} /> },
+    { what: "Arguments", then: given === null ? "none" : <ExactValue of={given} /> },
     ...(needs ? [policyRow(needs, null, "Who has to sign it besides")] : []),
   ];
 }
@@ -119,7 +97,7 @@ function custodyRows({ share, purge }: api.CustodyChange): readonly Row[] {
   ];
 }
 
-function compareChange(change: api.Change, registry: Registry): Compared {
+function compareChange(change: api.Change, registry: Registry): Difference {
   const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
   const { remove_organisation, set_policy, set_record_type } = change;
   if (enrol_user) return { rows: memberRows(enrol_user) };
@@ -155,11 +133,11 @@ function ofEntry<Change extends { revision: number }, Entry extends { revision?:
   change: Change,
   entry: Entry | undefined,
   rows: (change: Change, entry?: Entry) => readonly Row[],
-): Compared {
+): Difference {
   return { rows: rows(change, entry), revisions: [change.revision, entry?.revision ?? 0] };
 }
 
-function compareContract(change: api.ToldContractChange, { contracts }: Registry): Compared {
+function compareContract(change: api.ToldContractChange, { contracts }: Registry): Difference {
   const name = Object.values(change)[0]?.name;
   const entry = contracts.find((contract) => contract.name === name);
   const revision = (change.update ?? change.enable)?.revision;

@@ -4,7 +4,7 @@ import type { api } from "minidlt/browser";
 
 import { href, usePath } from "../browser/router.js";
 import { counted, nameOf } from "../formats/words.js";
-import type { Row } from "./comparison.js";
+import type { Row } from "./rows.js";
 import { policyRow } from "./rules.js";
 
 export function contractRows(change: api.ToldContractChange, now?: api.Contract): readonly Row[] {
@@ -46,15 +46,9 @@ function ContractLink({ name }: { readonly name: string }) {
   );
 }
 
-interface Set {
-  readonly version: string;
-  readonly module?: { readonly hash: string; readonly bytes: number };
-  readonly policy?: api.Policy;
-  readonly invokers?: api.Policy;
-  readonly migrate?: boolean;
-}
+type Version = Pick<api.ToldUpdateContract, "version" | "module" | "policy" | "invokers" | "migrate">;
 
-function setRows({ version, module, policy, invokers, migrate }: Set, now?: api.Contract): readonly Row[] {
+function setRows({ version, module, policy, invokers, migrate }: Version, now?: api.Contract): readonly Row[] {
   return [
     { what: "Version", now: now?.version, then: version },
     ...(module
@@ -68,11 +62,7 @@ function setRows({ version, module, policy, invokers, migrate }: Set, now?: api.
   ];
 }
 
-export function ModuleView({
-  of: { hash, bytes },
-}: {
-  readonly of: { readonly hash: string; readonly bytes: number };
-}) {
+export function ModuleView({ of: { hash, bytes } }: { readonly of: api.ToldModule }) {
   return (
     <>
       {counted(bytes, "byte")}, SHA-256 <span class="mono">{hash}</span>

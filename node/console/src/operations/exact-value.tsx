@@ -3,7 +3,7 @@ import { visible, writeJson } from "minidlt/browser";
 import { readJson } from "../formats/json.js";
 
 /** A value that a person is about to sign, whole. No two values look the same. */
-export function Exact({ of }: { readonly of: unknown }) {
+export function ExactValue({ of }: { readonly of: unknown }) {
   if (typeof of === "string") return <bdi class="lines">{written(of)}</bdi>;
   if (isGroup(of)) {
     return (
@@ -13,7 +13,7 @@ export function Exact({ of }: { readonly of: unknown }) {
             <bdi>{written(name)}</bdi>
           </dt>,
           <dd>
-            <Exact of={value} />
+            <ExactValue of={value} />
           </dd>,
         ])}
       </dl>
@@ -24,7 +24,7 @@ export function Exact({ of }: { readonly of: unknown }) {
       <ol class="stack">
         {(of as readonly unknown[]).map((item, at) => (
           <li key={at}>
-            <Exact of={item} />
+            <ExactValue of={item} />
           </li>
         ))}
       </ol>

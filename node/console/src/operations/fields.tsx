@@ -8,7 +8,7 @@ import { counted } from "../formats/words.js";
 import { useRecordType } from "../registry/record-type.js";
 import { FieldTable, moreText } from "../registry/schema-table.js";
 import { More } from "../ui/more.js";
-import { Fetched, Mark } from "../ui/notice.js";
+import { ResourceView, Mark } from "../ui/notice.js";
 import { Table } from "../ui/table.js";
 
 interface FieldChangesProps {
@@ -24,9 +24,9 @@ export function FieldChanges({ type, revision, then }: FieldChangesProps) {
   // Until the next block, the node tells the type as it was before. Nobody signs by that.
   const isLate = entry.state === "ready" && entry.value?.revision !== revision;
   return (
-    <Fetched of={isLate ? { state: "loading" } : entry} again={again}>
+    <ResourceView of={isLate ? { state: "loading" } : entry} again={again}>
       {(now) => now && <Changes now={now.schema} then={then} />}
-    </Fetched>
+    </ResourceView>
   );
 }
 
@@ -55,19 +55,19 @@ function rowOf({ now, then }: FieldChange) {
       <>
         {path.join(" / ") || "The whole record"} <Mark tone={tone}>{word}</Mark>
       </>,
-      <Asked of={now} beside={then} />,
-      <Asked of={then} beside={now} />,
+      <Constraints of={now} beside={then} />,
+      <Constraints of={then} beside={now} />,
     ],
   };
 }
 
-interface AskedProps {
+interface ConstraintsProps {
   readonly of: FieldRow | undefined;
   readonly beside: FieldRow | undefined;
 }
 
 /** What is asked of a field, so that one sees in what it differs. */
-function Asked({ of, beside }: AskedProps) {
+function Constraints({ of, beside }: ConstraintsProps) {
   if (of === undefined) return <>–</>;
   const { description, schema } = of;
   const text = wordsOf(of, beside);

@@ -2,8 +2,8 @@ import type { Kinds, Ledger, api } from "minidlt/browser";
 
 import { nameOf } from "../formats/words.js";
 import { useSession } from "../ledger/session.js";
-import { useLoaded } from "../ui/load.js";
-import { Fetched } from "../ui/notice.js";
+import { useResource } from "../ui/load.js";
+import { ResourceView } from "../ui/notice.js";
 import { Table } from "../ui/table.js";
 import { Time } from "../ui/time.js";
 import { Member, TransactionLink } from "../ui/values.js";
@@ -15,11 +15,11 @@ const SHOWN = 500;
 /** Who changed an entry, the last change first. It is fetched again with each revision. */
 export function History({ kind, name, revision = 0 }: HistoryProps) {
   const { ledger } = useSession();
-  const [changes, again] = useLoaded(() => load(ledger, kind, name), [kind, name, revision]);
+  const [changes, again] = useResource(() => load(ledger, kind, name), [kind, name, revision]);
   return (
     <section class="card" aria-label="History">
       <h2>History</h2>
-      <Fetched of={changes} again={again}>
+      <ResourceView of={changes} again={again}>
         {(changes) =>
           changes.length === 0 ? (
             <p class="quiet">It is as it was when the network was founded.</p>
@@ -30,7 +30,7 @@ export function History({ kind, name, revision = 0 }: HistoryProps) {
             />
           )
         }
-      </Fetched>
+      </ResourceView>
     </section>
   );
 }

@@ -6,16 +6,12 @@ import { enumerate, nameOf } from "../formats/words.js";
 import { CertificateView } from "../registry/certificate-view.js";
 import { KeyView, Roles } from "../registry/members.js";
 import { type Registry, lostMembers } from "../registry/registry.js";
-import type { Row } from "./comparison.js";
+import type { Row } from "./rows.js";
 
 /** What a user or a node has. */
-interface Members {
-  readonly roles?: readonly string[];
-  readonly gateways?: readonly Identity[];
-  readonly address?: string;
-  readonly public_key?: string;
-  readonly standing?: api.Standing;
-}
+type Members = Partial<
+  Pick<api.User & api.Node, "gateways" | "address" | "public_key" | "standing"> & { roles: readonly string[] }
+>;
 
 /** What is set of a user or a node, beside its entry if it has one. */
 export function memberRows(set: Members, now?: Members): readonly Row[] {

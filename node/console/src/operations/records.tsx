@@ -5,7 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 
 import { Pager } from "../ui/pager.js";
 import { Json } from "../ui/values.js";
-import { Exact } from "./exact-value.js";
+import { ExactValue } from "./exact-value.js";
 import "./records.css";
 
 /** How many are drawn at once. */
@@ -33,14 +33,14 @@ export function Records({ of: records, columns: order }: RecordsProps) {
         {isJson ? (
           <Json value={records.length === 1 ? shown[0] : shown} />
         ) : records.length === 1 ? (
-          <Exact of={shown[0]} />
+          <ExactValue of={shown[0]} />
         ) : columns ? (
           <Table columns={columns} records={shown as readonly Fields[]} first={first} />
         ) : (
           <ol class="stack" start={first + 1}>
             {shown.map((record, at) => (
               <li key={at}>
-                <Exact of={record} />
+                <ExactValue of={record} />
               </li>
             ))}
           </ol>
@@ -82,7 +82,7 @@ function Table({ columns, records, first }: TableProps) {
           <tr key={at}>
             <td class="quiet">{(first + at + 1).toLocaleString()}</td>
             {columns.map((name) => (
-              <td key={name}>{Object.hasOwn(record, name) && <Exact of={record[name]} />}</td>
+              <td key={name}>{Object.hasOwn(record, name) && <ExactValue of={record[name]} />}</td>
             ))}
           </tr>
         ))}

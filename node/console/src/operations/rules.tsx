@@ -4,7 +4,7 @@ import { type api, writeJson } from "minidlt/browser";
 
 import { PolicyTree } from "../registry/policy-tree.js";
 import { SchemaTable } from "../registry/schema-table.js";
-import type { Row } from "./comparison.js";
+import type { Row } from "./rows.js";
 
 export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): Row {
   return {

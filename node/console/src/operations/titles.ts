@@ -31,9 +31,7 @@ export function kindsOf(operation: api.SignedOperation): readonly string[] {
 }
 
 /** A change of a contract, with its module or with what stands in its place. */
-type ContractChange = {
-  readonly [Kind in keyof api.ContractChange]: { readonly name: string; readonly version?: string };
-};
+type ContractChange = api.ContractChange | api.ToldContractChange;
 
 export type Operation = Omit<api.SignedOperation, "contract"> & { readonly contract?: ContractChange };
 

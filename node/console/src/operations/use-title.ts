@@ -1,5 +1,5 @@
 import { useSession } from "../ledger/session.js";
-import { useLoaded } from "../ui/load.js";
+import { useResource } from "../ui/load.js";
 import { type Operation, titleOf } from "./titles.js";
 
 /** Tells what an operation does that is not on the ledger yet, and of a record type also what is new. */
@@ -8,7 +8,7 @@ export function useTitle(operation: Operation | undefined): string | undefined {
   const { name, revision } = operation?.change?.set_record_type ?? {};
   const isChange = name !== undefined && revision !== undefined;
   const load = async () => (isChange ? (await ledger.entry("record-types", name)).value : undefined);
-  const [entry] = useLoaded(load, [name, revision]);
+  const [entry] = useResource(load, [name, revision]);
   // Somebody else may have changed it since.
   const before = entry.state === "ready" && entry.value?.revision === revision ? entry.value : undefined;
   return operation && titleOf(operation, before);

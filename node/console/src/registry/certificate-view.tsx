@@ -1,13 +1,13 @@
 import { readCertificate } from "../formats/certificate.js";
-import { useLoaded } from "../ui/load.js";
-import { Fetched } from "../ui/notice.js";
+import { useResource } from "../ui/load.js";
+import { ResourceView } from "../ui/notice.js";
 import { Time } from "../ui/time.js";
 
 /** Whose certificate it is, until when it is good, and by what people recognise it. */
 export function CertificateView({ pem }: { readonly pem: string }) {
-  const [certificate] = useLoaded(() => readCertificate(pem), [pem]);
+  const [certificate] = useResource(() => readCertificate(pem), [pem]);
   return (
-    <Fetched of={certificate}>
+    <ResourceView of={certificate}>
       {({ subject, expires, fingerprint }) => (
         <>
           {subject}, until <Time ms={expires} />
@@ -16,6 +16,6 @@ export function CertificateView({ pem }: { readonly pem: string }) {
           </div>
         </>
       )}
-    </Fetched>
+    </ResourceView>
   );
 }

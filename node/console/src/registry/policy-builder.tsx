@@ -54,7 +54,7 @@ export function PolicyBuilder({ label, use, value, set }: BuilderProps) {
 }
 
 /** What is the same for all parts. */
-interface Given {
+interface Context {
   readonly use: PolicyUse;
   readonly organisations: readonly string[];
   readonly signers: Signers;
@@ -67,7 +67,7 @@ interface PartProps {
   readonly set: (policy: api.Policy) => void;
   readonly remove?: (() => void) | undefined;
   readonly level: number;
-  readonly given: Given;
+  readonly given: Context;
 }
 
 type Kind = "organisation" | "majority" | "organisation_in" | "all" | "any" | "at_least";
@@ -207,7 +207,7 @@ function withChosen<Name extends string>(names: readonly Name[], chosen: Name): 
 }
 
 /** People decide about the network. Only records and contracts can be left to nodes. */
-function rolesFor({ use }: Given, isHeld: (role: api.SignerRole) => boolean): readonly api.SignerRole[] {
+function rolesFor({ use }: Context, isHeld: (role: api.SignerRole) => boolean): readonly api.SignerRole[] {
   return [...USERS, ...(["network", "callers"].includes(use) ? [] : (["peer"] as const))].filter(isHeld);
 }
 
@@ -218,7 +218,7 @@ function grouped(kind: Kind, parts: readonly api.Policy[], atLeast = 1): api.Pol
 }
 
 /** Makes it another kind of policy, and keeps what fits. */
-function converted(value: api.Policy, kind: Kind, { organisations: [organisation = ""] }: Given): api.Policy {
+function converted(value: api.Policy, kind: Kind, { organisations: [organisation = ""] }: Context): api.Policy {
   const parts = partsOf(value);
   const role = value.majority ?? value.role ?? "admin";
   if (kind === "majority") return { majority: "admin" };
@@ -229,7 +229,7 @@ function converted(value: api.Policy, kind: Kind, { organisations: [organisation
 }
 
 /** A further part: an admin of an organisation that is not named yet, as long as there is one. */
-function another(parts: readonly api.Policy[], { organisations }: Given): api.Policy {
+function another(parts: readonly api.Policy[], { organisations }: Context): api.Policy {
   const named = new Set(parts.map(({ organisation }) => organisation));
   const organisation = organisations.find((name) => !named.has(name)) ?? organisations[0] ?? "";
   return { organisation, role: "admin" };

@@ -3,14 +3,14 @@
 import { refusals } from "minidlt/browser";
 import { useRef } from "preact/hooks";
 
-import { useLive } from "../ledger/feed.js";
+import { useBlockFeed } from "../ledger/feed.js";
 import { useSession } from "../ledger/session.js";
-import { useLoaded } from "../ui/load.js";
+import { useResource } from "../ui/load.js";
 
 /** The type with its schema. Nodes tell it one block after the list, as soon as they can prove it. */
 export function useRecordType(name: string, revision: number | undefined) {
   const { ledger } = useSession();
-  const { blocks } = useLive();
+  const { blocks } = useBlockFeed();
   const found = useRef<number | undefined>(undefined);
   const load = async () => {
     try {
@@ -22,5 +22,5 @@ export function useRecordType(name: string, revision: number | undefined) {
       throw error;
     }
   };
-  return useLoaded(load, [name, revision, found.current === revision ? 0 : blocks[0]?.height]);
+  return useResource(load, [name, revision, found.current === revision ? 0 : blocks[0]?.height]);
 }

@@ -5,10 +5,10 @@ import { type ComponentChildren, createContext } from "preact";
 import { useContext, useRef } from "preact/hooks";
 
 import { counted } from "../formats/words.js";
-import { useLive } from "../ledger/feed.js";
+import { useBlockFeed } from "../ledger/feed.js";
 import { useSession } from "../ledger/session.js";
-import { useLoaded } from "../ui/load.js";
-import { Fetched } from "../ui/notice.js";
+import { useResource } from "../ui/load.js";
+import { ResourceView } from "../ui/notice.js";
 
 export interface Registry {
   readonly users: readonly api.User[];
@@ -30,15 +30,15 @@ export function useRegistry(): Registry {
 /** Shows its children as soon as the registry is there, and keeps it up to date for them. */
 export function WithRegistry({ children }: { readonly children: ComponentChildren }) {
   const { ledger } = useSession();
-  const { changed } = useLive();
-  const [loaded, again] = useLoaded(() => latest(ledger, changed), [changed]);
+  const { changed } = useBlockFeed();
+  const [loaded, again] = useResource(() => latest(ledger, changed), [changed]);
   // What a person has typed must not go because one request failed.
   const last = useRef(loaded);
   if (loaded.state === "ready") last.current = loaded;
   return (
-    <Fetched of={last.current.state === "ready" ? last.current : loaded} again={again}>
+    <ResourceView of={last.current.state === "ready" ? last.current : loaded} again={again}>
       {(registry) => <RegistryContext.Provider value={registry}>{children}</RegistryContext.Provider>}
-    </Fetched>
+    </ResourceView>
   );
 }
 

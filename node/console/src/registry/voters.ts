@@ -4,20 +4,17 @@ import type { api } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
 import { nameOf } from "../formats/words.js";
-import { useLive } from "../ledger/feed.js";
+import { useBlockFeed } from "../ledger/feed.js";
 import { get } from "../ledger/requests.js";
-import { useLoaded } from "../ui/load.js";
+import { useResource } from "../ui/load.js";
 import { isActive } from "./registry.js";
 
 /** Returns the names of the nodes that vote, as soon as they are known. */
 export function useVoters(status: api.Status | undefined): ReadonlySet<string> | undefined {
   const all = status && [status.node, ...status.peers].map(nameOf).join();
   // A node can also become a validator, or cease to be one.
-  const { changed } = useLive();
-  const [listed] = useLoaded(
-    (signal) => get<{ readonly nodes: readonly api.Node[] }>("/v1/nodes", signal),
-    [all, changed],
-  );
+  const { changed } = useBlockFeed();
+  const [listed] = useResource((signal) => get<api.Nodes>("/v1/nodes", signal), [all, changed]);
   return useMemo(() => {
     if (listed.state === "loading") return undefined;
     if (listed.state === "failed") return new Set(all?.split(","));

@@ -5,38 +5,45 @@ import { href } from "../browser/router.js";
 import { useProposals } from "../ledger/proposals.js";
 import { useSession } from "../ledger/session.js";
 import { useTitle } from "../operations/use-title.js";
-import { asError, useLoaded } from "../ui/load.js";
-import { Fetched, Mark, Notice } from "../ui/notice.js";
-import { UnseenProvider, useUnseen } from "../ui/placeholders.js";
-import { type Prepared, explain, prepare, prepareTheirs, submit } from "./draft.js";
+import { asError, useResource } from "../ui/load.js";
+import { ResourceView, Mark, Notice } from "../ui/notice.js";
+import { PlaceholderProvider, usePlaceholders } from "../ui/placeholders.js";
+import {
+  type Preparation,
+  type SignResult,
+  type SignRequest,
+  explain,
+  prepare,
+  prepareTheirs,
+  submit,
+} from "./draft.js";
 import { Frame } from "./frame.js";
-import { Unread } from "./json-consent.js";
+import { JsonConsent } from "./json-consent.js";
 import { forget, remember } from "./pending-store.js";
-import { Told } from "./preview.js";
-import type { Signed, Wanted } from "./provider.js";
+import { Preview } from "./preview.js";
 
 type State =
   | { readonly at: "reading" }
   | { readonly at: "working" }
   | { readonly at: "failed"; readonly error: Error }
   /** No answer came, so it may be committed. */
-  | { readonly at: "lost"; readonly id: string; readonly work: () => Promise<Signed> };
+  | { readonly at: "lost"; readonly id: string; readonly work: () => Promise<SignResult> };
 
 /** Told what came of it, and what it was. */
-type End = (signed: Signed, title: string) => void;
+type End = (signed: SignResult, title: string) => void;
 
 /** Shows an operation or a proposal, and signs and submits it. */
-export function SigningDialog({ wanted, end }: { readonly wanted: Wanted; readonly end: End }) {
+export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; readonly end: End }) {
   const session = useSession();
   const [state, setState] = useState<State>({ at: "reading" });
-  const [prepared, again] = useLoaded(
+  const [prepared, again] = useResource(
     () => ("proposal" in wanted.what ? prepareTheirs(session, wanted.what.proposal) : prepare(session, wanted.what)),
     [wanted],
   );
-  const [unseen, tellUnseen] = useUnseen();
+  const [placeholders, addPlaceholder] = usePlaceholders();
   const [isByJson, setByJson] = useState(false);
   const title = useTitle(prepared.state === "ready" ? prepared.value.draft.operation : undefined) ?? "Sign";
-  const attempt = async (id: string, work: () => Promise<Signed>) => {
+  const attempt = async (id: string, work: () => Promise<SignResult>) => {
     setState({ at: "working" });
     const { owner } = session.keys;
     remember(owner, { title, id });
@@ -51,7 +58,7 @@ export function SigningDialog({ wanted, end }: { readonly wanted: Wanted; readon
       setState(isLost ? { at: "lost", id, work } : { at: "failed", error: asError(error) });
     }
   };
-  const sign = ({ sign, isTheirs, draft }: Prepared) => {
+  const sign = ({ sign, isTheirs, draft }: Preparation) => {
     // Signed once: after a lost answer, the same bytes are sent again.
     let signed: Promise<Draft> | undefined;
     return attempt(draft.id, async () => submit(session, await (signed ??= sign(session.keys)), isTheirs));
@@ -60,7 +67,7 @@ export function SigningDialog({ wanted, end }: { readonly wanted: Wanted; readon
     <Frame
       title={title}
       action={state.at === "lost" ? "Wait for the answer" : "Sign"}
-      isReady={prepared.state === "ready" && (unseen.length === 0 || isByJson)}
+      isReady={prepared.state === "ready" && (placeholders.length === 0 || isByJson)}
       working={state.at === "working" ? "Waiting for the commit …" : undefined}
       error={problemOf(state)}
       sign={() => {
@@ -70,20 +77,24 @@ export function SigningDialog({ wanted, end }: { readonly wanted: Wanted; readon
       decline={() => end(state.at === "lost" ? { state: "unknown", id: state.id } : { state: "declined" }, title)}
     >
       {wanted.warning !== undefined && <Notice tone="warn">{wanted.warning}</Notice>}
-      <UnseenProvider value={tellUnseen}>
-        <Fetched of={prepared} again={again}>
+      <PlaceholderProvider value={addPlaceholder}>
+        <ResourceView of={prepared} again={again}>
           {({ draft, isTheirs }) => (
             <>
               <p class="quiet">This is what you sign:</p>
-              <Told draft={draft} />
-              {unseen.length > 0 && (
-                <Unread isFailed={unseen.includes("failed")} isAccepted={isByJson} accept={setByJson} />
+              <Preview draft={draft} />
+              {placeholders.length > 0 && (
+                <JsonConsent isFailed={placeholders.includes("failed")} isAccepted={isByJson} accept={setByJson} />
               )}
-              {isTheirs ? <Missing id={draft.id} /> : <p class="quiet small">{afterwards(draft.operation)}</p>}
+              {isTheirs ? (
+                <MissingSignatures id={draft.id} />
+              ) : (
+                <p class="quiet small">{afterwards(draft.operation)}</p>
+              )}
             </>
           )}
-        </Fetched>
-      </UnseenProvider>
+        </ResourceView>
+      </PlaceholderProvider>
     </Frame>
   );
 }
@@ -109,7 +120,7 @@ function afterwards(operation: Draft["operation"]): string {
 }
 
 /** Whose signatures the proposal of somebody else has, and needs. */
-function Missing({ id }: { readonly id: string }) {
+function MissingSignatures({ id }: { readonly id: string }) {
   const policies = useProposals()?.find((proposal) => proposal.id === id)?.policies ?? [];
   return (
     <div class="stack small">

@@ -1,13 +1,40 @@
 /** From an operation to a transaction on the ledger, in steps between which the person reads what it does. */
 
-import { Draft, type Key, type Operation, Refused, Unreachable, refusals, toBase64 } from "minidlt/browser";
+import {
+  type Committed,
+  Draft,
+  type Failed,
+  type Key,
+  type Operation,
+  Refused,
+  Unreachable,
+  refusals,
+  toBase64,
+} from "minidlt/browser";
 
 import { BadKey } from "../keys/keyring.js";
 import type { Session } from "../ledger/session.js";
-import type { Signed } from "./provider.js";
+
+/** What became of something that a person was asked to sign. */
+export type SignResult =
+  | { readonly state: "committed"; readonly committed: Committed }
+  /** It is on the ledger, and changed nothing. */
+  | { readonly state: "failed"; readonly error: Failed }
+  /** It waits for the signatures of others. */
+  | { readonly state: "proposed"; readonly id: string }
+  /** No answer came, and the person has not waited for it. It may be committed. */
+  | { readonly state: "unknown"; readonly id: string }
+  | { readonly state: "declined" };
+
+/** What a person is asked to sign: an operation of their own, or the proposal of somebody else by its id. */
+export interface SignRequest {
+  readonly what: Operation | { readonly proposal: string };
+  /** What the person must know besides, such as whom it disturbs. */
+  readonly warning?: string;
+}
 
 /** What is to be signed, and how. */
-export interface Prepared {
+export interface Preparation {
   /** Read from the bytes that will be signed. Its signature is missing. */
   readonly draft: Draft;
   readonly sign: (key: Key) => Promise<Draft>;
@@ -16,7 +43,7 @@ export interface Prepared {
 }
 
 /** Makes the transaction of an operation, all but the signature. */
-export async function prepare({ ledger, genesis }: Session, operation: Operation): Promise<Prepared> {
+export async function prepare({ ledger, genesis }: Session, operation: Operation): Promise<Preparation> {
   let message = new Uint8Array();
   const nobody: Key = {
     sign: (given) => {
@@ -34,13 +61,13 @@ export async function prepare({ ledger, genesis }: Session, operation: Operation
 }
 
 /** Fetches the proposal of somebody else. */
-export async function prepareTheirs({ ledger }: Session, proposal: string): Promise<Prepared> {
+export async function prepareTheirs({ ledger }: Session, proposal: string): Promise<Preparation> {
   const draft = await ledger.proposal(proposal);
   return { draft, sign: (key) => draft.endorse({ identity: ledger.user.identity, key }), isTheirs: true };
 }
 
 /** Submits what is signed, or has it wait for the others who must sign it. The same bytes can be submitted again. */
-export async function submit({ ledger }: Session, signed: Draft, isTheirs: boolean): Promise<Signed> {
+export async function submit({ ledger }: Session, signed: Draft, isTheirs: boolean): Promise<SignResult> {
   let refusal: Refused | undefined;
   if (!isTheirs) {
     try {

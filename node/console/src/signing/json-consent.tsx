@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 /** Who waits so long may want to sign all the same. */
 const PATIENCE_MS = 10_000;
 
-interface UnreadProps {
+interface JsonConsentProps {
   /** Whether it is certain that the words do not come by themselves. */
   readonly isFailed: boolean;
   readonly isAccepted: boolean;
@@ -11,7 +11,7 @@ interface UnreadProps {
 }
 
 /** Lets a person sign by the JSON alone, if what it does cannot be told in words. */
-export function Unread({ isFailed, isAccepted, accept }: UnreadProps) {
+export function JsonConsent({ isFailed, isAccepted, accept }: JsonConsentProps) {
   const [isLate, setLate] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setLate(true), PATIENCE_MS);

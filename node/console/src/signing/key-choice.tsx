@@ -26,11 +26,11 @@ export function useKeyring(): Keyring {
 export function KeyChoice() {
   const keys = useKeyring();
   const [error, setError] = useState<Error>();
-  if (!keys.isAtHome) return <Elsewhere />;
+  if (!keys.isAtHome) return <GuestHint />;
   if (keys.isOpen) {
     return (
       <p class="quiet small">
-        Signed with the key of {keys.owner}, {keys.isKept ? "which this browser keeps." : <Unkept keys={keys} />}
+        Signed with the key of {keys.owner}, {keys.isKept ? "which this browser keeps." : <StorageHint keys={keys} />}
       </p>
     );
   }
@@ -59,7 +59,7 @@ export function KeyChoice() {
 }
 
 /** Says why no key is asked for. */
-function Elsewhere() {
+function GuestHint() {
   const { identity } = useSession().me;
   const { status } = useNodeStatus();
   if (status === undefined || status.node.organisation === identity.organisation) {
@@ -69,7 +69,7 @@ function Elsewhere() {
 }
 
 /** Says why the browser will ask for the file again, and what helps. */
-function Unkept({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
+function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
   const { status } = useNodeStatus();
   const [screen] = usePath();
   const kind = keyKind(publicKey);

@@ -5,7 +5,7 @@ import { href } from "../browser/router.js";
 import { TransactionLink } from "../ui/values.js";
 
 /** Something that was signed, and what came of it. */
-export interface Done {
+export interface Report {
   readonly title: string;
   readonly signed:
     | { readonly state: "committed"; readonly committed: Pick<Committed, "id" | "height"> }
@@ -15,21 +15,21 @@ export interface Done {
     | { readonly state: "refused" };
 }
 
-interface ShownProps extends Done {
+interface OutcomeProps extends Report {
   readonly end: () => void;
 }
 
 /** Says how it went, until the person goes on to another screen. */
-export function Outcome(given: ShownProps) {
+export function Outcome(given: OutcomeProps) {
   const { end } = given;
   useEffect(() => {
     addEventListener("hashchange", end);
     return () => removeEventListener("hashchange", end);
   }, []);
-  return <Shown {...given} />;
+  return <OutcomeNotice {...given} />;
 }
 
-export function Shown({ title, signed, end }: ShownProps) {
+export function OutcomeNotice({ title, signed, end }: OutcomeProps) {
   return (
     <div class={`outcome row ${signed.state === "failed" ? "bad" : ""}`} role="status">
       <span>
@@ -42,7 +42,7 @@ export function Shown({ title, signed, end }: ShownProps) {
   );
 }
 
-function Fate({ signed }: Pick<Done, "signed">) {
+function Fate({ signed }: Pick<Report, "signed">) {
   switch (signed.state) {
     case "committed":
       return (

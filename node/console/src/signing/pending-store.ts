@@ -5,12 +5,12 @@
 
 const KEY = "minidlt/signing";
 
-export interface Last {
+export interface PendingSignature {
   readonly title: string;
   readonly id: string;
 }
 
-export function remember(user: string, { title, id }: Last): void {
+export function remember(user: string, { title, id }: PendingSignature): void {
   try {
     localStorage.setItem(`${KEY}/${user}/${id}`, title);
   } catch {
@@ -27,7 +27,7 @@ export function forget(user: string, id: string): void {
 }
 
 /** Returns all that has no answer yet, also what other windows signed. */
-export function recall(user: string): readonly Last[] {
+export function recall(user: string): readonly PendingSignature[] {
   const place = `${KEY}/${user}/`;
   try {
     const kept = Object.entries(localStorage) as [string, string][];

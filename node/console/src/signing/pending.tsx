@@ -6,14 +6,14 @@ import { useEffect, useState } from "preact/hooks";
 import { usePath } from "../browser/router.js";
 import { outcomeOf } from "../ledger/outcomes.js";
 import { useSession } from "../ledger/session.js";
-import { useLoaded } from "../ui/load.js";
-import { type Done, Shown } from "./outcome.js";
-import { type Last, forget, recall } from "./pending-store.js";
+import { useResource } from "../ui/load.js";
+import { type Report, OutcomeNotice } from "./outcome.js";
+import { type PendingSignature, forget, recall } from "./pending-store.js";
 
 /** The node may be the reason why there was no answer. */
 const PATIENCE_MS = 3000;
 
-export function Unanswered() {
+export function PendingNotices() {
   const { owner } = useSession().keys;
   const screen = usePath().join("/");
   const [all, setAll] = useState(() => recall(owner));
@@ -26,30 +26,30 @@ export function Unanswered() {
   return (
     <>
       {all.map((one) => (
-        <One key={one.id} last={one} screen={screen} end={() => close(one.id)} />
+        <PendingNotice key={one.id} last={one} screen={screen} end={() => close(one.id)} />
       ))}
     </>
   );
 }
 
-interface OneProps {
-  readonly last: Last;
+interface PendingProps {
+  readonly last: PendingSignature;
   readonly screen: string;
   readonly end: () => void;
 }
 
-function One({ last: { title, id }, screen, end }: OneProps) {
+function PendingNotice({ last: { title, id }, screen, end }: PendingProps) {
   const { owner } = useSession().keys;
-  const [outcome] = useLoaded(() => outcomeOf(id, AbortSignal.timeout(PATIENCE_MS)), [id, screen]);
+  const [outcome] = useResource(() => outcomeOf(id, AbortSignal.timeout(PATIENCE_MS)), [id, screen]);
   const signed = fateOf(id, outcome.state === "ready" ? outcome.value : undefined);
   useEffect(() => {
     if (signed.state !== "unknown") forget(owner, id);
   }, [owner, id, signed.state]);
   if (outcome.state === "loading") return null;
-  return <Shown title={title} signed={signed} end={end} />;
+  return <OutcomeNotice title={title} signed={signed} end={end} />;
 }
 
-function fateOf(id: string, outcome: Outcome | undefined): Done["signed"] {
+function fateOf(id: string, outcome: Outcome | undefined): Report["signed"] {
   switch (outcome?.status) {
     case "committed": {
       const { height, result } = outcome;

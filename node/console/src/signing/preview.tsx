@@ -7,7 +7,7 @@ import { Time } from "../ui/time.js";
 import { Json } from "../ui/values.js";
 
 /** Shows what a transaction does, as the inbox does, and all that is signed. */
-export function Told({ draft: { operation, author, expires, id } }: { readonly draft: Draft }) {
+export function Preview({ draft: { operation, author, expires, id } }: { readonly draft: Draft }) {
   return (
     <>
       <Comparison operation={operation} />

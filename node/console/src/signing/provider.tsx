@@ -3,36 +3,18 @@
  * is read from the very bytes that are signed.
  */
 
-import type { Committed, Failed, Operation } from "minidlt/browser";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useMemo, useRef, useState } from "preact/hooks";
 
-import { Consent, type Asked } from "./consent.js";
+import { Consent, type ConsentRequest } from "./consent.js";
 import { SigningDialog } from "./dialog.js";
-import { type Done, Outcome } from "./outcome.js";
-import { Unanswered } from "./pending.js";
-
-/** What became of something that a person was asked to sign. */
-export type Signed =
-  | { readonly state: "committed"; readonly committed: Committed }
-  /** It is on the ledger, and changed nothing. */
-  | { readonly state: "failed"; readonly error: Failed }
-  /** It waits for the signatures of others. */
-  | { readonly state: "proposed"; readonly id: string }
-  /** No answer came, and the person has not waited for it. It may be committed. */
-  | { readonly state: "unknown"; readonly id: string }
-  | { readonly state: "declined" };
-
-/** What a person is asked to sign: an operation of their own, or the proposal of somebody else by its id. */
-export interface Wanted {
-  readonly what: Operation | { readonly proposal: string };
-  /** What the person must know besides, such as whom it disturbs. */
-  readonly warning?: string;
-}
+import type { SignResult, SignRequest } from "./draft.js";
+import { type Report, Outcome } from "./outcome.js";
+import { PendingNotices } from "./pending.js";
 
 interface Signing {
-  readonly sign: (wanted: Wanted) => Promise<Signed>;
-  readonly consent: (asked: Asked) => Promise<boolean>;
+  readonly sign: (wanted: SignRequest) => Promise<SignResult>;
+  readonly consent: (asked: ConsentRequest) => Promise<boolean>;
 }
 
 const SigningContext = createContext<Signing>({
@@ -41,7 +23,7 @@ const SigningContext = createContext<Signing>({
 });
 
 /** Returns the function that asks the person to sign something, and does all the rest. */
-export function useSigning(): (wanted: Wanted) => Promise<Signed> {
+export function useSigning(): (wanted: SignRequest) => Promise<SignResult> {
   return useContext(SigningContext).sign;
 }
 
@@ -49,17 +31,17 @@ export function useSigning(): (wanted: Wanted) => Promise<Signed> {
  * Returns the function that asks whether the person's key may sign many things, which the caller then signs and submits.
  * The key is ready if the answer is yes.
  */
-export function useConsent(): (asked: Asked) => Promise<boolean> {
+export function useConsent(): (asked: ConsentRequest) => Promise<boolean> {
   return useContext(SigningContext).consent;
 }
 
 type Request =
-  | { readonly wanted: Wanted; readonly answer: (signed: Signed) => void }
-  | { readonly asked: Asked; readonly answer: (agreed: boolean) => void };
+  | { readonly wanted: SignRequest; readonly answer: (signed: SignResult) => void }
+  | { readonly asked: ConsentRequest; readonly answer: (agreed: boolean) => void };
 
 export function SigningProvider({ children }: { readonly children: ComponentChildren }) {
   const [request, setRequest] = useState<Request>();
-  const [last, setLast] = useState<Done>();
+  const [last, setLast] = useState<Report>();
   /** Whether a person is being asked. What comes meanwhile is declined: it would take the place of what they read. */
   const isAsking = useRef(false);
   const signing = useMemo<Signing>(
@@ -106,7 +88,7 @@ export function SigningProvider({ children }: { readonly children: ComponentChil
       <div class="outcomes">
         {last && <Outcome {...last} end={() => setLast(undefined)} />}
         {/* While something is being signed, its answer is still to come. */}
-        {request === undefined && <Unanswered />}
+        {request === undefined && <PendingNotices />}
       </div>
     </SigningContext.Provider>
   );

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 const SHOWN_MS = 2000;
 
 /** A text such as an id, with a button that copies it. */
-export function Copyable({ text, name }: { readonly text: string; readonly name: string }) {
+export function CopyableText({ text, name }: { readonly text: string; readonly name: string }) {
   const [said, setSaid] = useState("");
   useEffect(() => {
     if (said === "") return;

@@ -6,7 +6,7 @@ export interface Opener {
   readonly onClick: () => void;
 }
 
-interface Edited<Entry> {
+interface Editor<Entry> {
   /** The entry as the person saw it, whatever others do meanwhile. Left out while there is no form. */
   readonly edited: Entry | undefined;
   readonly edit: (entry: Entry) => Opener;
@@ -14,7 +14,7 @@ interface Edited<Entry> {
 }
 
 /** What a form changes whose button is away while it is open. When the button is back, it takes the focus over. */
-export function useEdited<Entry>(): Edited<Entry> {
+export function useEditor<Entry>(): Editor<Entry> {
   const [edited, setEdited] = useState<Entry>();
   const isClosed = useRef(false);
   const ref = (button: HTMLButtonElement | null) => {

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 
-import { useEdited } from "./editor.js";
+import { useEditor } from "./editor.js";
 
 interface FormButtonProps {
   readonly label: string;
@@ -12,7 +12,7 @@ interface FormButtonProps {
 
 /** A button in whose place a form comes. */
 export function FormButton({ label, isAllowed, children }: FormButtonProps) {
-  const { edited: isOpen, edit, close } = useEdited<true>();
+  const { edited: isOpen, edit, close } = useEditor<true>();
   if (isOpen) return <>{children(close)}</>;
   if (!isAllowed) return null;
   return (

@@ -1,7 +1,7 @@
 import { type Inputs, useLayoutEffect, useState } from "preact/hooks";
 
 /** What is being fetched, and what has come of it. */
-export type Loaded<Value> =
+export type Resource<Value> =
   | { readonly state: "loading" }
   | { readonly state: "ready"; readonly value: Value }
   | { readonly state: "failed"; readonly error: Error };
@@ -11,11 +11,11 @@ export type Loaded<Value> =
  *
  * @returns what there is, and a function that fetches it again
  */
-export function useLoaded<Value>(
+export function useResource<Value>(
   load: (signal: AbortSignal) => Promise<Value>,
   inputs: Inputs,
-): [Loaded<Value>, () => void] {
-  const [loaded, setLoaded] = useState<Loaded<Value>>({ state: "loading" });
+): [Resource<Value>, () => void] {
+  const [loaded, setLoaded] = useState<Resource<Value>>({ state: "loading" });
   const [round, setRound] = useState(0);
   // At once, and not after the next picture, which would show that it loads.
   useLayoutEffect(() => {

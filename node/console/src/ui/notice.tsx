@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 
-import type { Loaded } from "./load.js";
-import { useTellUnseen } from "./placeholders.js";
+import type { Resource } from "./load.js";
+import { usePlaceholder } from "./placeholders.js";
 
 export type Tone = "good" | "warn" | "bad";
 
@@ -19,13 +19,13 @@ export function Mark({ tone, children }: { readonly tone?: Tone | undefined; rea
 }
 
 /** Shows what was fetched; until then, or if it failed, it says so. */
-export function Fetched<Value>(given: {
-  readonly of: Loaded<Value>;
+export function ResourceView<Value>(given: {
+  readonly of: Resource<Value>;
   readonly again?: () => void;
   readonly children: (value: Value) => ComponentChildren;
 }) {
   const { of, again, children } = given;
-  useTellUnseen(of.state);
+  usePlaceholder(of.state);
   if (of.state === "loading") return <p class="quiet loading">Loading …</p>;
   if (of.state === "ready") return <>{children(of.value)}</>;
   return (

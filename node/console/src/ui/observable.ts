@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 
 /** Something that changes by itself, and that components show. */
-export class Observed {
+export class Observable {
   readonly #followers = new Set<() => void>();
 
   /** Tells of each change, until the function that it returns is called. */
@@ -16,8 +16,8 @@ export class Observed {
 }
 
 /** Draws the component anew when something changes. */
-export function useObserved(observed: Observed | undefined): void {
+export function useObservable(observable: Observable | undefined): void {
   const [, setRound] = useState(0);
   // At once, so that no change is missed before.
-  useLayoutEffect(() => observed?.follow(() => setRound((round) => round + 1)), [observed]);
+  useLayoutEffect(() => observable?.follow(() => setRound((round) => round + 1)), [observable]);
 }

@@ -3,32 +3,32 @@
 import { createContext } from "preact";
 import { useContext, useLayoutEffect, useState } from "preact/hooks";
 
-import type { Loaded } from "./load.js";
+import type { Resource } from "./load.js";
 
 /** Why something is not there. */
-type Reason = Exclude<Loaded<unknown>["state"], "ready">;
+type Reason = Exclude<Resource<unknown>["state"], "ready">;
 
 /** Is told why something is not there. The function that it returns takes this back. */
-type Tell = (reason: Reason) => () => void;
+type Register = (reason: Reason) => () => void;
 
-const UnseenContext = createContext<Tell>(() => () => undefined);
+const PlaceholderContext = createContext<Register>(() => () => undefined);
 
 /** What is in it tells of all that it cannot show. */
-export const UnseenProvider = UnseenContext.Provider;
+export const PlaceholderProvider = PlaceholderContext.Provider;
 
 /** Tells whoever wants to know that something is not there, until it is ready. */
-export function useTellUnseen(state: Loaded<unknown>["state"]): void {
-  const tell = useContext(UnseenContext);
-  useLayoutEffect(() => (state === "ready" ? undefined : tell(state)), [tell, state]);
+export function usePlaceholder(state: Resource<unknown>["state"]): void {
+  const register = useContext(PlaceholderContext);
+  useLayoutEffect(() => (state === "ready" ? undefined : register(state)), [register, state]);
 }
 
 /** Returns why things are not there, an item for each of them, and the function for the provider. */
-export function useUnseen(): [readonly Reason[], Tell] {
+export function usePlaceholders(): [readonly Reason[], Register] {
   const [all, setAll] = useState<readonly { readonly reason: Reason }[]>([]);
-  const [tell] = useState(() => (reason: Reason) => {
+  const [register] = useState(() => (reason: Reason) => {
     const one = { reason };
     setAll((all) => [...all, one]);
     return () => setAll((all) => all.filter((other) => other !== one));
   });
-  return [all.map(({ reason }) => reason), tell];
+  return [all.map(({ reason }) => reason), register];
 }

@@ -15,12 +15,12 @@ export interface Branch {
 export function Tree({ root, label }: { readonly root: Branch; readonly label: string }) {
   return (
     <ul class="tree" aria-label={label}>
-      <Shown branch={root} />
+      <BranchView branch={root} />
     </ul>
   );
 }
 
-function Shown({ branch: { text, more, isMet, parts = [] } }: { readonly branch: Branch }) {
+function BranchView({ branch: { text, more, isMet, parts = [] } }: { readonly branch: Branch }) {
   return (
     <li>
       {isMet === true && <span class="met">✓ </span>}
@@ -30,7 +30,7 @@ function Shown({ branch: { text, more, isMet, parts = [] } }: { readonly branch:
       {parts.length > 0 && (
         <ul>
           {parts.map((part, at) => (
-            <Shown key={at} branch={part} />
+            <BranchView key={at} branch={part} />
           ))}
         </ul>
       )}

@@ -11,7 +11,7 @@ import { Notice } from "../../ui/notice.js";
 type Answer = { readonly text: string } | { readonly error: string } | undefined;
 
 /** Asks a function of a contract, or calls it. The same function may answer both. */
-export function UseContract({ name, functions }: { readonly name: string; readonly functions: readonly string[] }) {
+export function CallForm({ name, functions }: { readonly name: string; readonly functions: readonly string[] }) {
   const { ledger } = useSession();
   const sign = useSigning();
   const [chosen, setChosen] = useState(functions[0] ?? "");
@@ -90,12 +90,12 @@ export function UseContract({ name, functions }: { readonly name: string; readon
         </button>
         <button value="call">Call</button>
       </div>
-      {answer && ("error" in answer ? <Notice tone="bad">{answer.error}</Notice> : <Answered text={answer.text} />)}
+      {answer && ("error" in answer ? <Notice tone="bad">{answer.error}</Notice> : <AnswerView text={answer.text} />)}
     </form>
   );
 }
 
-function Answered({ text }: { readonly text: string }) {
+function AnswerView({ text }: { readonly text: string }) {
   return text === "" ? (
     <Notice>It answered nothing.</Notice>
   ) : (

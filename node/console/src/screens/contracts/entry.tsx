@@ -8,15 +8,15 @@ import { StandingMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
 import { useRegistry } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
-import { type Opener, useEdited } from "../../ui/editor.js";
+import { type Opener, useEditor } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
 import { Member } from "../../ui/values.js";
-import { UseContract } from "./call-form.js";
+import { CallForm } from "./call-form.js";
 import { SetContract } from "./form.js";
 
 export function ContractEntry({ name }: { readonly name: string }) {
   const entry = useRegistry().contracts.find((contract) => contract.name === name);
-  const { edited, edit, close } = useEdited<api.Contract>();
+  const { edited, edit, close } = useEditor<api.Contract>();
   const mayChange = hasRole(useSession(), "contractinvoker", "admin");
   if (entry === undefined) return <Notice>There is no contract {name}.</Notice>;
   const { version, module, standing, policy, invokers, author, revision, proposal } = entry;
@@ -50,8 +50,8 @@ export function ContractEntry({ name }: { readonly name: string }) {
         {mayChange && standing !== "proposed" && !edited && <Standing entry={entry} name={name} edit={edit(entry)} />}
       </section>
       {edited && <SetContract entry={{ ...edited, name }} close={close} />}
-      {proposal && <Proposed name={name} {...{ proposal, mayChange }} />}
-      {standing === "active" && <UseContract name={name} functions={module.functions} />}
+      {proposal && <Proposal name={name} {...{ proposal, mayChange }} />}
+      {standing === "active" && <CallForm name={name} functions={module.functions} />}
       <History kind="contracts" name={name} revision={revision} />
     </>
   );
@@ -80,14 +80,14 @@ function Standing({ entry: { standing, revision }, name, edit }: StandingProps) 
   );
 }
 
-interface ProposedProps {
+interface ProposalProps {
   readonly name: string;
   readonly proposal: string;
   readonly mayChange: boolean;
 }
 
 /** A version that was put on the ledger, and is not in force before its owners approve it. */
-function Proposed({ name, proposal, mayChange }: ProposedProps) {
+function Proposal({ name, proposal, mayChange }: ProposalProps) {
   const sign = useSigning();
   return (
     <section class="card" aria-label="Proposed">

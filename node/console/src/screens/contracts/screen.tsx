@@ -1,7 +1,6 @@
 /** The contracts: what is in force, what is proposed, and what they answer. */
 
-import type { ScreenProps } from "../../app.js";
-import { href } from "../../browser/router.js";
+import { type ScreenProps, href } from "../../browser/router.js";
 import { nameOf } from "../../formats/words.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { EntryTable } from "../../registry/entry-table.js";

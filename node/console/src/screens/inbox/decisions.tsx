@@ -2,36 +2,36 @@
 
 import { useRef } from "preact/hooks";
 
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { outcomeOf } from "../../ledger/outcomes.js";
-import { useLoaded } from "../../ui/load.js";
-import { Fetched, Notice } from "../../ui/notice.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView, Notice } from "../../ui/notice.js";
 import { TransactionLink } from "../../ui/values.js";
-import type { Gone } from "./past-proposals.js";
+import type { PastProposal } from "./past-proposals.js";
 
-export function Decided({ gone }: { readonly gone: readonly Gone[] }) {
+export function Decisions({ gone }: { readonly gone: readonly PastProposal[] }) {
   if (gone.length === 0) return null;
   return (
     <section class="stack" aria-label="Decided lately">
       <h2>Decided lately</h2>
       {gone.map((one) => (
-        <One key={one.id} {...one} />
+        <Decision key={one.id} {...one} />
       ))}
     </section>
   );
 }
 
-function One({ id, title }: Gone) {
-  const { blocks } = useLive();
+function Decision({ id, title }: PastProposal) {
+  const { blocks } = useBlockFeed();
   const isDecided = useRef(false);
   const load = async (signal: AbortSignal) => {
     const outcome = await outcomeOf(id, signal);
     isDecided.current = outcome?.status !== "pending";
     return outcome;
   };
-  const [outcome, again] = useLoaded(load, [id, isDecided.current || blocks[0]?.height]);
+  const [outcome, again] = useResource(load, [id, isDecided.current || blocks[0]?.height]);
   return (
-    <Fetched of={outcome} again={again}>
+    <ResourceView of={outcome} again={again}>
       {(found) => {
         if (found?.status === "committed") {
           const { reason } = found.result;
@@ -52,6 +52,6 @@ function One({ id, title }: Gone) {
           );
         return <Notice tone="warn">{title}: it was withdrawn, or not signed in time. Nothing has changed.</Notice>;
       }}
-    </Fetched>
+    </ResourceView>
   );
 }

@@ -6,7 +6,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { useSession } from "../../ledger/session.js";
 import { titleOf } from "../../operations/titles.js";
 
-export interface Gone {
+export interface PastProposal {
   readonly id: string;
   readonly title: string;
 }
@@ -16,7 +16,7 @@ const KEY = "minidlt/gone";
 const KEPT = 10;
 
 /** The last proposals that have left the list while somebody looked at it, the last first. */
-export function useGone(proposals: readonly api.WaitingProposal[]): readonly Gone[] {
+export function usePastProposals(proposals: readonly api.WaitingProposal[]): readonly PastProposal[] {
   const { owner } = useSession().keys;
   const before = useRef<readonly api.WaitingProposal[]>([]);
   const [gone, setGone] = useState(() => recall(owner));
@@ -33,15 +33,15 @@ export function useGone(proposals: readonly api.WaitingProposal[]): readonly Gon
   return gone;
 }
 
-function recall(user: string): readonly Gone[] {
+function recall(user: string): readonly PastProposal[] {
   try {
-    return JSON.parse(sessionStorage.getItem(`${KEY}/${user}`) ?? "[]") as readonly Gone[];
+    return JSON.parse(sessionStorage.getItem(`${KEY}/${user}`) ?? "[]") as readonly PastProposal[];
   } catch {
     return [];
   }
 }
 
-function remember(user: string, gone: readonly Gone[]): void {
+function remember(user: string, gone: readonly PastProposal[]): void {
   try {
     sessionStorage.setItem(`${KEY}/${user}`, JSON.stringify(gone));
   } catch {

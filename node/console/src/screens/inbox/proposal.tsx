@@ -6,8 +6,8 @@ import { Comparison } from "../../operations/comparison.js";
 import { useTitle } from "../../operations/use-title.js";
 import { SignaturesTree } from "../../registry/policy-tree.js";
 import { useSigning } from "../../signing/provider.js";
-import { asError, useLoaded } from "../../ui/load.js";
-import { Fetched, Mark, Notice } from "../../ui/notice.js";
+import { asError, useResource } from "../../ui/load.js";
+import { ResourceView, Mark, Notice } from "../../ui/notice.js";
 import { Question } from "../../ui/question.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
@@ -32,9 +32,9 @@ export function Proposal({ proposal }: { readonly proposal: api.WaitingProposal 
           <Comparison operation={operation} isComplete={proposal.complete} />
         </div>
       ) : (
-        <Fetched of={whole} again={again}>
+        <ResourceView of={whole} again={again}>
           {() => null}
-        </Fetched>
+        </ResourceView>
       )}
       {!operation && want && (
         <div>
@@ -63,7 +63,7 @@ function useOperation({ id, operation, asks_you }: api.WaitingProposal) {
   const { ledger } = useSession();
   const [isWanted, setWanted] = useState(asks_you);
   const isFetched = operation === null && isWanted;
-  const [whole, again] = useLoaded(async () => (isFetched ? ledger.proposal(id) : undefined), [id, isFetched]);
+  const [whole, again] = useResource(async () => (isFetched ? ledger.proposal(id) : undefined), [id, isFetched]);
   const fetched = whole.state === "ready" ? whole.value?.operation : undefined;
   return { operation: operation ?? fetched, whole, again, want: isWanted ? undefined : () => setWanted(true) };
 }

@@ -6,8 +6,8 @@ import { nameOf } from "../../formats/words.js";
 import { useProposals } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { WithRegistry } from "../../registry/registry.js";
-import { Decided } from "./decisions.js";
-import { useGone } from "./past-proposals.js";
+import { Decisions } from "./decisions.js";
+import { usePastProposals } from "./past-proposals.js";
 import { Proposal } from "./proposal.js";
 
 export function Inbox() {
@@ -29,7 +29,7 @@ export function Inbox() {
 }
 
 function Parts({ proposals }: { readonly proposals: readonly api.WaitingProposal[] }) {
-  const gone = useGone(proposals);
+  const gone = usePastProposals(proposals);
   const own = nameOf(useSession().me.identity);
   const isOwn = ({ author }: api.WaitingProposal) => nameOf(author) === own;
   const asked = proposals.filter((proposal) => proposal.asks_you);
@@ -37,7 +37,7 @@ function Parts({ proposals }: { readonly proposals: readonly api.WaitingProposal
   const rest = proposals.filter((proposal) => !proposal.asks_you && !isOwn(proposal));
   return (
     <>
-      <Decided gone={gone} />
+      <Decisions gone={gone} />
       <Part title="Waits for your signature" proposals={asked} none="Nothing waits for your signature." />
       <Part title="Proposed by you" proposals={mine} />
       <Part title="Waits for others" proposals={rest} />

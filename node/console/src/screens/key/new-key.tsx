@@ -4,26 +4,26 @@ import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
-import { KEY_RULES, type MadeKey } from "../../keys/keyring.js";
+import { KEY_RULES, type NewKeyPair } from "../../keys/keyring.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { useKeyring } from "../../signing/key-choice.js";
 import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
-import { useLoaded } from "../../ui/load.js";
-import { Fetched, Notice } from "../../ui/notice.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView, Notice } from "../../ui/notice.js";
 
 /** Another name than that of the old key, which is needed until the new one is in force. */
 const FILE = "user-new.key";
 
 export function NewKey() {
   const keys = useKeyring();
-  const [status, again] = useLoaded((signal) => get<api.Status>("/v1/status", signal), []);
+  const [status, again] = useResource((signal) => get<api.Status>("/v1/status", signal), []);
   const [isDone, setDone] = useState(false);
   return (
     <section class="card" aria-labelledby="new-key">
       <h2 id="new-key">Replace it by a new key</h2>
-      <Fetched of={status} again={again}>
+      <ResourceView of={status} again={again}>
         {({ rules }) =>
           rules.version < KEY_RULES ? (
             <p class="quiet">
@@ -45,13 +45,13 @@ export function NewKey() {
             </>
           )
         }
-      </Fetched>
+      </ResourceView>
     </section>
   );
 }
 
 /** Offers to put a new key in force, also to somebody who comes back later. */
-function Offer({ made, done }: { readonly made: MadeKey; readonly done: () => void }) {
+function Offer({ made, done }: { readonly made: NewKeyPair; readonly done: () => void }) {
   const { me, keys } = useSession();
   const sign = useSigning();
   const { publicKey, pem } = made;

@@ -1,10 +1,10 @@
 import type { api } from "minidlt/browser";
 import { Fragment } from "preact";
 
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { get } from "../../ledger/requests.js";
-import { Copyable } from "../../ui/copy.js";
-import { useLoaded } from "../../ui/load.js";
+import { CopyableText } from "../../ui/copy.js";
+import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Member } from "../../ui/values.js";
@@ -13,8 +13,8 @@ type Block = api.Block | api.GenesisBlock;
 
 /** Which block it is, who made and signed it, and the way to those beside it. */
 export function BlockFacts({ height }: { readonly height: number }) {
-  const head = useLive().blocks[0]?.height ?? Infinity;
-  const [block] = useLoaded(
+  const head = useBlockFeed().blocks[0]?.height ?? Infinity;
+  const [block] = useResource(
     async (signal) => (head < height ? undefined : get<Block>(`/v1/blocks/${height}?certificate=true`, signal)),
     [height, head < height],
   );
@@ -47,7 +47,7 @@ function Header({ of: block }: { readonly of: Block }) {
         <dd>{content.length.toLocaleString()}</dd>
         <dt>Hash</dt>
         <dd>
-          <Copyable text={hash} name="the hash" />
+          <CopyableText text={hash} name="the hash" />
         </dd>
         {"proposer" in block && (
           <>

@@ -7,24 +7,24 @@ import { counted } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { asError } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
-import { type Format, type What, Writer } from "./export.js";
+import { type Format, type Subject, Writer } from "./export.js";
 import { collect, everything, whole } from "./export-source.js";
-import type { Asked } from "./query.js";
+import type { Query } from "./query.js";
 
 interface ExportProps {
-  readonly asked: Asked;
+  readonly query: Query;
   readonly found: readonly Found[];
   readonly isComplete: boolean;
   readonly columns: readonly string[];
   readonly close: () => void;
 }
 
-export function ExportDialog({ asked, found, isComplete, columns, close }: ExportProps) {
+export function ExportDialog({ query, found, isComplete, columns, close }: ExportProps) {
   const { ledger } = useSession();
   const dialog = useRef<HTMLDialogElement>(null);
   const search = useRef<Ledger>(undefined);
   const [all, setAll] = useState(!isComplete);
-  const [what, setWhat] = useState<What>("records");
+  const [what, setWhat] = useState<Subject>("records");
   const [format, setFormat] = useState<Format>("csv");
   const [state, setState] = useState<{ readonly lines?: number; readonly said?: string; readonly error?: Error }>({});
   useEffect(() => {
@@ -32,11 +32,11 @@ export function ExportDialog({ asked, found, isComplete, columns, close }: Expor
     return () => void search.current?.close();
   }, []);
   const write = async () => {
-    const writer = new Writer(what, format, columns, asked.columns === undefined);
+    const writer = new Writer(what, format, columns, query.columns === undefined);
     const own = (search.current = new Ledger(ledger.user));
     setState({ lines: 0 });
     try {
-      const source = all ? everything(own, asked) : found;
+      const source = all ? everything(own, query) : found;
       const { blob, lines } = await collect(writer, whole(own, source), (lines) => setState({ lines }));
       save(`${what}.${format}`, blob);
       setState({ said: `${what}.${format} has ${counted(lines, what.slice(0, -1))}.` });
@@ -80,7 +80,7 @@ export function ExportDialog({ asked, found, isComplete, columns, close }: Expor
       <p class="quiet small">
         {format === "jsonl"
           ? "Each line is an object."
-          : `${what === "records" ? `It has the columns of the table${asked.columns ? "" : ", and at the end all fields of each record as JSON"}. ` : ""}A text that a spreadsheet would run as a formula gets an apostrophe (') before it.`}
+          : `${what === "records" ? `It has the columns of the table${query.columns ? "" : ", and at the end all fields of each record as JSON"}. ` : ""}A text that a spreadsheet would run as a formula gets an apostrophe (') before it.`}
       </p>
       {state.error && <Notice tone="bad">{state.error.message}</Notice>}
       {state.said !== undefined && <Notice tone="good">{state.said}</Notice>}

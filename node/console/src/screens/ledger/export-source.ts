@@ -3,16 +3,16 @@
 import { type Found, type Ledger, refusals } from "minidlt/browser";
 
 import type { Writer } from "./export.js";
-import { type Asked, without } from "./query.js";
+import { type Query, without } from "./query.js";
 
 /** So many lines are given to the browser at once, which may keep them on disk. */
 const LINES_IN_MEMORY = 10_000;
 const PROGRESS_MS = 250;
 
 /** Finds up to the node's last block, so that it ends, and a node that catches up shows what it has. */
-export async function* everything(ledger: Ledger, asked: Asked): AsyncGenerator<Found, void> {
+export async function* everything(ledger: Ledger, query: Query): AsyncGenerator<Found, void> {
   const { height } = await ledger.status();
-  yield* ledger.transactions({ ...without(asked, "columns"), to: Math.min(asked.to ?? height, height) });
+  yield* ledger.transactions({ ...without(query, "columns"), to: Math.min(query.to ?? height, height) });
 }
 
 /** Fetches the private records that the node left out, as too many or not there yet. */

@@ -2,21 +2,19 @@
 
 import { type Found, writeJson } from "minidlt/browser";
 
+import { headingOf, lineOf } from "../../formats/csv.js";
 import { nameOf } from "../../formats/words.js";
-import { cellOf, rowsOf, valueAt } from "./rows.js";
+import { rowsOf, valueAt } from "./rows.js";
 
-export type What = "records" | "transactions";
+export type Subject = "records" | "transactions";
 export type Format = "csv" | "jsonl";
 
 const OF_RECORD = ["height", "position", "index", "created", "id", "author", "type", "result"];
 const OF_TRANSACTION = ["height", "position", "created", "id", "author", "operation", "result", "transaction"];
-/** How formulas begin. Spreadsheets run some of them without asking, with whatever the record's author wrote. */
-const FORMULA = /^[=+\-@\t\r＝＋－＠]/;
-const NUMBER = /^[+-]?\d[\d.,]*$/;
 
 export class Writer {
   constructor(
-    readonly what: What,
+    readonly what: Subject,
     readonly format: Format,
     /** The fields of records to which CSV gives columns. */
     readonly columns: readonly string[],
@@ -59,27 +57,4 @@ export class Writer {
         return lineOf([height, position, index, created, id, name, type, result.status, ...fields]);
       });
   }
-}
-
-/** The first line of a table. Without a byte order mark, some spreadsheets misread all letters beyond ASCII. */
-export function headingOf(names: readonly string[]): string {
-  return `\u{feff}${lineOf(names)}`;
-}
-
-/** A line of CSV that no spreadsheet takes for a formula. */
-export function lineOf(values: readonly unknown[]): string {
-  return `${values.map((value) => quoted(harmless(value))).join(",")}\n`;
-}
-
-/** A spreadsheet takes a text after an apostrophe as it is. */
-function harmless(value: unknown): string {
-  const text = cellOf(value);
-  // Where a semicolon separates cells, a formula could also begin behind one, and behind a line break, which ends the row
-  // there. Quotation marks may come first.
-  const inner = text.replace(/([;\t\r\n]"*)(?=[=+\-@＝＋－＠])/g, "$1'");
-  return typeof value === "string" && FORMULA.test(text) && !NUMBER.test(text) ? `'${inner}` : inner;
-}
-
-function quoted(cell: string): string {
-  return /[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }

@@ -1,26 +1,26 @@
-import { refusals } from "minidlt/browser";
+import { type api, refusals } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { Notice } from "../../ui/notice.js";
 import { BlockLink } from "../../ui/values.js";
-import { type Asked, findsAll, pathOf, without } from "./query.js";
+import { type Query, findsAll, pathOf, without } from "./query.js";
 
 const DAY_MS = 86_400_000;
 
 /** Says why a search ended, and what helps. */
 export function Failure({
   error,
-  asked,
+  query,
   again,
 }: {
   readonly error: Error;
-  readonly asked: Asked;
+  readonly query: Query;
   readonly again: () => void;
 }) {
   if (error instanceof refusals.NotIndexed) {
-    const { fields = [] } = error.problem as { readonly fields?: readonly string[] };
-    const day = { ...asked, since: new Date(Date.now() - DAY_MS) };
+    const { fields = [] } = error.problem as Partial<api.Problem>;
+    const day = { ...query, since: new Date(Date.now() - DAY_MS) };
     return (
       <div class="notice warn stack" role="alert">
         <p>
@@ -47,10 +47,10 @@ export function Failure({
 }
 
 /** Says what to do if nothing was found. */
-export function Nothing({ asked }: { readonly asked: Asked }) {
-  const head = useLive().blocks[0]?.height ?? Infinity;
-  const { where = [], from = 0 } = asked;
-  if (findsAll(asked)) {
+export function NoMatches({ query }: { readonly query: Query }) {
+  const head = useBlockFeed().blocks[0]?.height ?? Infinity;
+  const { where = [], from = 0 } = query;
+  if (findsAll(query)) {
     return (
       <Notice>
         There are no transactions yet. The first ones appear here. <a href={href("submit")}>Submit a record</a>
@@ -64,7 +64,7 @@ export function Nothing({ asked }: { readonly asked: Asked }) {
       </Notice>
     );
   // What is said of the block tells why it is empty.
-  if (from === asked.to && findsAll(without(asked, "from", "to"))) return null;
+  if (from === query.to && findsAll(without(query, "from", "to"))) return null;
   // Dates such as 2005 look like numbers, but are texts in records.
   const asTexts = where.map(([field, test, value]) => [field, test, String(value)] as const);
   const hasNumbers = where.some(([, , value]) => typeof value !== "string");
@@ -75,7 +75,7 @@ export function Nothing({ asked }: { readonly asked: Asked }) {
       {hasNumbers && (
         <>
           Numbers find only numbers:{" "}
-          <a href={href("ledger", ...pathOf({ ...asked, where: asTexts }))}>search for them as texts instead</a>
+          <a href={href("ledger", ...pathOf({ ...query, where: asTexts }))}>search for them as texts instead</a>
         </>
       )}
     </Notice>

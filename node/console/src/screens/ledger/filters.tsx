@@ -2,8 +2,8 @@ import type { Condition } from "minidlt/browser";
 
 import { useSession } from "../../ledger/session.js";
 import { KINDS } from "../../operations/titles.js";
-import { useLoaded } from "../../ui/load.js";
-import { type Asked, type Given, valueFor } from "./query.js";
+import { useResource } from "../../ui/load.js";
+import { type Query, type QueryInput, valueFor } from "./query.js";
 
 const TESTS: readonly (readonly [test: Condition[1], words: string])[] = [
   ["eq", "is"],
@@ -14,9 +14,9 @@ const TESTS: readonly (readonly [test: Condition[1], words: string])[] = [
 ];
 
 /** Filters by name. They are fetched only when somebody opens them. */
-export function Filters({ asked, fields }: { readonly asked: Asked; readonly fields: readonly string[] }) {
+export function Filters({ query, fields }: { readonly query: Query; readonly fields: readonly string[] }) {
   const { ledger } = useSession();
-  const [names] = useLoaded(async () => {
+  const [names] = useResource(async () => {
     const kinds = ["organisations", "record-types", "contracts"] as const;
     const [organisations, types, contracts] = await Promise.all(kinds.map((kind) => ledger.entries(kind)));
     return { organisations, types, contracts };
@@ -53,19 +53,19 @@ export function Filters({ asked, fields }: { readonly asked: Asked; readonly fie
       </fieldset>
       <label>
         Author
-        <input name="author" placeholder="trader@Org01" autocomplete="off" defaultValue={asked.author} />
+        <input name="author" placeholder="trader@Org01" autocomplete="off" defaultValue={query.author} />
       </label>
-      <Choice name="organisation" label="Organisation" of={organisations.map(nameOf)} chosen={asked.organisation} />
-      <Choice name="recordType" label="Record type" of={types.map(nameOf)} chosen={asked.recordType} />
-      <Choice name="contract" label="Contract" of={contracts.map(nameOf)} chosen={asked.contract} />
-      <Choice name="operation" label="Operation" of={KINDS} chosen={asked.operation} />
+      <Choice name="organisation" label="Organisation" of={organisations.map(nameOf)} chosen={query.organisation} />
+      <Choice name="recordType" label="Record type" of={types.map(nameOf)} chosen={query.recordType} />
+      <Choice name="contract" label="Contract" of={contracts.map(nameOf)} chosen={query.contract} />
+      <Choice name="operation" label="Operation" of={KINDS} chosen={query.operation} />
       <label>
         From
-        <input name="since" type="datetime-local" defaultValue={localOf(asked.since)} />
+        <input name="since" type="datetime-local" defaultValue={localOf(query.since)} />
       </label>
       <label>
         Until
-        <input name="until" type="datetime-local" defaultValue={localOf(asked.until)} />
+        <input name="until" type="datetime-local" defaultValue={localOf(query.until)} />
       </label>
     </div>
   );
@@ -98,7 +98,7 @@ function Choice({ name, label, of, chosen }: ChoiceProps) {
 }
 
 /** Reads the form. What is empty there is no filter any more. */
-export function filtersOf(form: FormData): Given {
+export function filtersOf(form: FormData): QueryInput {
   const text = (name: string) => {
     const value = form.get(name);
     return typeof value === "string" && value.trim() !== "" ? value.trim() : undefined;

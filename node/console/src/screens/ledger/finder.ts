@@ -3,11 +3,11 @@
 import { type Found, Ledger } from "minidlt/browser";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
 import { asError } from "../../ui/load.js";
 import { everything } from "./export-source.js";
-import { type Asked, pathOf, without } from "./query.js";
+import { type Query, pathOf, without } from "./query.js";
 
 /** How many transactions are fetched at once, as many as the node gives in a page. */
 const PORTION = 100;
@@ -28,13 +28,13 @@ export interface Findings {
 const NOTHING: Findings = { found: [], state: "searching", covered: Infinity };
 
 /** Returns what was found, a function that goes on, and one that begins again. */
-export function useFindings(asked: Asked): [findings: Findings, more: () => void, again: () => void] {
+export function useFindings(query: Query): [findings: Findings, more: () => void, again: () => void] {
   const { user } = useSession().ledger;
-  const head = useLive().blocks[0]?.height ?? 0;
+  const head = useBlockFeed().blocks[0]?.height ?? 0;
   const [findings, setFindings] = useState(NOTHING);
   const [round, setRound] = useState(0);
   const search = useRef<Finder>(undefined);
-  const question = without(asked, "columns");
+  const question = without(query, "columns");
   useEffect(() => {
     // What stands in the table stays until there is something new.
     setFindings(({ found }) => ({ found, state: "searching", covered: Infinity }));
@@ -55,7 +55,7 @@ class Finder {
   constructor(
     /** Its own, so that closing it ends the search. */
     readonly ledger: Ledger,
-    question: Asked,
+    question: Query,
     /** The last block that is known when the search begins. */
     readonly head: number,
     readonly show: (findings: Findings) => void,

@@ -3,31 +3,31 @@
 import type { Condition, Transaction } from "minidlt/browser";
 
 import { nameOf } from "../../formats/words.js";
-import type { Live } from "../../ledger/feed.js";
+import type { BlockFeed } from "../../ledger/feed.js";
 import { kindsOf } from "../../operations/titles.js";
-import type { Asked } from "./query.js";
+import type { Query } from "./query.js";
 import { valueAt } from "./rows.js";
 
-export interface Newer {
+export interface NewMatches {
   readonly count: number;
   /** There may be more: only the newest blocks are kept. */
   readonly isLeast: boolean;
 }
 
 /** Counts what the blocks after a height hold of it. */
-export function newerThan(height: number, { blocks }: Live, asked: Asked): Newer {
-  const { newest = true, to = Infinity, until } = asked;
+export function newerThan(height: number, { blocks }: BlockFeed, query: Query): NewMatches {
+  const { newest = true, to = Infinity, until } = query;
   const fresh = blocks.filter((block) => block.height > height && block.height <= to);
   // The newest would stand at the end of the table.
   if (!newest) return { count: 0, isLeast: false };
   const found = fresh
     .filter(({ created }) => until === undefined || created <= until)
-    .flatMap(({ transactions }) => transactions.filter((one) => finds(asked, one)));
+    .flatMap(({ transactions }) => transactions.filter((one) => finds(query, one)));
   return { count: found.length, isLeast: (blocks.at(-1)?.height ?? 0) > height + 1 };
 }
 
-function finds(asked: Asked, { author, operation, records }: Transaction): boolean {
-  const { where = [], author: wanted, organisation, operation: kind, recordType, contract } = asked;
+function finds(query: Query, { author, operation, records }: Transaction): boolean {
+  const { where = [], author: wanted, organisation, operation: kind, recordType, contract } = query;
   const { name = undefined } = Object.values(operation.contract ?? {})[0] ?? {};
   return (
     [undefined, nameOf(author)].includes(wanted) &&

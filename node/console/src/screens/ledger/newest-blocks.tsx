@@ -2,9 +2,9 @@ import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { counted, nameOf } from "../../formats/words.js";
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { get } from "../../ledger/requests.js";
-import { useLoaded } from "../../ui/load.js";
+import { useResource } from "../../ui/load.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink } from "../../ui/values.js";
 
@@ -42,10 +42,10 @@ export function NewestBlocks() {
 
 /** Those that came since the console was opened, and at first those before them. */
 function useNewest(): readonly Block[] {
-  const live = useLive().blocks.map(({ json }) => json);
+  const live = useBlockFeed().blocks.map(({ json }) => json);
   const first = live.at(-1)?.height ?? 0;
   const missing = Math.min(Math.max(SHOWN - live.length, 0), Math.max(first - 1, 0));
-  const [before] = useLoaded(
+  const [before] = useResource(
     (signal) =>
       Promise.all(Array.from({ length: missing }, (_, at) => get<api.Block>(`/v1/blocks/${first - 1 - at}`, signal))),
     [first > 0],

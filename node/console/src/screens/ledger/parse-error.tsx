@@ -2,19 +2,19 @@ import { Fragment } from "preact";
 
 import { href } from "../../browser/router.js";
 import { Notice } from "../../ui/notice.js";
-import type { Unclear } from "./parser.js";
-import { type Asked, MOST_CONDITIONS, TESTS, added, pathOf, textOf } from "./query.js";
+import type { ParseError } from "./parser.js";
+import { type Query, MOST_CONDITIONS, TESTS, added, pathOf, textOf } from "./query.js";
 
-interface MisunderstoodProps {
-  readonly what: Unclear;
+interface ParseErrorProps {
+  readonly what: ParseError;
   /** What is searched for already. */
-  readonly asked: Asked;
+  readonly query: Query;
   /** A field that the reader knows, for examples. */
   readonly field: string;
 }
 
 /** Says why something cannot be searched for as it was typed, and what helps. */
-export function Misunderstood({ what: { fault, text, instead = [] }, asked, field }: MisunderstoodProps) {
+export function ParseErrorNotice({ what: { fault, text, instead = [] }, query, field }: ParseErrorProps) {
   if (fault === "field") {
     return (
       <Notice tone="warn">
@@ -68,7 +68,7 @@ export function Misunderstood({ what: { fault, text, instead = [] }, asked, fiel
       {instead.map((condition, at) => (
         <Fragment key={at}>
           {at === 0 ? " Look at one after the other: " : " and "}
-          <a href={href("ledger", ...pathOf({ ...asked, where: added(asked.where, [condition]) }))}>
+          <a href={href("ledger", ...pathOf({ ...query, where: added(query.where, [condition]) }))}>
             {condition[0]} {TESTS[condition[1]]} {textOf(condition[2])}
           </a>
         </Fragment>
@@ -77,7 +77,7 @@ export function Misunderstood({ what: { fault, text, instead = [] }, asked, fiel
   );
 }
 
-export function TooMany() {
+export function LimitNotice() {
   return (
     <Notice tone="warn">
       There may be {MOST_CONDITIONS} conditions at most. Remove some of those below, and search again.

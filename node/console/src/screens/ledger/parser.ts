@@ -2,18 +2,18 @@
 
 import type { Condition } from "minidlt/browser";
 
-import { type Asked, isHeight, valueFor, valueOf } from "./query.js";
+import { type Query, isHeight, valueFor, valueOf } from "./query.js";
 
 /** What was typed: something to open, or something to search for. */
-export type Typed =
+export type Command =
   | { readonly kind: "transaction"; readonly id: string }
   | { readonly kind: "block"; readonly height: number }
   /** It is added to what is searched for already. */
-  | { readonly kind: "search"; readonly asked: Asked }
-  | Unclear;
+  | { readonly kind: "search"; readonly query: Query }
+  | ParseError;
 
 /** Something that cannot be searched for as it was typed. */
-export interface Unclear {
+export interface ParseError {
   readonly kind: "unclear";
   /** What is wrong: a value without a field, the beginning of an id, `!=`, `or`, a number or a date, or anything else. */
   readonly fault: "field" | "id" | "unequal" | "or" | "number" | "date" | "form";
@@ -59,20 +59,20 @@ const LOCAL_NUMBER = /^-?(?:\d+,\d+|[1-9]\d{0,2}(?:\.\d{3})+(?:,\d+)?|[1-9]\d{0,
 const LOCAL_DATE = /^\d{1,2}[./]\d{1,2}[./]\d{4}$/;
 
 /** Understands `price ≥ 27, ISIN = US0378331005`, `trader@Org01`, the id of a transaction, or the height of a block. */
-export function understand(typed: string): Typed {
+export function parseSearch(typed: string): Command {
   const text = typed.trim();
-  if (text === "") return { kind: "search", asked: {} };
+  if (text === "") return { kind: "search", query: {} };
   if (/^[0-9a-f]{64}$/i.test(text)) return { kind: "transaction", id: text.toLowerCase() };
   const [, height = ""] = /^(?:block\s*)?(\d+)$/i.exec(text) ?? [];
   if (isHeight(height)) return { kind: "block", height: Number(height) };
   if (/^[0-9a-f]{12,63}…?$/i.test(text)) return { kind: "unclear", fault: "id", text };
-  if (/^[^\s@=<>≤≥]+@[^\s@=<>≤≥]+$/.test(text)) return { kind: "search", asked: { author: text } };
+  if (/^[^\s@=<>≤≥]+@[^\s@=<>≤≥]+$/.test(text)) return { kind: "search", query: { author: text } };
   if (!new RegExp(SIGN).test(text)) return { kind: "unclear", fault: "field", text };
   if (OR.test(text.replace(new RegExp(QUOTED, "g"), '""'))) return { kind: "unclear", fault: "or", text };
   return conditionsIn(text);
 }
 
-function conditionsIn(text: string): Typed {
+function conditionsIn(text: string): Command {
   const where: Condition[] = [];
   let length = 0;
   for (const [all, left = "", sign = "", right = ""] of text.matchAll(CONDITION)) {
@@ -88,7 +88,7 @@ function conditionsIn(text: string): Typed {
     where.push(...read);
     length += all.length;
   }
-  return length < text.length ? { kind: "unclear", fault: "form", text } : { kind: "search", asked: { where } };
+  return length < text.length ? { kind: "unclear", fault: "form", text } : { kind: "search", query: { where } };
 }
 
 /** Returns nothing if it cannot be understood. */
@@ -109,7 +109,7 @@ function conditionsOf(left: string, test: Test | undefined, right: string): read
 }
 
 /** Others that were typed with it would be missing in the searches that take its place. */
-function unequal(field: string, text: string, isAlone: boolean): Unclear {
+function unequal(field: string, text: string, isAlone: boolean): ParseError {
   const value = valueOf(text);
   const hasOrder = value !== null && typeof value !== "boolean";
   const instead: readonly Condition[] = [

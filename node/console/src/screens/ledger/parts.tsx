@@ -1,10 +1,10 @@
 import { href } from "../../browser/router.js";
 import { kindInWords } from "../../operations/titles.js";
-import { type Asked, TESTS, pathOf, shownAs, textOf, without } from "./query.js";
+import { type Query, TESTS, pathOf, shownAs, textOf, without } from "./query.js";
 
 /** What is searched for. Each part leads to the search without it. */
-export function Parts({ asked }: { readonly asked: Asked }) {
-  const parts = partsOf(asked);
+export function Parts({ query }: { readonly query: Query }) {
+  const parts = partsOf(query);
   if (parts.length === 0) return null;
   return (
     <ul class="bare search-parts" aria-label="What is searched for">
@@ -17,7 +17,7 @@ export function Parts({ asked }: { readonly asked: Asked }) {
       ))}
       {parts.length > 1 && (
         <li>
-          <a class="button" href={href("ledger", ...pathOf(shownAs(asked)))}>
+          <a class="button" href={href("ledger", ...pathOf(shownAs(query)))}>
             Remove all
           </a>
         </li>
@@ -26,25 +26,25 @@ export function Parts({ asked }: { readonly asked: Asked }) {
   );
 }
 
-function partsOf(asked: Asked): readonly (readonly [words: string, rest: Asked])[] {
-  const { where = [], author, organisation, operation, recordType, contract, from, to, since, until } = asked;
-  const parts: [string | false | undefined, Asked][] = [
-    ...where.map(([field, test, value], at): [string, Asked] => {
+function partsOf(query: Query): readonly (readonly [words: string, rest: Query])[] {
+  const { where = [], author, organisation, operation, recordType, contract, from, to, since, until } = query;
+  const parts: [string | false | undefined, Query][] = [
+    ...where.map(([field, test, value], at): [string, Query] => {
       return [
         `${field} ${TESTS[test]} ${textOf(value)}`,
-        { ...asked, where: where.filter((_, other) => other !== at) },
+        { ...query, where: where.filter((_, other) => other !== at) },
       ];
     }),
-    [author && `by ${author}`, without(asked, "author")],
-    [organisation && `by members of ${organisation}`, without(asked, "organisation")],
-    [operation && kindInWords(operation), without(asked, "operation")],
-    [recordType && `type ${recordType}`, without(asked, "recordType")],
-    [contract && `contract ${contract}`, without(asked, "contract")],
-    [from !== undefined && from === to && `block ${from}`, without(asked, "from", "to")],
-    [from !== undefined && from !== to && `from block ${from}`, without(asked, "from")],
-    [to !== undefined && from !== to && `up to block ${to}`, without(asked, "to")],
-    [since && `from ${since.toLocaleString()}`, without(asked, "since")],
-    [until && `until ${until.toLocaleString()}`, without(asked, "until")],
+    [author && `by ${author}`, without(query, "author")],
+    [organisation && `by members of ${organisation}`, without(query, "organisation")],
+    [operation && kindInWords(operation), without(query, "operation")],
+    [recordType && `type ${recordType}`, without(query, "recordType")],
+    [contract && `contract ${contract}`, without(query, "contract")],
+    [from !== undefined && from === to && `block ${from}`, without(query, "from", "to")],
+    [from !== undefined && from !== to && `from block ${from}`, without(query, "from")],
+    [to !== undefined && from !== to && `up to block ${to}`, without(query, "to")],
+    [since && `from ${since.toLocaleString()}`, without(query, "since")],
+    [until && `until ${until.toLocaleString()}`, without(query, "until")],
   ];
   return parts.flatMap(([words, rest]) => (words ? [[words, rest] as const] : []));
 }

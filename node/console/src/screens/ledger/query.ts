@@ -5,13 +5,13 @@ import type { Condition, Search } from "minidlt/browser";
 import type { Path } from "../../browser/router.js";
 
 /** What stands in the address. */
-export interface Asked extends Search {
+export interface Query extends Search {
   /** The fields that the table shows. Default: those that most records have. */
   readonly columns?: readonly string[];
 }
 
 /** As forms give it: what is `undefined` is not searched for. */
-export type Given = { readonly [Name in keyof Asked]: Asked[Name] | undefined };
+export type QueryInput = { readonly [Name in keyof Query]: Query[Name] | undefined };
 
 type Test = Condition[1];
 type Value = Condition[2];
@@ -27,14 +27,14 @@ const HEIGHTS = ["from", "to"] as const;
 const TIMES = ["since", "until"] as const;
 
 /** Writes a search as parts of the address, such as `where/price/ge/27/author/trader@Org01`. */
-export function pathOf(asked: Given): Path {
-  const { where = [], newest = true, columns = [], from, to } = asked;
+export function pathOf(query: QueryInput): Path {
+  const { where = [], newest = true, columns = [], from, to } = query;
   const isBlock = from !== undefined && from === to;
   return [
-    ...(isBlock ? ["block", String(from)] : HEIGHTS.flatMap((name) => pair(name, asked[name]?.toString()))),
+    ...(isBlock ? ["block", String(from)] : HEIGHTS.flatMap((name) => pair(name, query[name]?.toString()))),
     ...where.flatMap(([field, test, value]) => ["where", field, test, textOf(value)]),
-    ...TEXTS.flatMap((name) => pair(name, asked[name])),
-    ...TIMES.flatMap((name) => pair(name, asked[name]?.toISOString())),
+    ...TEXTS.flatMap((name) => pair(name, query[name])),
+    ...TIMES.flatMap((name) => pair(name, query[name]?.toISOString())),
     ...(newest ? [] : ["order", "oldest"]),
     ...columns.flatMap((field) => ["column", field]),
   ];
@@ -45,7 +45,7 @@ function pair(name: string, value: string | undefined): Path {
 }
 
 /** Reads the parts of an address. What it does not know, it leaves out. */
-export function askedOf(path: Path): Asked {
+export function queryOf(path: Path): Query {
   const parts = [...path];
   const next = () => parts.shift() ?? "";
   const where: Condition[] = [];
@@ -73,8 +73,8 @@ export function isHeight(text: string): boolean {
   return /^\d{1,15}$/.test(text);
 }
 
-export function without(asked: Asked, ...names: readonly (keyof Asked)[]): Asked {
-  return Object.fromEntries(Object.entries(asked).filter(([name]) => !names.includes(name as keyof Asked)));
+export function without(query: Query, ...names: readonly (keyof Query)[]): Query {
+  return Object.fromEntries(Object.entries(query).filter(([name]) => !names.includes(name as keyof Query)));
 }
 
 /** Adds conditions. A new one takes the place of one that compares the same field in the same way. */
@@ -87,13 +87,13 @@ export function added(where: readonly Condition[] = [], more: readonly Condition
 }
 
 /** Leaves out what is searched for: only how the table is shown stays. */
-export function shownAs({ columns, newest }: Asked): Given {
+export function shownAs({ columns, newest }: Query): QueryInput {
   return { columns, newest };
 }
 
 /** Whether it finds all transactions. */
-export function findsAll({ where = [], ...asked }: Asked): boolean {
-  return where.length === 0 && [...TEXTS, ...HEIGHTS, ...TIMES].every((name) => asked[name] === undefined);
+export function findsAll({ where = [], ...query }: Query): boolean {
+  return where.length === 0 && [...TEXTS, ...HEIGHTS, ...TIMES].every((name) => query[name] === undefined);
 }
 
 // Values

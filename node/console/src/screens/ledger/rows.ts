@@ -1,7 +1,8 @@
 /** The rows and columns of the table of what was found. */
 
-import { type Found, writeJson } from "minidlt/browser";
+import type { Found } from "minidlt/browser";
 
+import { cellOf } from "../../formats/csv.js";
 import { nameOf } from "../../formats/words.js";
 
 /** A record, or a transaction that holds none that this user sees. */
@@ -64,12 +65,6 @@ export function valueAt(record: unknown, field: string): unknown {
 
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-/** A value as the command line writes it in tables: texts as they are, nothing for null, everything else as JSON. */
-export function cellOf(value: unknown): string {
-  if (value === undefined || value === null) return "";
-  return typeof value === "string" ? value : writeJson(value);
 }
 
 /** The column of authors. Records may have a field with any name. */

@@ -2,19 +2,18 @@
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import type { ScreenProps } from "../../app.js";
-import { type Path, href } from "../../browser/router.js";
+import { type Path, type ScreenProps, href } from "../../browser/router.js";
 import { counted } from "../../formats/words.js";
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { BlockFacts } from "./block-facts.js";
 import { Columns } from "./columns.js";
 import { ExportDialog } from "./export-dialog.js";
-import { Failure, Nothing } from "./failure.js";
+import { Failure, NoMatches } from "./failure.js";
 import { type Findings, useFindings } from "./finder.js";
 import { newerThan } from "./new-matches.js";
 import { NewestBlocks } from "./newest-blocks.js";
-import { type Asked, askedOf, pathOf } from "./query.js";
+import { type Query, queryOf, pathOf } from "./query.js";
 import { AUTHOR, type Order, defaultColumns, fieldsOf, rowsOf, sorted } from "./rows.js";
 import "./screen.css";
 import { SearchBar } from "./search-bar.js";
@@ -24,20 +23,20 @@ import { Table } from "./table.js";
 /** So many records of one transaction stand in the table. */
 const RECORDS_OF_ONE = 10;
 
-export function Blocks({ path }: ScreenProps) {
+export function LedgerScreen({ path }: ScreenProps) {
   const { status } = useNodeStatus();
-  const [asked, change] = useAsked(path);
-  const [findings, more, again] = useFindings(asked);
+  const [query, change] = useQuery(path);
+  const [findings, more, again] = useFindings(query);
   const [chosen, setOrder] = useState<Order>();
   const [isExporting, setExporting] = useState(false);
   const { found, state } = findings;
   const rows = useMemo(() => found.flatMap((one) => rowsOf(one, RECORDS_OF_ONE)), [found]);
   const fields = useMemo(() => fieldsOf(rows), [rows]);
-  const columns = asked.columns ?? defaultColumns(fields);
+  const columns = query.columns ?? defaultColumns(fields);
   const order = chosen && (chosen.column === AUTHOR || columns.includes(chosen.column)) ? chosen : undefined;
   const shown = useMemo(() => (order ? sorted(rows, order) : rows), [rows, order]);
   const indexed = status?.indexes.fields.map(({ field }) => field) ?? [];
-  const isBlock = asked.from !== undefined && asked.from === asked.to;
+  const isBlock = query.from !== undefined && query.from === query.to;
   const sort = (column: Order["column"]) => {
     setOrder(
       order?.column !== column
@@ -49,35 +48,35 @@ export function Blocks({ path }: ScreenProps) {
   };
   const sortByTime = () => {
     setOrder(undefined);
-    if (order === undefined) change({ ...asked, newest: asked.newest === false });
+    if (order === undefined) change({ ...query, newest: query.newest === false });
   };
   // It may be long, and each new block comes by here.
   const table = useMemo(() => {
-    const isNewestFirst = asked.newest !== false;
+    const isNewestFirst = query.newest !== false;
     return <Table {...{ rows: shown, columns, order, isNewestFirst, sort, sortByTime }} />;
-  }, [shown, asked, order]);
-  const newOnes = <NewOnes asked={asked} covered={findings.covered} show={again} />;
+  }, [shown, query, order]);
+  const newOnes = <NewMatchesButton query={query} covered={findings.covered} show={again} />;
   return (
     <>
       <div class="head">
         <h1>Ledger</h1>
         <div class="row">
-          <Columns fields={fields} chosen={columns} choose={(columns) => change({ ...asked, columns })} />
+          <Columns fields={fields} chosen={columns} choose={(columns) => change({ ...query, columns })} />
           <button disabled={found.length === 0} onClick={() => setExporting(true)}>
             Export
           </button>
         </div>
       </div>
       {!isBlock && <NewestBlocks />}
-      <SearchBar asked={asked} indexed={indexed} fields={fields} />
-      {isBlock && <BlockFacts height={asked.from ?? 0} />}
+      <SearchBar query={query} indexed={indexed} fields={fields} />
+      {isBlock && <BlockFacts height={query.from ?? 0} />}
       {found.length === 0 && newOnes}
       {found.length > 0 && (
         <section class="card found" aria-label="Transactions">
           {newOnes}
           <Sorting
             isSorted={order !== undefined}
-            isNewestFirst={asked.newest !== false}
+            isNewestFirst={query.newest !== false}
             count={found.length}
             more={state === "complete" ? undefined : more}
           />
@@ -85,11 +84,11 @@ export function Blocks({ path }: ScreenProps) {
         </section>
       )}
       <Rest findings={findings} more={more} isAutomatic={order === undefined} />
-      {state === "complete" && found.length === 0 && <Nothing asked={asked} />}
-      {findings.error && <Failure error={findings.error} asked={asked} again={again} />}
+      {state === "complete" && found.length === 0 && <NoMatches query={query} />}
+      {findings.error && <Failure error={findings.error} query={query} again={again} />}
       {isExporting && (
         <ExportDialog
-          asked={asked}
+          query={query}
           found={found}
           isComplete={state === "complete"}
           columns={columns}
@@ -101,19 +100,19 @@ export function Blocks({ path }: ScreenProps) {
 }
 
 /** Returns what the address asks for, and a function that changes it without a new step in the browser's history. */
-function useAsked(path: Path): [Asked, (asked: Asked) => void] {
-  const [changed, setChanged] = useState<{ readonly path: Path; readonly asked: Asked }>();
-  const given = useMemo(() => askedOf(path), [path]);
-  const change = (asked: Asked) => {
-    history.replaceState(null, "", href("ledger", ...pathOf(asked)));
-    setChanged({ path, asked });
+function useQuery(path: Path): [Query, (query: Query) => void] {
+  const [changed, setChanged] = useState<{ readonly path: Path; readonly query: Query }>();
+  const given = useMemo(() => queryOf(path), [path]);
+  const change = (query: Query) => {
+    history.replaceState(null, "", href("ledger", ...pathOf(query)));
+    setChanged({ path, query });
   };
-  return [changed?.path === path ? changed.asked : given, change];
+  return [changed?.path === path ? changed.query : given, change];
 }
 
 /** Says that there are new transactions. The table changes only when the reader wants it. */
-function NewOnes({ asked, covered, show }: { asked: Asked; covered: number; show: () => void }) {
-  const { count, isLeast } = newerThan(covered, useLive(), asked);
+function NewMatchesButton({ query, covered, show }: { query: Query; covered: number; show: () => void }) {
+  const { count, isLeast } = newerThan(covered, useBlockFeed(), query);
   return (
     <div class="newer" role="status">
       {count > 0 && (

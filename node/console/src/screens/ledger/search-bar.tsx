@@ -2,40 +2,40 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { go } from "../../browser/router.js";
 import { Filters, filtersOf } from "./filters.js";
-import { Misunderstood, TooMany } from "./parse-error.js";
-import { type Unclear, understand } from "./parser.js";
+import { ParseErrorNotice, LimitNotice } from "./parse-error.js";
+import { type ParseError, parseSearch } from "./parser.js";
 import { Parts } from "./parts.js";
-import { type Asked, type Given, MOST_CONDITIONS, added, pathOf, without } from "./query.js";
+import { type Query, type QueryInput, MOST_CONDITIONS, added, pathOf, without } from "./query.js";
 
 interface SearchBarProps {
-  readonly asked: Asked;
+  readonly query: Query;
   /** The fields by which the node finds records quickly. */
   readonly indexed: readonly string[];
   /** Other fields of the records that are shown. */
   readonly fields: readonly string[];
 }
 
-export function SearchBar({ asked, indexed, fields }: SearchBarProps) {
+export function SearchBar({ query, indexed, fields }: SearchBarProps) {
   const input = useRef<HTMLInputElement>(null);
-  const [problem, setProblem] = useState<Unclear | "too many">();
+  const [problem, setProblem] = useState<ParseError | "too many">();
   const [isOpen, setOpen] = useState(false);
-  const question = pathOf(without(asked, "columns", "newest")).join("/");
+  const question = pathOf(without(query, "columns", "newest")).join("/");
   useLayoutEffect(() => {
     // What was typed elsewhere has nothing to do with this.
     setProblem(undefined);
     if (input.current) input.current.value = "";
   }, [question]);
   const search = (form: HTMLFormElement) => {
-    const typed = understand(input.current?.value ?? "");
+    const typed = parseSearch(input.current?.value ?? "");
     if (typed.kind === "transaction") return go("transaction", typed.id);
     if (typed.kind === "block") return go("ledger", "block", String(typed.height));
     if (typed.kind === "unclear") return setProblem(typed);
     const filters = isOpen ? filtersOf(new FormData(form)) : {};
-    const where = added(asked.where, [...(typed.asked.where ?? []), ...(filters.where ?? [])]);
+    const where = added(query.where, [...(typed.query.where ?? []), ...(filters.where ?? [])]);
     if (where.length > MOST_CONDITIONS) return setProblem("too many");
     setProblem(undefined);
     if (input.current) input.current.value = "";
-    open({ ...asked, ...filters, ...typed.asked, where });
+    open({ ...query, ...filters, ...typed.query, where });
   };
   const begin = (field: string) => {
     if (!input.current) return;
@@ -81,17 +81,17 @@ export function SearchBar({ asked, indexed, fields }: SearchBarProps) {
         )}
         <span>Compare with = &gt; &lt; &gt;= &lt;=, and put commas between conditions, {MOST_CONDITIONS} at most.</span>
       </p>
-      {problem === "too many" && <TooMany />}
+      {problem === "too many" && <LimitNotice />}
       {typeof problem === "object" && (
-        <Misunderstood what={problem} asked={asked} field={indexed[0] ?? fields[0] ?? "price"} />
+        <ParseErrorNotice what={problem} query={query} field={indexed[0] ?? fields[0] ?? "price"} />
       )}
       {/* A new search begins with new inputs, so that none adds anything twice. */}
-      {isOpen && <Filters key={pathOf(asked).join("/")} asked={asked} fields={[...new Set([...indexed, ...fields])]} />}
-      <Parts asked={asked} />
+      {isOpen && <Filters key={pathOf(query).join("/")} query={query} fields={[...new Set([...indexed, ...fields])]} />}
+      <Parts query={query} />
     </form>
   );
 }
 
-function open(asked: Given): void {
-  go("ledger", ...pathOf(asked));
+function open(query: QueryInput): void {
+  go("ledger", ...pathOf(query));
 }

@@ -2,12 +2,13 @@ import type { Found } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { cellOf } from "../../formats/csv.js";
+import { clipped } from "../../formats/json.js";
 import { titleOf } from "../../operations/titles.js";
 import { Mark } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Json, Member } from "../../ui/values.js";
-import { clipped } from "../submit/input.js";
-import { AUTHOR, type Order, type Row, cellOf, valueAt } from "./rows.js";
+import { AUTHOR, type Order, type Row, valueAt } from "./rows.js";
 
 /** The button for JSON, time, block and author. */
 const FIXED = 4;

@@ -9,12 +9,12 @@ import { KeyView, StandingMark } from "../../registry/members.js";
 import { isActive, memberOf, useRegistry } from "../../registry/registry.js";
 import { NODE_ROLES } from "../../registry/roles.js";
 import { Choices, Form } from "../../signing/form.js";
-import { useEdited } from "../../ui/editor.js";
+import { useEditor } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { AddressField } from "./address.js";
 import { NODE_ROLE_OPTIONS } from "./choices.js";
-import { changed } from "./differences.js";
+import { differences } from "./differences.js";
 import { mayChangeNode } from "./rights.js";
 import { StandingButtons } from "./standing.js";
 
@@ -22,7 +22,7 @@ export function NodeEntry({ name }: { readonly name: string }) {
   const session = useSession();
   const registry = useRegistry();
   const node = registry.nodes.find((node) => nameOf(node) === name);
-  const { edited, edit, close } = useEdited<api.Node>();
+  const { edited, edit, close } = useEditor<api.Node>();
   if (node === undefined) return <Notice>There is no node {name}.</Notice>;
   const { standing, roles, address, public_key, former_key, revision = 0 } = node;
   const users = registry.users.filter((user) => isActive(user) && user.gateways.map(nameOf).includes(name));
@@ -105,7 +105,7 @@ function ChangeNode({ node, close }: ChangeProps) {
   const identity = nameOf(node);
   const [roles, setRoles] = useState<readonly api.NodeRole[]>(node.roles);
   const [address, setAddress] = useState(node.address);
-  const set = changed({ roles: node.roles, address: node.address }, { roles, address });
+  const set = differences({ roles: node.roles, address: node.address }, { roles, address });
   const change_node = { node: identity, revision: node.revision ?? 0, ...set };
   return (
     <Form

@@ -9,7 +9,7 @@ import { StandingMark } from "../../registry/members.js";
 import { activeMembers, isActive, lostMembers, useRegistry } from "../../registry/registry.js";
 import { Form } from "../../signing/form.js";
 import { useSigning } from "../../signing/provider.js";
-import { useEdited } from "../../ui/editor.js";
+import { useEditor } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
 import { Member } from "../../ui/values.js";
 import { CertificateField } from "./key-fields.js";
@@ -19,7 +19,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
   const sign = useSigning();
   const registry = useRegistry();
   const entry = registry.organisations.find((organisation) => organisation.name === name);
-  const { edited, edit, close } = useEdited<api.Organisation>();
+  const { edited, edit, close } = useEditor<api.Organisation>();
   if (entry === undefined) return <Notice>There is no organisation {name}.</Notice>;
   const { ca, former_ca, standing, revision = 0 } = entry;
   const { users, nodes } = activeMembers(registry, name);

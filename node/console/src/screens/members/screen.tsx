@@ -1,7 +1,6 @@
 /** Organisations, their users and their nodes: three lists, and each entry by itself. */
 
-import type { ScreenProps } from "../../app.js";
-import { href, usePath } from "../../browser/router.js";
+import { type ScreenProps, href, usePath } from "../../browser/router.js";
 import { WithRegistry } from "../../registry/registry.js";
 import { NodeEntry } from "./node.js";
 import { Nodes } from "./nodes.js";

@@ -9,10 +9,10 @@ import { KeyView, StandingMark } from "../../registry/members.js";
 import { useRegistry } from "../../registry/registry.js";
 import { USER_ROLES } from "../../registry/roles.js";
 import { Choices, Form } from "../../signing/form.js";
-import { useEdited } from "../../ui/editor.js";
+import { useEditor } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
 import { GatewayChoice, userRoleOptions } from "./choices.js";
-import { changed } from "./differences.js";
+import { differences } from "./differences.js";
 import { KeyField } from "./key-fields.js";
 import { mayChangeUser, rolesToGive } from "./rights.js";
 import { StandingButtons } from "./standing.js";
@@ -20,7 +20,7 @@ import { StandingButtons } from "./standing.js";
 export function UserEntry({ name }: { readonly name: string }) {
   const session = useSession();
   const user = useRegistry().users.find((user) => nameOf(user) === name);
-  const { edited, edit, close } = useEdited<api.User>();
+  const { edited, edit, close } = useEditor<api.User>();
   if (user === undefined) return <Notice>There is no user {name}.</Notice>;
   return (
     <>
@@ -75,7 +75,7 @@ function ChangeUser({ user, close }: ChangeProps) {
   const [roles, setRoles] = useState<readonly api.UserRole[]>(before.roles);
   const [gateways, setGateways] = useState<readonly string[]>(before.gateways);
   const [public_key, setKey] = useState("");
-  const set = { ...changed(before, { roles, gateways }), ...(public_key && { public_key }) };
+  const set = { ...differences(before, { roles, gateways }), ...(public_key && { public_key }) };
   return (
     <Form
       title={`Change ${identity}`}

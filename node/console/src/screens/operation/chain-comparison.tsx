@@ -18,7 +18,7 @@ interface Chain {
 }
 
 /** Compares the chain of this node with those of the others, by what they signed. */
-export function Compare() {
+export function ChainComparison() {
   const { status } = useNodeStatus();
   const [height, setHeight] = useState("");
   const [theirs, setTheirs] = useState("");
@@ -42,7 +42,7 @@ export function Compare() {
           <ul class="bare">
             {names.map((name) => (
               <li key={name}>
-                {name} <Signed last={signed.get(name)} height={height} />
+                {name} <LastSignature last={signed.get(name)} height={height} />
               </li>
             ))}
           </ul>
@@ -88,7 +88,7 @@ export function Compare() {
 }
 
 /** The last block that a node signed, up to the one that was asked for. */
-function Signed({ last, height }: { readonly last: number | undefined; readonly height: number }) {
+function LastSignature({ last, height }: { readonly last: number | undefined; readonly height: number }) {
   if (last === undefined) return <Mark>no signature in the last blocks</Mark>;
   return <Mark tone={last === height ? "good" : undefined}>signed block {last}</Mark>;
 }

@@ -6,8 +6,8 @@ import { get, send } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { quorum, useVoters, voting } from "../../registry/voters.js";
-import { useLoaded } from "../../ui/load.js";
-import { Compare } from "./chain-comparison.js";
+import { useResource } from "../../ui/load.js";
+import { ChainComparison } from "./chain-comparison.js";
 import "./screen.css";
 import { Task } from "./task.js";
 
@@ -26,7 +26,7 @@ export function Operation() {
         <LogLevel node={node} />
         <Backup node={node} />
         <Verify node={node} />
-        <Compare />
+        <ChainComparison />
         <Stop node={node} status={status} />
       </div>
     </>
@@ -78,7 +78,7 @@ const LEVELS = {
 } satisfies Record<api.LogLevel["level"], string>;
 
 function LogLevel({ node }: NodeProps) {
-  const [found] = useLoaded((signal) => get<api.LogLevel>("/v1/admin/log-level", signal), []);
+  const [found] = useResource((signal) => get<api.LogLevel>("/v1/admin/log-level", signal), []);
   const [chosen, setLevel] = useState<string>();
   const level = chosen ?? (found.state === "ready" ? found.value.level : "");
   return (

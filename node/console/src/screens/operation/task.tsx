@@ -49,7 +49,7 @@ export function Task<Result>(given: TaskProps<Result>) {
         </button>
       </form>
       <div role="status">
-        {work.state === "going-on" && <GoingOn since={work.since} />}
+        {work.state === "going-on" && <Progress since={work.since} />}
         {work.state === "done" && (
           <div class="notice answer">
             {outcome(work.result)}
@@ -79,7 +79,7 @@ function reason(error: Error): string {
   return "The connection was lost before the node answered. It may do it all the same: look at its log.";
 }
 
-function GoingOn({ since }: { readonly since: number }) {
+function Progress({ since }: { readonly since: number }) {
   const [now, setNow] = useState(since);
   useEffect(() => {
     const timer = setInterval(() => setNow(Date.now()), 1000);

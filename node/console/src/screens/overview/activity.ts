@@ -4,7 +4,7 @@ import type { Block, api } from "minidlt/browser";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 
 import { get } from "../../ledger/requests.js";
-import { type Loaded, useLoaded } from "../../ui/load.js";
+import { type Resource, useResource } from "../../ui/load.js";
 
 /** What people call now. */
 const NOW_MS = 5000;
@@ -12,9 +12,9 @@ const NOW_MS = 5000;
 const LEAST_MS = 2000;
 
 /** Returns the samples. The last ones stay while the node gives no others. */
-export function useActivity(): Loaded<api.Activity> {
-  const [activity, again] = useLoaded((signal) => get<api.Activity>("/v1/activity", signal), []);
-  const kept = useRef<Loaded<api.Activity>>(activity);
+export function useActivity(): Resource<api.Activity> {
+  const [activity, again] = useResource((signal) => get<api.Activity>("/v1/activity", signal), []);
+  const kept = useRef<Resource<api.Activity>>(activity);
   if (activity.state === "ready" || kept.current.state !== "ready") kept.current = activity;
   useEffect(() => {
     // A node that has just started has no sample yet.

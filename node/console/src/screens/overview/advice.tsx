@@ -4,12 +4,12 @@ import type { Identity, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { counted, nameOf } from "../../formats/words.js";
-import { elsewhere } from "../../ledger/other-nodes.js";
+import { otherNodesAdvice } from "../../ledger/other-nodes.js";
 import { useSession } from "../../ledger/session.js";
-import { type Followed, isThere, refusalOf } from "../../ledger/status.js";
+import { type NodeState, isThere, refusalOf } from "../../ledger/status.js";
 import type { Tone } from "../../ui/notice.js";
 import { TransactionLink } from "../../ui/values.js";
-import { ProposeRules } from "./rules-proposal.js";
+import { RulesProposal } from "./rules-proposal.js";
 import { listed } from "./words.js";
 
 /** As the node's log, which warns from then on. */
@@ -26,14 +26,14 @@ interface Item {
 }
 
 /** What is wrong or will be so. */
-export function Warnings({ followed }: { readonly followed: Followed }) {
-  const { status } = followed;
+export function Warnings({ nodeState }: { readonly nodeState: NodeState }) {
+  const { status } = nodeState;
   const { identity, certificate } = useSession().me;
   const items = status
     ? [...fork(status), ...lies(status), ...certificates(status, certificate ?? null), ...node(status)]
     : [];
-  const todo = refusalOf(followed) ?? elsewhere(status, identity);
-  const first = isThere(followed) ? [] : [{ what: "What you see below is older.", todo }];
+  const todo = refusalOf(nodeState) ?? otherNodesAdvice(status, identity);
+  const first = isThere(nodeState) ? [] : [{ what: "What you see below is older.", todo }];
   return <Items title="To do" items={[...first, ...items]} />;
 }
 
@@ -159,7 +159,7 @@ function newRules({ rules: { known, left_behind } }: api.Status): Item {
   return {
     what: `The members can agree on version ${known} of the rules.`,
     todo: `It brings what the new release can do. There is no way back. ${behind(left_behind)}`,
-    button: <ProposeRules version={known} warning={behind(left_behind)} />,
+    button: <RulesProposal version={known} warning={behind(left_behind)} />,
   };
 }
 

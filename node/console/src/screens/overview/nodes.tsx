@@ -2,7 +2,7 @@ import type { Identity, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { nameOf } from "../../formats/words.js";
-import { type Followed, isThere } from "../../ledger/status.js";
+import { type NodeState, isThere } from "../../ledger/status.js";
 import { voting } from "../../registry/voters.js";
 import { Mark } from "../../ui/notice.js";
 import { clock } from "../../ui/time.js";
@@ -13,18 +13,18 @@ import { AsOf } from "./as-of.js";
 const TOLERATED_MS = 2000;
 
 /** This node and all others, as this one sees them. */
-export function Nodes({ followed, voters }: { readonly followed: Followed; readonly voters: ReadonlySet<string> }) {
-  const { status, gone } = followed;
+export function Nodes({ nodeState, voters }: { readonly nodeState: NodeState; readonly voters: ReadonlySet<string> }) {
+  const { status, gone } = nodeState;
   if (status === undefined) return null;
   const { node, version, height, peers } = status;
-  const isNow = isThere(followed);
+  const isNow = isThere(nodeState);
   const present = voting(status, voters);
   const votes = (node: Identity) =>
     present.includes(nameOf(node)) ? "yes" : voters.has(nameOf(node)) ? <Mark tone="warn">not now</Mark> : "no";
   return (
     <section class="card">
       <h2>Nodes</h2>
-      <AsOf followed={followed} />
+      <AsOf nodeState={nodeState} />
       <div class="table">
         <table class="node-list">
           <thead>

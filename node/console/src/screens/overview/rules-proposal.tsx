@@ -5,14 +5,14 @@ import { CONSENT, rulesVersion } from "../../registry/policy.js";
 import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
 
-interface ProposeRulesProps {
+interface RulesProposalProps {
   readonly version: number;
   /** What the person must know before signing, if anything. */
   readonly warning: string;
 }
 
 /** A button that proposes the consent to a version of the rules, unless somebody has done it. */
-export function ProposeRules({ version, warning }: ProposeRulesProps) {
+export function RulesProposal({ version, warning }: RulesProposalProps) {
   const session = useSession();
   const sign = useSigning();
   const isProposed = useProposals()?.some(

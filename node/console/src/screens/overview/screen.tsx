@@ -1,8 +1,8 @@
 import type { api } from "minidlt/browser";
 
 import { counted, sizeInWords } from "../../formats/words.js";
-import { useLive } from "../../ledger/feed.js";
-import { type Followed, isThere, useNodeStatus } from "../../ledger/status.js";
+import { useBlockFeed } from "../../ledger/feed.js";
+import { type NodeState, isThere, useNodeStatus } from "../../ledger/status.js";
 import { useVoters } from "../../registry/voters.js";
 import { Time } from "../../ui/time.js";
 import { useActivity, useRate } from "./activity.js";
@@ -14,14 +14,14 @@ import { Speed } from "./speed.js";
 import { summaryOf } from "./summary.js";
 
 export function Overview() {
-  const followed = useNodeStatus();
-  const { status } = followed;
-  const { blocks } = useLive();
+  const nodeState = useNodeStatus();
+  const { status } = nodeState;
+  const { blocks } = useBlockFeed();
   const rate = useRate(blocks);
   const activity = useActivity();
   const voters = useVoters(status);
   const samples = activity.state === "ready" ? activity.value.samples : [];
-  const summary = voters && summaryOf(followed, voters, samples);
+  const summary = voters && summaryOf(nodeState, voters, samples);
   return (
     <>
       <div class="head">
@@ -31,25 +31,25 @@ export function Overview() {
       <p class={`verdict ${summary?.tone ?? ""}`} role="status">
         {summary?.text}
       </p>
-      <Warnings followed={followed} />
-      <Speed activity={activity} now={isThere(followed) ? rate : undefined} />
+      <Warnings nodeState={nodeState} />
+      <Speed activity={activity} now={isThere(nodeState) ? rate : undefined} />
       {status && voters && (
         <div class="columns wide">
-          <Nodes followed={followed} voters={voters} />
-          <Ledger status={status} followed={followed} />
+          <Nodes nodeState={nodeState} voters={voters} />
+          <Ledger status={status} nodeState={nodeState} />
         </div>
       )}
-      {status && isThere(followed) && <Decisions status={status} />}
+      {status && isThere(nodeState) && <Decisions status={status} />}
     </>
   );
 }
 
-function Ledger({ status, followed }: { readonly status: api.Status; readonly followed: Followed }) {
+function Ledger({ status, nodeState }: { readonly status: api.Status; readonly nodeState: NodeState }) {
   const { height, created, mempool } = status;
   return (
     <section class="card">
       <h2>Ledger</h2>
-      <AsOf followed={followed} />
+      <AsOf nodeState={nodeState} />
       <dl>
         <dt>Last block</dt>
         <dd>

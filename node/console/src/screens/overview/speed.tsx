@@ -2,7 +2,7 @@ import type { api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 
-import type { Loaded } from "../../ui/load.js";
+import type { Resource } from "../../ui/load.js";
 import { clock } from "../../ui/time.js";
 import { type Point, pointsOf } from "./activity.js";
 import { Chart, type ChartProps } from "./chart.js";
@@ -10,7 +10,7 @@ import { SpeedTable } from "./speed-table.js";
 import { writeRate, writeStep, writeTime } from "./words.js";
 
 interface SpeedProps {
-  readonly activity: Loaded<api.Activity>;
+  readonly activity: Resource<api.Activity>;
   /** Transactions a second, if the node tells them. */
   readonly now: number | undefined;
 }
@@ -38,7 +38,7 @@ export function Speed({ activity, now }: SpeedProps) {
 }
 
 /** Why there are no points. */
-function missing(activity: Loaded<api.Activity>): ComponentChildren {
+function missing(activity: Resource<api.Activity>): ComponentChildren {
   if (activity.state === "loading") return <span class="loading">Loading …</span>;
   if (activity.state === "failed") return activity.error.message;
   return "This node has just started. It shows its speed here within half a minute.";

@@ -3,7 +3,7 @@
 import type { api } from "minidlt/browser";
 
 import { nameOf } from "../../formats/words.js";
-import { type Followed, isThere, refusalOf } from "../../ledger/status.js";
+import { type NodeState, isThere, refusalOf } from "../../ledger/status.js";
 import { quorum, voting } from "../../registry/voters.js";
 import type { Tone } from "../../ui/notice.js";
 import { clock } from "../../ui/time.js";
@@ -24,13 +24,13 @@ export interface Summary {
  * @param samples what the node saw in the last hours, the oldest first
  */
 export function summaryOf(
-  followed: Followed,
+  nodeState: NodeState,
   voters: ReadonlySet<string>,
   samples: readonly api.ActivitySample[],
 ): Summary | undefined {
-  const { status, lost } = followed;
-  if (lost && !isThere(followed)) {
-    const why = refusalOf(followed) ?? "The other nodes may go on without it.";
+  const { status, lost } = nodeState;
+  if (lost && !isThere(nodeState)) {
+    const why = refusalOf(nodeState) ?? "The other nodes may go on without it.";
     const text = `This node has not answered since ${clock(lost.since)}. ${why}`;
     return { tone: "bad", text };
   }
@@ -39,7 +39,7 @@ export function summaryOf(
   const missing = status.peers.filter(({ state }) => state !== "connected").map(nameOf);
   const have = missing.length === 1 ? "has" : "have";
   const missed =
-    missing.length > 0 && `${listed(missing)} ${have} not been connected${missingSince(followed, samples)}`;
+    missing.length > 0 && `${listed(missing)} ${have} not been connected${missingSince(nodeState, samples)}`;
   const needed = quorum(status.consensus.mode, voters.size);
 
   if (status.fork) {
@@ -56,7 +56,7 @@ export function summaryOf(
     const who = isAlone ? "This node is cut off, and the others may commit without it" : "The network cannot commit";
     return { tone: "bad", text: `${who}: ${missed}. ${count}` };
   }
-  const stalled = undecidedSince(followed, samples);
+  const stalled = undecidedSince(nodeState, samples);
   if (stalled !== undefined) {
     const { waits_for, missing, height } = status.consensus;
     const awaited = listed((waits_for.length > 0 ? waits_for : missing).map(nameOf));
@@ -75,7 +75,7 @@ export function summaryOf(
 }
 
 /** Writes since when as few nodes are connected as now: as this page saw it, or else as the samples tell. */
-function missingSince({ status, gone }: Followed, samples: readonly api.ActivitySample[]): string {
+function missingSince({ status, gone }: NodeState, samples: readonly api.ActivitySample[]): string {
   const { peers = [] } = status ?? {};
   const now = peers.filter(({ state }) => state === "connected").length;
   if (gone.size === peers.length - now) return ` since ${clock(Math.max(...gone.values()))}`;
@@ -86,8 +86,8 @@ function missingSince({ status, gone }: Followed, samples: readonly api.Activity
 }
 
 /** Since when transactions wait for the block under way, if that is too long. */
-function undecidedSince(followed: Followed, samples: readonly api.ActivitySample[]): number | undefined {
-  const { status, undecidedSince: seen } = followed;
+function undecidedSince(nodeState: NodeState, samples: readonly api.ActivitySample[]): number | undefined {
+  const { status, undecidedSince: seen } = nodeState;
   if (status === undefined || seen === undefined) return undefined;
   const moved = samples.findLastIndex(({ height, waiting }) => height !== status.height || waiting === 0);
   const since = Math.min(seen, samples[moved + 1]?.at ?? seen);

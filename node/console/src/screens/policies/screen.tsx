@@ -2,14 +2,13 @@
 
 import type { api } from "minidlt/browser";
 
-import type { ScreenProps } from "../../app.js";
-import { href } from "../../browser/router.js";
+import { type ScreenProps, href } from "../../browser/router.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { History } from "../../operations/history.js";
 import { isUsed, purposeOf, rulesVersion } from "../../registry/policy.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
-import { useEdited } from "../../ui/editor.js";
+import { useEditor } from "../../ui/editor.js";
 import { FormButton } from "../../ui/form-button.js";
 import { Notice } from "../../ui/notice.js";
 import { SetPolicy } from "./form.js";
@@ -56,7 +55,7 @@ function List() {
 
 function Entry({ name }: { readonly name: string }) {
   const entry = useRegistry().policies.find((policy) => policy.name === name);
-  const { edited, edit, close } = useEdited<api.PolicyEntry>();
+  const { edited, edit, close } = useEditor<api.PolicyEntry>();
   const maySet = hasRole(useSession(), "policyinvoker") && rulesVersion(name) === undefined;
   if (entry === undefined) return <Notice>There is no policy {name}.</Notice>;
   return (

@@ -8,14 +8,14 @@ import { useRecordType } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { SchemaTable } from "../../registry/schema-table.js";
 import { useSigning } from "../../signing/provider.js";
-import { type Opener, useEdited } from "../../ui/editor.js";
-import { Fetched, Notice } from "../../ui/notice.js";
+import { type Opener, useEditor } from "../../ui/editor.js";
+import { ResourceView, Notice } from "../../ui/notice.js";
 import { Json } from "../../ui/values.js";
 import { SetRecordType } from "./form.js";
 
 export function RecordTypeEntry({ name }: { readonly name: string }) {
   const listed = useRegistry().recordTypes.find((type) => type.name === name);
-  const { edited, edit, close } = useEdited<api.RecordType>();
+  const { edited, edit, close } = useEditor<api.RecordType>();
   if (listed === undefined) return <Notice>There is no record type {name}.</Notice>;
   return (
     <>
@@ -36,7 +36,7 @@ interface CurrentProps {
 function Current({ name, revision, edit }: CurrentProps) {
   const [entry, again] = useRecordType(name, revision);
   return (
-    <Fetched of={entry} again={again}>
+    <ResourceView of={entry} again={again}>
       {(type) =>
         type ? (
           // What was changed just now cannot be changed before it is shown.
@@ -45,7 +45,7 @@ function Current({ name, revision, edit }: CurrentProps) {
           <p class="quiet loading">Loading …</p>
         )
       }
-    </Fetched>
+    </ResourceView>
   );
 }
 

@@ -1,7 +1,6 @@
 /** What records of a type hold, and who has to agree to them. */
 
-import type { ScreenProps } from "../../app.js";
-import { href } from "../../browser/router.js";
+import { type ScreenProps, href } from "../../browser/router.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { EntryTable } from "../../registry/entry-table.js";
 import { StandingMark } from "../../registry/members.js";

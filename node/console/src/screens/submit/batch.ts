@@ -3,11 +3,11 @@
 import { writeJson } from "minidlt/browser";
 
 import { asError } from "../../ui/load.js";
-import { Observed } from "../../ui/observable.js";
+import { Observable } from "../../ui/observable.js";
 import { Faults } from "./faults.js";
-import { type Column, NotLoaded, type ReadRecord, Reader, type Reading, type Rules } from "./reader.js";
+import { type Column, ReaderUnavailable, type ReadRecord, Reader, type Reading, type Rules } from "./reader.js";
 import { type Row, changedAgain, isChanged, refusalOf, rewritten, withCells } from "./row.js";
-import { Leaving } from "./unload-guard.js";
+import { UnloadGuard } from "./unload-guard.js";
 
 // Reading goes on in steps of this time, so that the page answers in between.
 const STEP_MS = 40;
@@ -15,7 +15,7 @@ const STEP = 100;
 /** A file and its records must fit into the page's memory. */
 const MAX_FILE_BYTES = 128 << 20;
 
-export class Batch extends Observed {
+export class Batch extends Observable {
   rows: Row[] = [];
   columns: readonly Column[] = [];
   notes: readonly string[] = [];
@@ -33,7 +33,7 @@ export class Batch extends Observed {
   #faults: Faults | undefined;
   #faultsBy: Rules | undefined;
   readonly #told = new WeakMap<Row, readonly string[]>();
-  readonly #leaving = new Leaving();
+  readonly #unloadGuard = new UnloadGuard();
   /** What was there before the reading that is under way. */
   #before: readonly Row[] = [];
   /** Which reading is the last one. Earlier ones end. */
@@ -62,7 +62,7 @@ export class Batch extends Observed {
   /** Has all records satisfy other rules. Corrections stay. */
   async want(rules: Rules): Promise<void> {
     // The file may have changed on the disk since, and could not be read again.
-    if (writeJson(rules) === writeJson(this.#rules) && !(this.refusal instanceof NotLoaded)) return;
+    if (writeJson(rules) === writeJson(this.#rules) && !(this.refusal instanceof ReaderUnavailable)) return;
     this.#rules = rules;
     await this.#read(this.#known());
   }
@@ -219,7 +219,7 @@ export class Batch extends Observed {
     const counted = this.rows.filter((row) => !row.isLeftOut);
     this.bad = counted.filter(({ fault }) => fault !== null).length;
     this.good = counted.length - this.bad;
-    this.#leaving.ask(this.isChanged);
+    this.#unloadGuard.ask(this.isChanged);
     this.tell();
   }
 }

@@ -2,14 +2,14 @@
 
 import type { ComponentChildren } from "preact";
 
+import { textOf } from "../../formats/json.js";
 import { RemoveButton } from "../../ui/remove-button.js";
-import { textOf } from "./input.js";
-import { type Field, type Shape, type Written, choiceOf, isEmpty, membersOf, rowsOf } from "./shape.js";
+import { type Field, type Shape, type FormValue, choiceOf, isEmpty, membersOf, rowsOf } from "./shape.js";
 
 interface EntryProps {
   readonly field: Field;
-  readonly written: Written | undefined;
-  readonly set: (written: Written) => void;
+  readonly written: FormValue | undefined;
+  readonly set: (written: FormValue) => void;
   /** Whether the group in which it stands has to be filled in. */
   readonly isAsked: boolean;
 }
@@ -57,8 +57,8 @@ export function Group({ shape, written, set, isAsked }: GroupProps) {
 interface ListProps {
   readonly title: string;
   readonly each: Shape;
-  readonly rows: readonly Written[];
-  readonly set: (rows: readonly Written[]) => void;
+  readonly rows: readonly FormValue[];
+  readonly set: (rows: readonly FormValue[]) => void;
 }
 
 function List({ title, each, rows, set }: ListProps) {

@@ -5,10 +5,10 @@ import { useState } from "preact/hooks";
 import type { Schema } from "../../formats/schema.js";
 import type { Batch } from "./batch.js";
 import { Group } from "./entry.js";
-import { type Written, jsonOf, shapeOf } from "./shape.js";
+import { type FormValue, jsonOf, shapeOf } from "./shape.js";
 
 /** What is half written, by the name of its type. It is kept while the person looks at other screens. */
-const begun = new Map<string | undefined, Written>();
+const begun = new Map<string | undefined, FormValue>();
 
 interface FormProps {
   /** That of the record type. */
@@ -21,7 +21,7 @@ export function Form({ name, schema, batch }: FormProps) {
   const shape = shapeOf((schema ?? true) as Schema);
   const [written, setWritten] = useState(begun.get(name) ?? "");
   const [faults, setFaults] = useState<readonly string[]>([]);
-  const write = (written: Written) => {
+  const write = (written: FormValue) => {
     begun.set(name, written);
     setWritten(written);
   };

@@ -11,12 +11,12 @@ const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/;
 const AMBIGUOUS = /^-?[1-9]\d{0,2}\.\d{3}$/;
 
 /** A field as it was typed: its JSON, or why it has none. Neither if it is empty. */
-export interface Typed {
+export interface Input {
   readonly json?: string;
   readonly wrong?: string;
 }
 
-export function typed(kind: Kind, text: string): Typed {
+export function typed(kind: Kind, text: string): Input {
   if (kind === "text") return { json: writeJson(text) };
   const value = text.trim();
   if (value === "") return {};
@@ -34,19 +34,7 @@ export function typed(kind: Kind, text: string): Typed {
 }
 
 /** Puts typed fields together as a record. */
-export function recordOf(fields: Iterable<readonly [name: string, typed: Typed]>): string {
+export function recordOf(fields: Iterable<readonly [name: string, typed: Input]>): string {
   const members = [...fields].flatMap(([name, { json }]) => (json === undefined ? [] : [`${writeJson(name)}:${json}`]));
   return `{${members.join()}}`;
-}
-
-/** A value as a person would type it. */
-export function textOf(value: unknown): string {
-  if (value === undefined) return "";
-  return typeof value === "string" ? value : writeJson(value);
-}
-
-/** The beginning of it. */
-export function clipped(value: unknown, characters: number): string {
-  const text = textOf(value);
-  return text.length > characters ? `${text.slice(0, characters)} …` : text;
 }

@@ -5,14 +5,14 @@ import type { Log } from "../../journal/log.js";
 import { Action } from "../../ui/action.js";
 import { Time } from "../../ui/time.js";
 
-interface InterruptedProps {
+interface InterruptionProps {
   readonly log: Log;
   /** Waits for what may be on the ledger. */
   readonly resume: () => Promise<void>;
 }
 
 /** Stands in the place of all else while nobody knows what is on the ledger. */
-export function Interrupted({ log, resume }: InterruptedProps) {
+export function Interruption({ log, resume }: InterruptionProps) {
   const { sent, committed, missing } = log.counts;
   return (
     <section class="card" aria-label="Interrupted">
@@ -39,7 +39,7 @@ export function Interrupted({ log, resume }: InterruptedProps) {
 }
 
 /** Says what is still to be submitted, when the fate of all that was sent is known. */
-export function Missing({ log }: { readonly log: Log }) {
+export function MissingRecords({ log }: { readonly log: Log }) {
   const { committed, missing } = log.counts;
   return (
     <div class="notice warn stack" role="status">

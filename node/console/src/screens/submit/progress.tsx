@@ -3,11 +3,11 @@
 import type { Committed } from "minidlt/browser";
 
 import { save } from "../../browser/download.js";
+import { headingOf, lineOf } from "../../formats/csv.js";
+import { clipped, textOf } from "../../formats/json.js";
 import { Action } from "../../ui/action.js";
 import { Notice } from "../../ui/notice.js";
 import { BlockLink, TransactionLink } from "../../ui/values.js";
-import { headingOf, lineOf } from "../ledger/export.js";
-import { clipped, textOf } from "./input.js";
 import type { Run } from "./run.js";
 
 /** How many of each kind are listed. */
@@ -42,7 +42,7 @@ export function Progress({ run, next }: ProgressProps) {
             <button onClick={() => run.wait()}>Ask again</button>
           </div>
         )}
-        {refused.length > 0 && <Refused run={run} next={next} />}
+        {refused.length > 0 && <Refusals run={run} next={next} />}
         {isDone && lost.length === 0 && (
           <div class="row">
             <button onClick={() => next([])}>Submit others</button>
@@ -55,7 +55,7 @@ export function Progress({ run, next }: ProgressProps) {
   );
 }
 
-function Refused({ run: { refused, isDone, lost, resumed }, next }: ProgressProps) {
+function Refusals({ run: { refused, isDone, lost, resumed }, next }: ProgressProps) {
   return (
     <div class="notice bad stack" role="alert">
       <strong>{refused.length.toLocaleString()} not committed</strong>

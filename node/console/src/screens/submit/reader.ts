@@ -25,7 +25,7 @@ export interface Column {
 }
 
 /** A record, as it would be signed. */
-export interface Checked {
+export interface CheckResult {
   readonly value: unknown;
   /** The cells that do not fit their columns, each with its text. The record lacks them. */
   readonly cells?: readonly (readonly [column: string, text: string])[];
@@ -33,7 +33,7 @@ export interface Checked {
   readonly fault: string | null;
 }
 
-export interface ReadRecord extends Checked {
+export interface ReadRecord extends CheckResult {
   /** Such as `line 3`. */
   readonly place: string;
 }
@@ -71,16 +71,19 @@ type Answer = { ok: unknown } | { error: { reason: string; faults: [string, stri
 let module: Promise<WebAssembly.Module> | undefined;
 
 /** The node did not send what reads files. It may do so later. */
-export class NotLoaded extends Error {}
+export class ReaderUnavailable extends Error {}
 
 async function fetched(): Promise<WebAssembly.Module> {
   // It stands beside this file.
   const response = await fetch(new URL("./reader.wasm", import.meta.url)).catch((cause: unknown) => {
-    throw new NotLoaded("This node does not answer, so no file can be read. It is read when the node answers.", {
-      cause,
-    });
+    throw new ReaderUnavailable(
+      "This node does not answer, so no file can be read. It is read when the node answers.",
+      {
+        cause,
+      },
+    );
   });
-  if (!response.ok) throw new NotLoaded(`the reader of files cannot be loaded: HTTP status ${response.status}`);
+  if (!response.ok) throw new ReaderUnavailable(`the reader of files cannot be loaded: HTTP status ${response.status}`);
   return WebAssembly.compile(await response.arrayBuffer());
 }
 
@@ -130,9 +133,9 @@ export class Reader {
   }
 
   /** Reads a record that somebody wrote, as JSON. */
-  check(text: string): Checked {
+  check(text: string): CheckResult {
     try {
-      return this.#ask({ check: { text } }) as Checked;
+      return this.#ask({ check: { text } }) as CheckResult;
     } catch (error) {
       if (error instanceof RefusedFile) return { value: undefined, fault: error.message };
       throw error;

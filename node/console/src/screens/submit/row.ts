@@ -2,7 +2,8 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { type Typed, recordOf, textOf, typed } from "./input.js";
+import { textOf } from "../../formats/json.js";
+import { type Input, recordOf, typed } from "./input.js";
 import type { Column, ReadRecord, Reader } from "./reader.js";
 
 export interface Row extends ReadRecord {
@@ -35,7 +36,7 @@ export function withCells(
 ): Row {
   const before = (row.value ?? {}) as Readonly<Record<string, unknown>>;
   const refused = new Map(row.cells);
-  const fields = columns.map(({ name, kind }): readonly [string, Typed] => {
+  const fields = columns.map(({ name, kind }): readonly [string, Input] => {
     const text = retyped.get(name);
     if (text !== undefined) return [name, typed(kind, text)];
     return [name, refused.has(name) || before[name] === undefined ? {} : { json: writeJson(before[name]) }];

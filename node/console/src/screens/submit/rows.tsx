@@ -2,10 +2,10 @@
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
+import { clipped, textOf } from "../../formats/json.js";
 import { Mark } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
-import { clipped, textOf } from "./input.js";
 import { type Row, isChanged, textAt } from "./row.js";
 
 /** How many rows are drawn at once. */

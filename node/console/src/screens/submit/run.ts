@@ -7,20 +7,10 @@ import { type Committed, type KeepOptions, type Ledger, LedgerError, type Submis
 
 import { without } from "../../journal/lists.js";
 import type { Log } from "../../journal/log.js";
+import type { Terms } from "../../journal/store.js";
 import { asError } from "../../ui/load.js";
-import { Observed } from "../../ui/observable.js";
-import { Leaving } from "./unload-guard.js";
-
-/** What belongs to all records of a submission. */
-export interface Terms {
-  /** The name of the record type. */
-  readonly recordType?: string;
-  /** The organisations that get the records. Without it, all members do. */
-  readonly privateTo?: readonly string[];
-  readonly attachments?: readonly File[];
-  /** After this time, all holders destroy private records. */
-  readonly keepForMs?: number;
-}
+import { Observable } from "../../ui/observable.js";
+import { UnloadGuard } from "./unload-guard.js";
 
 export interface Refusal {
   readonly record: unknown;
@@ -31,7 +21,7 @@ export interface Refusal {
 const AT_ONCE = 4;
 const TELL_MS = 100;
 
-export class Run extends Observed {
+export class Run extends Observable {
   readonly committed: Committed[] = [];
   /** What will never be committed. */
   readonly refused: Refusal[] = [];
@@ -40,7 +30,7 @@ export class Run extends Observed {
   isDone = false;
   /** Whether the connection broke before all were sent. */
   #isCutShort = false;
-  readonly #leaving = new Leaving();
+  readonly #unloadGuard = new UnloadGuard();
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
@@ -67,13 +57,13 @@ export class Run extends Observed {
   async #work(submit: () => Promise<void>): Promise<void> {
     this.isDone = false;
     this.#tell();
-    this.#leaving.ask(true);
+    this.#unloadGuard.ask(true);
     await submit();
     const lost = this.lost;
     this.lost = [];
     await inParallel(lost, async (submission) => this.#settle(submission.record, () => submission.committed()));
     if (this.lost.length === 0) await this.log?.end(this.resumed.length > 0 || this.#isCutShort);
-    this.#leaving.ask(false);
+    this.#unloadGuard.ask(false);
     this.isDone = true;
     this.#tell();
   }

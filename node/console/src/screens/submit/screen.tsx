@@ -4,31 +4,32 @@ import type { api } from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
-import type { Repeated } from "../../journal/duplicates.js";
-import { printsOf } from "../../journal/fingerprints.js";
+import type { Duplicates } from "../../journal/duplicates.js";
+import { fingerprintsOf } from "../../journal/fingerprints.js";
 import type { Log } from "../../journal/log.js";
+import type { Terms } from "../../journal/store.js";
 import { type Session, useSession } from "../../ledger/session.js";
 import { Records } from "../../operations/records.js";
 import { useConsent, useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
-import { useLoaded } from "../../ui/load.js";
-import { Fetched, Mark, Notice } from "../../ui/notice.js";
-import { useObserved } from "../../ui/observable.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView, Mark, Notice } from "../../ui/notice.js";
+import { useObservable } from "../../ui/observable.js";
 import { Batch } from "./batch.js";
 import { Form } from "./form.js";
-import { Interrupted, Missing } from "./interruption.js";
+import { Interruption, MissingRecords } from "./interruption.js";
 import { Progress } from "./progress.js";
 import { Rows } from "./rows.js";
-import { Run, type Terms } from "./run.js";
+import { Run } from "./run.js";
 import "./screen.css";
-import { DropZone, HowRead } from "./source.js";
+import { DropZone, ReadingNotes } from "./source.js";
 import { type Choice, TermsChoice, chosen } from "./terms.js";
 
 /** The records that are prepared, and then the submission under way. Both are kept while the person looks at other screens. */
 const batch = new Batch();
-let current: Current = { choice: {}, usual: {}, rest: undefined, again: undefined, run: undefined };
+let current: State = { choice: {}, usual: {}, rest: undefined, again: undefined, run: undefined };
 
-interface Current {
+interface State {
   /** What the person chose for the records that are prepared. */
   readonly choice: Choice;
   /** The terms of the last submission. */
@@ -43,10 +44,10 @@ interface Current {
 export function Submit() {
   const { ledger, journal } = useSession();
   const [{ run, choice, usual, rest, again }, setState] = useState(current);
-  const keep = (change: Partial<Current>) => setState((current = { ...current, ...change }));
-  useObserved(batch);
-  useObserved(run);
-  useObserved(journal);
+  const keep = (change: Partial<State>) => setState((current = { ...current, ...change }));
+  useObservable(batch);
+  useObservable(run);
+  useObservable(journal);
   const { interrupted, unknown } = journal;
   const isEmpty = batch.file === undefined && batch.rows.length === 0;
   const before = isEmpty ? undefined : interrupted.find(({ of }) => of.file === batch.file?.name);
@@ -70,7 +71,7 @@ export function Submit() {
         <h1>Submit</h1>
       </div>
       {run?.isDone !== false &&
-        interrupted.filter((log) => !unknown.includes(log)).map((log) => <Missing key={log.name} log={log} />)}
+        interrupted.filter((log) => !unknown.includes(log)).map((log) => <MissingRecords key={log.name} log={log} />)}
       {run ? (
         <Progress
           run={run}
@@ -85,7 +86,7 @@ export function Submit() {
           }}
         />
       ) : unknown.length > 0 ? (
-        unknown.map((log) => <Interrupted key={log.name} log={log} resume={() => resume(log)} />)
+        unknown.map((log) => <Interruption key={log.name} log={log} resume={() => resume(log)} />)
       ) : (
         <Preparation
           terms={terms}
@@ -118,7 +119,7 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
   const consent = useConsent();
   const sign = useSigning();
   const { recordType, privateTo, attachments } = terms;
-  const [type, again] = useLoaded(() => typeOf(session, recordType), [recordType]);
+  const [type, again] = useResource(() => typeOf(session, recordType), [recordType]);
   /** Whether an interrupted submission has brought all of these onto the ledger. */
   const [areAllThere, setAllThere] = useState(false);
   const known = type.state === "ready" && type.value.name === recordType ? type.value : undefined;
@@ -131,13 +132,13 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
   // Other records, or corrected ones, may not be there.
   useEffect(() => batch.follow(() => setAllThere(false)), []);
 
-  const [repeated, setRepeated] = useState<Repeated>();
+  const [duplicates, setDuplicates] = useState<Duplicates>();
   useEffect(() => {
-    setRepeated(undefined);
+    setDuplicates(undefined);
     if (batch.isReading || batch.file === undefined) return;
     let isCurrent = true;
     const records = batch.rows.flatMap(({ fault, value }) => (fault === null ? [value] : []));
-    void journal.repeated(records).then((found) => isCurrent && setRepeated(found));
+    void journal.duplicates(records).then((found) => isCurrent && setDuplicates(found));
     return () => {
       isCurrent = false;
     };
@@ -156,7 +157,7 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
     if (records.length === 0) return;
     const title = `Submit ${counted(records.length, "record")}`;
     // Another window may have submitted them since they were read here.
-    const warning = warningOf(await journal.repeated(records), records.length);
+    const warning = warningOf(await journal.duplicates(records), records.length);
     if (asksPeople && recordType !== undefined) {
       const what = { record: { type: recordType, contents: records } };
       const { state } = await sign({ what, ...(warning !== undefined && { warning }) });
@@ -167,14 +168,14 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
       await consent({
         title,
         action: "Sign and submit",
-        told: <Told {...{ records, terms, warning, leftOut, changed }} />,
+        preview: <Preview {...{ records, terms, warning, leftOut, changed }} />,
       })
     ) {
       // Another file may have had this name. What is missing of that one is still to be told.
-      const prints = await printsOf(records);
+      const prints = await fingerprintsOf(records);
       const isRest = leftOut > 0 || before?.shares(prints) === true;
-      const begun = { total: records.length, prints, terms, ...(file && { file: file.name }) };
-      const log = await journal.begin(begun, isRest ? before : undefined);
+      const heading = { total: records.length, prints, terms, ...(file && { file: file.name }) };
+      const log = await journal.begin(heading, isRest ? before : undefined);
       begin(new Run(session.ledger, records, terms, log));
     }
   };
@@ -185,13 +186,13 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
         <TermsChoice terms={terms} choose={choose} />
         {type.state === "failed" && <Notice tone="bad">{`${recordType}: ${type.error.message}`}</Notice>}
         <DropZone batch={batch} />
-        {repeated && <Notice tone="warn">{warningOf(repeated, batch.rows.length)}</Notice>}
-        <HowRead batch={batch} />
+        {duplicates && <Notice tone="warn">{warningOf(duplicates, batch.rows.length)}</Notice>}
+        <ReadingNotes batch={batch} />
         <details>
           <summary>Fill in a form instead</summary>
-          <Fetched of={type} again={again}>
+          <ResourceView of={type} again={again}>
             {({ name, schema }) => <Form key={name} name={name} schema={schema} batch={batch} />}
-          </Fetched>
+          </ResourceView>
         </details>
       </section>
       {areAllThere && <Notice>All of these records are on the ledger already.</Notice>}
@@ -216,7 +217,7 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
   );
 }
 
-interface ToldProps {
+interface PreviewProps {
   readonly records: readonly unknown[];
   readonly terms: Terms;
   readonly warning: string | undefined;
@@ -227,7 +228,7 @@ interface ToldProps {
 }
 
 /** What is signed, and what will happen then. */
-function Told({ records, terms, warning, leftOut, changed }: ToldProps) {
+function Preview({ records, terms, warning, leftOut, changed }: PreviewProps) {
   const own = useSession().me.identity.organisation;
   const { recordType, privateTo, attachments = [], keepForMs } = terms;
   const holders = [...new Set([own, ...(privateTo ?? [])])].join(", ");
@@ -258,9 +259,9 @@ function Told({ records, terms, warning, leftOut, changed }: ToldProps) {
 }
 
 /** Says which of so many records were submitted before. */
-function warningOf(repeated: Repeated | undefined, all: number): string | undefined {
-  if (repeated === undefined) return undefined;
-  const { count, time } = repeated;
+function warningOf(duplicates: Duplicates | undefined, all: number): string | undefined {
+  if (duplicates === undefined) return undefined;
+  const { count, time } = duplicates;
   const [were, them, theyAre] = count === 1 ? ["was", "it", "it is"] : ["were", "them", "they are"];
   const which = all === 1 ? "This record" : `${count === all ? "All" : count.toLocaleString()} of these records`;
   return (

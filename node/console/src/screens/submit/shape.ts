@@ -3,7 +3,7 @@
 import { writeJson } from "minidlt/browser";
 
 import type { Schema } from "../../formats/schema.js";
-import { type Typed, recordOf, typed } from "./input.js";
+import { type Input, recordOf, typed } from "./input.js";
 
 export type Shape = (
   | { readonly is: "text" | "number" }
@@ -26,7 +26,7 @@ export interface Field {
 }
 
 /** What a person has written: a text, the members of a group by their names, or the rows of a list. */
-export type Written = string | { readonly [name: string]: Written } | readonly Written[];
+export type FormValue = string | { readonly [name: string]: FormValue } | readonly FormValue[];
 
 export function shapeOf(schema: Schema): Shape {
   if (typeof schema === "boolean") return { is: "json" };
@@ -69,17 +69,18 @@ function fieldsOf(schema: Readonly<Record<string, unknown>>): readonly Field[] {
 }
 
 /** Whether nothing has been written. A row that was added to a list is something. */
-export function isEmpty(written: Written | undefined): boolean {
+export function isEmpty(written: FormValue | undefined): boolean {
   if (written === undefined || typeof written === "string") return !written;
   return Array.isArray(written) ? written.length === 0 : Object.values(written).every(isEmpty);
 }
 
 /** The rows of a list, and the members of a group. There are none at first. */
-export const rowsOf = (written: Written | undefined) => (Array.isArray(written) ? (written as readonly Written[]) : []);
-export const membersOf = (written: Written | undefined) =>
-  (typeof written === "object" && !Array.isArray(written) ? written : {}) as Readonly<Record<string, Written>>;
+export const rowsOf = (written: FormValue | undefined) =>
+  Array.isArray(written) ? (written as readonly FormValue[]) : [];
+export const membersOf = (written: FormValue | undefined) =>
+  (typeof written === "object" && !Array.isArray(written) ? written : {}) as Readonly<Record<string, FormValue>>;
 
-export function jsonOf(shape: Shape, written: Written | undefined, isRequired: boolean): Typed {
+export function jsonOf(shape: Shape, written: FormValue | undefined, isRequired: boolean): Input {
   if (isEmpty(written) && (!isRequired || shape.orNull)) return isRequired ? { json: "null" } : {};
   switch (shape.is) {
     case "group": {
@@ -100,7 +101,7 @@ export function jsonOf(shape: Shape, written: Written | undefined, isRequired: b
 }
 
 /** The first part that is not as it must be, with its place. */
-function wrongOf(parts: readonly (readonly [place: string, typed: Typed])[]): Typed | undefined {
+function wrongOf(parts: readonly (readonly [place: string, typed: Input])[]): Input | undefined {
   const found = parts.find(([, { wrong }]) => wrong !== undefined);
   if (found === undefined) return undefined;
   const [place, { wrong = "" }] = found;

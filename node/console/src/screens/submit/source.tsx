@@ -43,7 +43,7 @@ export function DropZone({ batch }: { readonly batch: Batch }) {
 }
 
 /** Says how the file was read, or why it was not, and lets the person decide what it does not show clearly. */
-export function HowRead({ batch }: { readonly batch: Batch }) {
+export function ReadingNotes({ batch }: { readonly batch: Batch }) {
   const { file, refusal, notes } = batch;
   const said = [refusal?.message ?? "", ...notes].join(" ");
   if (file === undefined) return null;

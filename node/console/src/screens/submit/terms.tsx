@@ -2,12 +2,12 @@
 
 import type { api } from "minidlt/browser";
 
+import type { Terms } from "../../journal/store.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { isActive } from "../../registry/registry.js";
-import { useLoaded } from "../../ui/load.js";
-import { Fetched } from "../../ui/notice.js";
-import type { Terms } from "./run.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView } from "../../ui/notice.js";
 
 const DAY_MS = 86_400_000;
 /** The version of the rules that allows private records. */
@@ -23,7 +23,7 @@ interface TermsProps {
 
 export function TermsChoice({ terms, choose }: TermsProps) {
   const { ledger } = useSession();
-  const [known, again] = useLoaded(async (signal) => {
+  const [known, again] = useResource(async (signal) => {
     const [types, organisations, { rules }] = await Promise.all([
       ledger.entries("record-types"),
       ledger.entries("organisations"),
@@ -32,7 +32,7 @@ export function TermsChoice({ terms, choose }: TermsProps) {
     return { types, organisations, canBePrivate: rules.version >= PRIVATE_RULES };
   }, []);
   return (
-    <Fetched of={known} again={again}>
+    <ResourceView of={known} again={again}>
       {({ types, organisations, canBePrivate }) => (
         <>
           <div class="columns">
@@ -69,7 +69,7 @@ export function TermsChoice({ terms, choose }: TermsProps) {
           )}
         </>
       )}
-    </Fetched>
+    </ResourceView>
   );
 }
 

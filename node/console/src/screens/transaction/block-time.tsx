@@ -1,14 +1,14 @@
 import type { api } from "minidlt/browser";
 
-import { useLive } from "../../ledger/feed.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { get } from "../../ledger/requests.js";
-import { useLoaded } from "../../ui/load.js";
+import { useResource } from "../../ui/load.js";
 import { Time } from "../../ui/time.js";
 
 /** When a block was made. A block may be large, so only one of its transactions is fetched. */
 export function BlockTime({ height }: { readonly height: number }) {
-  const head = useLive().blocks[0]?.height ?? Infinity;
-  const [page] = useLoaded(
+  const head = useBlockFeed().blocks[0]?.height ?? Infinity;
+  const [page] = useResource(
     (signal) => get<api.FoundTransactions>(`/v1/transactions?from=${height}&to=${height}&limit=1`, signal),
     [height, head < height],
   );

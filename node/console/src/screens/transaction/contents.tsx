@@ -2,10 +2,10 @@ import type { Transaction } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
-import { Changed } from "../../operations/comparison.js";
+import { ChangeView } from "../../operations/comparison.js";
 import { TransactionLink } from "../../ui/values.js";
 import { Fields, Value } from "./fields.js";
-import { type Opened, Openings, hasHashes, placeOf } from "./openings.js";
+import { type OpeningMap, Openings, hasHashes, placeOf } from "./openings.js";
 
 /** So many records are shown at once. */
 const PORTION = 20;
@@ -21,7 +21,7 @@ export function Contents({ transaction }: { readonly transaction: Transaction })
   return (
     <section class="card" aria-labelledby="contents">
       <h2 id="contents">Details</h2>
-      {operation.change ? <Changed change={operation.change} /> : <Value of={details} />}
+      {operation.change ? <ChangeView change={operation.change} /> : <Value of={details} />}
       {record !== undefined && (
         <p>
           The private record: <TransactionLink id={record} />
@@ -39,7 +39,7 @@ export function Contents({ transaction }: { readonly transaction: Transaction })
 
 function Records({ records }: { readonly records: readonly unknown[] }) {
   const [shown, setShown] = useState(PORTION);
-  const [opened, setOpened] = useState<Opened>(new Map());
+  const [opened, setOpened] = useState<OpeningMap>(new Map());
   return (
     <section class="card" aria-labelledby="contents">
       <h2 id="contents">{records.length === 1 ? "Record" : counted(records.length, "record")}</h2>
@@ -60,7 +60,15 @@ function Records({ records }: { readonly records: readonly unknown[] }) {
   );
 }
 
-function Record({ record, at, opened }: { readonly record: unknown; readonly at: number; readonly opened: Opened }) {
+function Record({
+  record,
+  at,
+  opened,
+}: {
+  readonly record: unknown;
+  readonly at: number;
+  readonly opened: OpeningMap;
+}) {
   if (typeof record !== "object" || record === null || Array.isArray(record)) return <Value of={record} />;
   const valueOf = (field: string) => {
     const opening = opened.get(placeOf(at, field));

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 
 import { hasRole, useSession } from "../../ledger/session.js";
 import { useSigning } from "../../signing/provider.js";
-import { useLoaded } from "../../ui/load.js";
+import { useResource } from "../../ui/load.js";
 
 interface CustodyProps {
   readonly id: string;
@@ -15,7 +15,7 @@ interface CustodyProps {
 export function Custody({ id, secret: { root, holders }, again }: CustodyProps) {
   const session = useSession();
   const sign = useSigning();
-  const [organisations] = useLoaded(() => session.ledger.entries("organisations"), [session]);
+  const [organisations] = useResource(() => session.ledger.entries("organisations"), [session]);
   const [to, setTo] = useState("");
   if (!hasRole(session, "submitter", "admin")) return null;
   const others =

@@ -1,7 +1,7 @@
 import type { Transaction } from "minidlt/browser";
 
 import { nameOf } from "../../formats/words.js";
-import { Copyable } from "../../ui/copy.js";
+import { CopyableText } from "../../ui/copy.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Member } from "../../ui/values.js";
 import { BlockTime } from "./block-time.js";
@@ -40,7 +40,7 @@ export function Facts({ transaction: { id, author, height, json } }: { readonly 
         <dd>{others.length > 0 ? others.join(", ") : "nobody else; nobody had to"}</dd>
         <dt>Id</dt>
         <dd>
-          <Copyable text={id} name="the id" />
+          <CopyableText text={id} name="the id" />
         </dd>
       </dl>
     </section>

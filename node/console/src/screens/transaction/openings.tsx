@@ -9,7 +9,7 @@ const HASH = /^[0-9a-f]{64}$/;
 const FOUND_HASH = /"hash"\s*:\s*"([0-9a-f]{64})"/;
 
 /** What was shown to be behind the hashes, by the places of the fields. */
-export type Opened = ReadonlyMap<string, Opening>;
+export type OpeningMap = ReadonlyMap<string, Opening>;
 
 export function placeOf(record: number, field: string): string {
   return `${record}/${field}`;
@@ -29,8 +29,8 @@ function hashesOf(record: unknown): readonly string[] {
 
 interface OpeningsProps {
   readonly records: readonly unknown[];
-  readonly opened: Opened;
-  readonly setOpened: (opened: Opened) => void;
+  readonly opened: OpeningMap;
+  readonly setOpened: (opened: OpeningMap) => void;
 }
 
 /** Takes the file with the values behind the hashes, and checks those of these records. */

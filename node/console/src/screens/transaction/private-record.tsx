@@ -5,7 +5,7 @@ import { href } from "../../browser/router.js";
 import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
-import { useLoaded } from "../../ui/load.js";
+import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { Custody } from "./custody.js";
@@ -27,7 +27,7 @@ interface Content {
 export function PrivateRecord({ transaction, secret, again }: PrivateProps) {
   const { ledger, me } = useSession();
   const { id, height, json } = transaction;
-  const [content] = useLoaded(async (): Promise<Content> => {
+  const [content] = useResource(async (): Promise<Content> => {
     if (json.content) return { record: json.content, attachments: json.attachments ?? [] };
     return ledger.private(id);
   }, [json]);

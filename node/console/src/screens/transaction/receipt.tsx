@@ -3,14 +3,14 @@ import { type Proof, type api, adviceFor, explain } from "minidlt/browser";
 import { save } from "../../browser/download.js";
 import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
-import { useLoaded } from "../../ui/load.js";
+import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
-import { Fetched, Notice } from "../../ui/notice.js";
+import { ResourceView, Notice } from "../../ui/notice.js";
 
 /** Fetches the receipt, and checks it before the reader's eyes. */
 export function Receipt({ id }: { readonly id: string }) {
   const { ledger } = useSession();
-  const [receipt, again] = useLoaded(() => ledger.receipt(id), [ledger, id]);
+  const [receipt, again] = useResource(() => ledger.receipt(id), [ledger, id]);
   return (
     <section class="card" aria-labelledby="receipt">
       <h2 id="receipt">Receipt</h2>
@@ -18,17 +18,17 @@ export function Receipt({ id }: { readonly id: string }) {
         <p class="quiet loading">Waiting for the next block, which confirms the result. This takes about a second …</p>
       )}
       {receipt.state !== "loading" && (
-        <Fetched of={receipt} again={again}>
-          {(proof) => <Checked proof={proof} again={again} />}
-        </Fetched>
+        <ResourceView of={receipt} again={again}>
+          {(proof) => <Verification proof={proof} again={again} />}
+        </ResourceView>
       )}
     </section>
   );
 }
 
-function Checked({ proof, again }: { readonly proof: Proof; readonly again: () => void }) {
+function Verification({ proof, again }: { readonly proof: Proof; readonly again: () => void }) {
   const network = (JSON.parse(proof.genesis) as api.Genesis).network;
-  const [checked] = useLoaded(async () => explain(await proof.verify(), network), [proof]);
+  const [checked] = useResource(async () => explain(await proof.verify(), network), [proof]);
   if (checked.state === "loading") {
     return <p class="quiet loading">Checking {sizeInWords(proof.text.length)} in this browser …</p>;
   }

@@ -3,14 +3,13 @@
 import { type Transaction as Found, refusals } from "minidlt/browser";
 import { useEffect, useRef } from "preact/hooks";
 
-import type { ScreenProps } from "../../app.js";
-import { href } from "../../browser/router.js";
-import { useLive } from "../../ledger/feed.js";
+import { type ScreenProps, href } from "../../browser/router.js";
+import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
 import { titleOf } from "../../operations/titles.js";
-import { useLoaded } from "../../ui/load.js";
+import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
-import { Fetched, Mark, Notice } from "../../ui/notice.js";
+import { ResourceView, Mark, Notice } from "../../ui/notice.js";
 import { Json } from "../../ui/values.js";
 import { Contents } from "./contents.js";
 import { Facts } from "./facts.js";
@@ -19,7 +18,7 @@ import { Receipt } from "./receipt.js";
 import "./screen.css";
 
 export function Transaction({ path: [id = ""] }: ScreenProps) {
-  if (/^[0-9a-f]{64}$/.test(id)) return <One key={id} id={id} />;
+  if (/^[0-9a-f]{64}$/.test(id)) return <Lookup key={id} id={id} />;
   return (
     <>
       <h1>Transaction</h1>
@@ -31,10 +30,10 @@ export function Transaction({ path: [id = ""] }: ScreenProps) {
   );
 }
 
-function One({ id }: { readonly id: string }) {
+function Lookup({ id }: { readonly id: string }) {
   const { ledger } = useSession();
-  const head = useLive().blocks[0]?.height;
-  const [transaction, again] = useLoaded(() => ledger.transaction(id), [ledger, id]);
+  const head = useBlockFeed().blocks[0]?.height;
+  const [transaction, again] = useResource(() => ledger.transaction(id), [ledger, id]);
   const isAwaited =
     transaction.state === "ready"
       ? transaction.value.height === undefined
@@ -51,17 +50,17 @@ function One({ id }: { readonly id: string }) {
     return (
       <>
         <h1>Transaction</h1>
-        <Fetched of={transaction} again={again}>
+        <ResourceView of={transaction} again={again}>
           {() => null}
-        </Fetched>
+        </ResourceView>
         {isAwaited && <p class="quiet">If a new block holds it, it appears here by itself.</p>}
       </>
     );
   }
-  return <Whole transaction={transaction.value} again={again} />;
+  return <Details transaction={transaction.value} again={again} />;
 }
 
-function Whole({ transaction, again }: { readonly transaction: Found; readonly again: () => void }) {
+function Details({ transaction, again }: { readonly transaction: Found; readonly again: () => void }) {
   const { id, operation, height, result, json } = transaction;
   const isFailed = result?.status === "failed";
   return (

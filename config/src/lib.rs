@@ -9,6 +9,7 @@
 
 mod administrators;
 pub mod authority;
+pub mod certificates;
 mod endorse;
 mod error;
 mod files;

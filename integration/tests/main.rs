@@ -46,6 +46,7 @@ mod renewal;
 mod revival;
 mod rotation;
 mod rules;
+mod rust_client;
 mod service;
 mod start_up;
 mod terminal;

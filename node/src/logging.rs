@@ -9,8 +9,9 @@ use std::{
 
 use env_logger::fmt::Formatter;
 use log::{Level, LevelFilter, Record};
+use minidlt_client::time;
 
-use crate::{say::escaped_lines, time};
+use crate::say::escaped_lines;
 
 /// Starts the logger. It prints everything that passes the `log` crate's own limit, because this limit can change while
 /// the node runs.

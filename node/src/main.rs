@@ -1,27 +1,31 @@
 //! `minidlt`: the command line. Each command is a file in `commands`. This file parses the arguments, runs the command,
-//! and reports how it ended. `commands::failure` maps errors to exit codes.
+//! and reports how it ended. `failure` maps errors to exit codes.
 
 #![forbid(unsafe_code)]
 // Everything is printed through `say`.
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
-mod bench;
-mod client;
+mod change;
 mod commands;
-mod demo;
-mod init;
-mod interrupt;
+mod entries;
+mod failure;
+mod flags;
+mod lines;
 mod logging;
-mod nodes;
+mod manual;
+mod output;
+mod progress;
 mod say;
 mod service;
-mod time;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser, error::ErrorKind};
+use clap::{CommandFactory, Parser, Subcommand, error::ErrorKind};
 
-use commands::{EXIT_CODES, Failure, Misuse};
+use crate::{
+    failure::{EXIT_CODES, Failure, Misuse},
+    manual::Manual,
+};
 
 #[global_allocator]
 static MEMORY: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -39,7 +43,24 @@ First steps:
 #[command(name = "minidlt", version, propagate_version = true, after_help = format!("{FIRST_STEPS}\n\n{EXIT_CODES}"))]
 struct Arguments {
     #[command(subcommand)]
-    command: commands::Command,
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Usual(Box<commands::Command>),
+    // It needs the definition of all others.
+    Manual(Manual),
+}
+
+impl Command {
+    fn run(self) -> Result<(), Failure> {
+        match self {
+            Self::Usual(command) => command.run(),
+            Self::Manual(manual) => manual.run(&Arguments::command()),
+        }
+    }
 }
 
 fn main() -> ExitCode {
@@ -114,5 +135,24 @@ mod tests {
         assert!(said(&["verify"]).contains("<NODE>"));
         let said = said(&["submit", "--wiat", "--as", "u", "f"]);
         assert!(said.contains("'--wiat'") && said.contains("'--wait'") && !said.contains('\n'), "{said}");
+    }
+
+    #[test]
+    fn manual_and_completions_have_each_command() {
+        let directory = tempfile::tempdir().unwrap();
+        manual::write(directory.path(), &Arguments::command()).unwrap();
+        let page = |name: &str| std::fs::read_to_string(directory.path().join(name)).unwrap();
+        assert!(page("minidlt.1").contains("minidlt\\-start(1)"), "the program's names its commands'");
+        assert!(page("minidlt-start.1").contains("\\-\\-vote\\-from"));
+        assert!(page("minidlt-node-rotate-key.1").contains("\\-\\-former\\-key\\-for"));
+        assert!(!directory.path().join("minidlt-manual.1").exists(), "nobody needs it who has this page");
+
+        let typed = "COMP_WORDS=(minidlt node ro) COMP_CWORD=2; _minidlt minidlt ro node; echo \"${COMPREPLY[*]}\"";
+        let mut bash = std::process::Command::new("bash");
+        bash.args(["--norc", "-c", &format!("source minidlt.bash; {typed}")]).current_dir(directory.path());
+        let completed = bash.output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&completed.stdout), "rotate-key\n", "{completed:?}");
+        assert!(page("_minidlt").starts_with("#compdef minidlt"));
+        assert!(page("minidlt.fish").contains("rotate-key"));
     }
 }

@@ -7,18 +7,20 @@
 use std::{
     fmt::{Arguments, Display},
     io::{self, IsTerminal, Write},
+    sync::{Mutex, Once, PoisonError},
 };
 
 use minidlt_actors::log_limit::OneLine;
+use minidlt_client::{Notice, Notices};
 
 /// Standard output, for single lines: only the line break at the end of a `writeln!` is one.
 pub fn out() -> impl Write {
-    Escaped { to: io::stdout(), keeps_lines: false }
+    EscapingWriter { to: io::stdout(), keeps_lines: false }
 }
 
 /// Standard output, for texts of several lines, such as indented JSON. What others wrote must be on one line before.
 pub fn lines() -> impl Write {
-    Escaped { to: io::stdout(), keeps_lines: true }
+    EscapingWriter { to: io::stdout(), keeps_lines: true }
 }
 
 /// Prints what a program needs to the byte, such as a receipt. Only a terminal gets it escaped.
@@ -29,7 +31,7 @@ pub fn document(bytes: &[u8]) -> io::Result<()> {
 /// The same for a device or a pipe that the user has named.
 pub fn document_to(mut to: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<()> {
     match to.is_terminal() {
-        true => Escaped { to: &mut to, keeps_lines: true }.write_all(bytes)?,
+        true => EscapingWriter { to: &mut to, keeps_lines: true }.write_all(bytes)?,
         false => to.write_all(bytes)?,
     }
     to.flush()
@@ -37,7 +39,7 @@ pub fn document_to(mut to: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<
 
 /// Prints a note on one line of standard error. If that is closed or full, the note is lost, and the command goes on.
 pub fn note(text: impl Display) {
-    let _nobody_to_tell = writeln!(Escaped { to: io::stderr(), keeps_lines: false }, "{text}");
+    let _nobody_to_tell = writeln!(EscapingWriter { to: io::stderr(), keeps_lines: false }, "{text}");
 }
 
 /// Prints a warning.
@@ -45,10 +47,26 @@ pub fn warn(text: impl Display) {
     note(format_args!("minidlt: warning: {text}"));
 }
 
-/// A number of things, such as "1 record" or "2 records".
-pub fn counted(count: impl TryInto<u64>, what: &str) -> String {
-    let count = count.try_into().unwrap_or(u64::MAX);
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+/// Shows a text from others on one line, whatever characters it has.
+pub fn one_line(text: &str) -> String {
+    OneLine(text).to_string()
+}
+
+/// Prints the notices of the client. A command may wait for the same thing many times, and ask the same node: that is said once.
+pub fn notices() -> Notices {
+    static LAST_WAIT: Mutex<Option<Notice>> = Mutex::new(None);
+    static ISOLATION: Once = Once::new();
+    Notices::to(|notice| match notice {
+        Notice::Note(_) => note(notice),
+        Notice::Warning(_) => warn(notice),
+        Notice::Wait(_) => {
+            let last = LAST_WAIT.lock().unwrap_or_else(PoisonError::into_inner).replace(notice.clone());
+            if last.as_ref() != Some(&notice) {
+                note(notice);
+            }
+        }
+        Notice::Isolation(_) => ISOLATION.call_once(|| warn(format_args!("{notice}; --node asks another one"))),
+    })
 }
 
 /// Escapes each line of a text, and puts `between` in the place of its line breaks.
@@ -56,12 +74,12 @@ pub fn escaped_lines(text: &str, between: &str) -> String {
     text.split('\n').map(|line| OneLine(line).to_string()).collect::<Vec<_>>().join(between)
 }
 
-struct Escaped<W> {
+struct EscapingWriter<W> {
     to: W,
     keeps_lines: bool,
 }
 
-impl<W: Write> Write for Escaped<W> {
+impl<W: Write> Write for EscapingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(bytes);
         let (text, end) = text.strip_suffix('\n').map_or((&*text, ""), |text| (text, "\n"));
@@ -86,7 +104,7 @@ mod tests {
     use super::*;
 
     fn printed(keeps_lines: bool, text: impl Display) -> String {
-        let mut out = Escaped { to: Vec::new(), keeps_lines };
+        let mut out = EscapingWriter { to: Vec::new(), keeps_lines };
         writeln!(out, "{text}").unwrap();
         String::from_utf8(out.to).unwrap()
     }

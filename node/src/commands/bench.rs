@@ -1,4 +1,4 @@
-//! `minidlt bench`: measures how fast a cluster is; see [`crate::bench`].
+//! `minidlt bench`: measures how fast a cluster is; see [`bench`](mod@bench).
 
 use std::{
     io::Write as _,
@@ -6,20 +6,16 @@ use std::{
     time::Duration,
 };
 
-use minidlt_protocol::{
-    crypto::KeyKind,
-    limits::{MAX_RECORDS, MAX_VALIDATORS},
-    types::Name,
-    vote::ConsensusMode,
-};
+use minidlt_client::{block_on, time::parse_duration};
+use minidlt_networks::bench::{self, Contract, Plan};
+use minidlt_protocol::{crypto::KeyKind, limits::MAX_VALIDATORS, types::Name, vote::ConsensusMode};
 use thiserror::Error;
 
-use super::{Failure, init::Consensus};
 use crate::{
-    bench::{self, Contract, Plan},
-    client::{files::write_atomic, run::block_on},
+    failure::Failure,
+    flags::values::{Consensus, record_count},
+    output::write_file,
     say,
-    time::parse_duration,
 };
 
 /// Measure the speed of a throwaway cluster on this machine, or of a running network
@@ -66,11 +62,6 @@ const LONGEST: Duration = Duration::from_secs(24 * 3600);
 fn node_count(text: &str) -> Result<usize, String> {
     let count = text.parse().ok().filter(|count| (1..=MAX_VALIDATORS).contains(count));
     count.ok_or_else(|| format!("expected a number from 1 to {MAX_VALIDATORS}"))
-}
-
-fn record_count(text: &str) -> Result<usize, String> {
-    let count = text.parse().ok().filter(|count| (1..=MAX_RECORDS).contains(count));
-    count.ok_or_else(|| format!("expected a number from 1 to {MAX_RECORDS}"))
 }
 
 fn measured_time(text: &str) -> Result<Duration, String> {
@@ -135,11 +126,11 @@ impl Bench {
             network: self.network,
             contract,
         };
-        let report = block_on(bench::run(plan))?;
+        let report = block_on(bench::run(plan, &say::notices()))?;
         // The result took long to measure, so it is printed even if the file cannot be written.
         let printed = write!(say::lines(), "{report}");
         if let Some(path) = &self.json {
-            write_atomic(path, report.to_json())?;
+            write_file(path, report.to_json())?;
         }
         printed.map_err(Failure::from)
     }

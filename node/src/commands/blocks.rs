@@ -2,13 +2,17 @@
 
 use std::io::Write as _;
 
+use minidlt_client::block_on;
 use minidlt_protocol::types::Height;
 use serde_json::Value;
 use thiserror::Error;
 
-use super::Failure;
 use crate::{
-    client::{connect::ConnectNode, run::block_on},
+    failure::Failure,
+    flags::{
+        connect::ConnectNode,
+        values::{PAGE, count},
+    },
     say,
 };
 
@@ -28,18 +32,9 @@ pub struct Blocks {
     block: Option<String>,
 }
 
-/// The most blocks that a node sends at once.
-pub(super) const PAGE: usize = 100;
-
 #[derive(Debug, Error)]
 #[error("there is no block {0} yet; minidlt status shows the height of the chain")]
 struct NotYet(Height);
-
-/// Parses the number of blocks to show.
-pub(super) fn count(text: &str) -> Result<usize, String> {
-    let count = text.parse().ok().filter(|count| *count > 0);
-    count.ok_or_else(|| "expected a number above 0".into())
-}
 
 fn which(text: &str) -> Result<String, String> {
     let hash = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());

@@ -9,8 +9,7 @@ use minidlt_config::{
 };
 use thiserror::Error;
 
-use super::{Failure, flags::NodeFlags};
-use crate::say;
+use crate::{failure::Failure, flags::settings::NodeFlags, say};
 
 /// Check a node's or user's directory: files, keys, certificates and genesis
 #[derive(Debug, Args)]
@@ -68,10 +67,10 @@ mod tests {
     use std::{fs, os::unix::fs::PermissionsExt as _};
 
     use minidlt_config::network::{Local, Network};
+    use minidlt_networks::layout::{Stop, lay_out};
     use minidlt_protocol::vote::ConsensusMode;
 
     use super::*;
-    use crate::init::{Stop, lay_out};
 
     #[test]
     fn signing_key_of_a_user_is_checked_if_it_is_there() {

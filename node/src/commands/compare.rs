@@ -11,19 +11,15 @@ use std::{
 };
 
 use futures_util::future::join_all;
+use minidlt_client::{
+    ClientError, NodeClient, NodeUrl,
+    answers::{BlockSummary, Status},
+    block_on,
+};
 use minidlt_protocol::types::{Hash, Height, Identity};
 use thiserror::Error;
 
-use super::Failure;
-use crate::{
-    client::{
-        ClientError, NodeClient, NodeUrl,
-        answers::{BlockSummary, Status},
-        connect::Connect,
-        run::block_on,
-    },
-    say,
-};
+use crate::{failure::Failure, flags::connect::Connect, say};
 
 /// Check that nodes have the same chain
 ///
@@ -49,7 +45,7 @@ impl Compare {
             let (nodes, network) = (session.nodes, session.user.network);
             let answers = join_all(nodes.iter().map(|node| node.status())).await;
             let asked = nodes.iter().zip(answers).map(|(node, answer)| (node.url().clone(), answer.map(Head::from)));
-            let asked: Vec<Asked> = asked.collect();
+            let asked: Vec<NodeHead> = asked.collect();
             same_node(&asked).map_or(Ok(()), |same| Err(Failure::usage(same)))?;
             let rows = examine(asked, &network, &nodes).await;
             let verdict = Verdict::of(&rows);
@@ -71,7 +67,7 @@ fn print(rows: &[Row], verdict: &Verdict) -> io::Result<()> {
 }
 
 /// A node's address, and the head that it reports.
-type Asked = (NodeUrl, Result<Head, ClientError>);
+type NodeHead = (NodeUrl, Result<Head, ClientError>);
 
 /// Two addresses of the same node: comparing it with itself proves nothing.
 #[derive(Debug, Error)]
@@ -81,7 +77,7 @@ struct SameNode {
     urls: [NodeUrl; 2],
 }
 
-fn same_node(asked: &[Asked]) -> Option<SameNode> {
+fn same_node(asked: &[NodeHead]) -> Option<SameNode> {
     let mut answered = asked.iter().filter_map(|(url, answer)| Some((url, answer.as_ref().ok()?)));
     let mut seen: BTreeMap<(Hash, &Identity), &NodeUrl> = BTreeMap::new();
     answered.find_map(|(url, head)| {
@@ -168,7 +164,7 @@ impl fmt::Display for Row {
 }
 
 /// Compares each node with the longest chain so far that agrees with the first node of `network` that answered.
-async fn examine(asked: Vec<Asked>, network: &Hash, chains: &impl Chains) -> Vec<Row> {
+async fn examine(asked: Vec<NodeHead>, network: &Hash, chains: &impl Chains) -> Vec<Row> {
     let mut longest: Option<(usize, NodeUrl, Height)> = None;
     let mut rows = Vec::with_capacity(asked.len());
     for (node, (url, answer)) in asked.into_iter().enumerate() {
@@ -301,13 +297,13 @@ mod tests {
     const OTHERS: Hash = Hash::from_bytes([2; 32]);
 
     /// Mock nodes. The hash of a block repeats one byte.
-    struct Made(Vec<&'static [u8]>);
+    struct MockChains(Vec<&'static [u8]>);
 
     fn block(byte: u8) -> Hash {
         Hash::from_bytes([byte; 32])
     }
 
-    impl Chains for Made {
+    impl Chains for MockChains {
         async fn hash(&self, node: usize, height: Height) -> Result<Hash, ClientError> {
             let found = usize::try_from(height.get()).ok().and_then(|height| self.0[node].get(height));
             found.map(|byte| block(*byte)).ok_or_else(|| unreachable(node))
@@ -338,7 +334,7 @@ mod tests {
     fn compared(nodes: &[Node]) -> (Vec<String>, Verdict) {
         let answer = |at: usize, node: &Node| node.map(|node| head(at, node)).ok_or_else(|| unreachable(at));
         let asked = nodes.iter().enumerate().map(|(at, node)| (url(at).parse().unwrap(), answer(at, node)));
-        let chains = Made(nodes.iter().map(|node| node.map(|(_, chain)| chain).unwrap_or_default()).collect());
+        let chains = MockChains(nodes.iter().map(|node| node.map(|(_, chain)| chain).unwrap_or_default()).collect());
         let rows = block_on(examine(asked.collect(), &OURS, &chains));
         (rows.iter().map(Row::to_string).collect(), Verdict::of(&rows))
     }
@@ -367,7 +363,8 @@ mod tests {
         let chain: &'static [u8] = &[1, 5];
         let asked = |nodes: [usize; 2]| {
             let heads = nodes.map(|at| Ok(head(at, (OURS, chain))));
-            let asked: Vec<Asked> = heads.into_iter().zip(0..).map(|(it, at)| (url(at).parse().unwrap(), it)).collect();
+            let asked: Vec<NodeHead> =
+                heads.into_iter().zip(0..).map(|(it, at)| (url(at).parse().unwrap(), it)).collect();
             same_node(&asked).map(|same| same.to_string())
         };
         assert_eq!(asked([0, 1]), None);

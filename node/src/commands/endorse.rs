@@ -5,6 +5,14 @@ use std::{
     path::PathBuf,
 };
 
+use minidlt_client::{
+    ClientError, Session,
+    api::entries::find,
+    block_on,
+    changes::{advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft},
+    counted,
+    time::rfc3339,
+};
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     crypto::{PublicKey, Signature},
@@ -14,20 +22,11 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-use super::Failure;
 use crate::{
-    client::{
-        ClientError,
-        changes::{
-            advice, bad_draft, check_endorser, endorse, find, is_signed_by, public_key, read_draft, signature,
-            signing_key, unsign, write_draft,
-        },
-        connect::open,
-        files::write_atomic,
-        run::block_on,
-    },
+    failure::Failure,
+    flags::keys::{public_key, signature, signing_key},
+    output::{to_device, write_file},
     say,
-    time::rfc3339,
 };
 
 /// Endorse a transaction that --out wrote
@@ -70,7 +69,7 @@ impl Endorse {
         check_endorser(&draft, &user.identity).map_err(bad)?;
         if let Some(out) = &self.message {
             show(&draft).map_err(unseen)?;
-            write_atomic(out, draft.statement().message())?;
+            write_file(out, draft.statement().message())?;
             let (out, signer) = (out.display(), &user.identity);
             writeln!(say::out(), "{out} is to be signed with the key of {signer}; then add that with --signature")?;
             return Ok(());
@@ -85,10 +84,10 @@ impl Endorse {
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
         show(&draft).map_err(unseen)?;
-        write_draft(&draft, &self.file)?;
+        write_draft(&draft, &self.file, to_device)?;
         let (signed, count) =
             (if draft.body.author == user.identity { "signed" } else { "endorsed" }, draft.signed.endorsements.len());
-        writeln!(say::out(), "{signed} by {}; the file has {}", user.identity, say::counted(count, "endorsement"))?;
+        writeln!(say::out(), "{signed} by {}; the file has {}", user.identity, counted(count, "endorsement"))?;
         Ok(())
     }
 
@@ -125,8 +124,8 @@ impl Endorse {
 
     /// The user's key, as the ledger has it now.
     async fn enrolled_key(&self) -> Result<PublicKey, ClientError> {
-        let session = open(&self.user, None, &[])?;
-        let (node, key) = (session.first_alive().await?.0, EntryKey::User(session.user.identity));
+        let session = Session::open(&self.user, None, &[], say::notices())?;
+        let (node, key) = (session.first_alive().await?.0, EntryKey::User(session.user.identity.clone()));
         let found =
             find(&node, &key).await?.and_then(|mut user| serde_json::from_value(user["public_key"].take()).ok());
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })

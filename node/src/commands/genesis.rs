@@ -3,15 +3,16 @@
 use std::{io::Write, path::PathBuf};
 
 use clap::Args;
+use minidlt_client::ClientError;
 use minidlt_config::{
     Founder,
     network::{DEFAULT_BASE_PORT, Network},
     typed,
 };
+use minidlt_networks::layout::found;
 use minidlt_protocol::types::RulesVersion;
 
-use super::{Failure, init::known_rules};
-use crate::{client::ClientError, init::founding::found, say};
+use crate::{failure::Failure, flags::values::known_rules, say};
 
 /// Write the genesis of a network that organisations found together, from the files that they exchanged
 #[derive(Debug, Args)]

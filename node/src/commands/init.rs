@@ -6,11 +6,16 @@ use std::{
 };
 
 use actix_rt::task::spawn_blocking;
-use clap::{ArgGroup, Args, ValueEnum};
+use clap::{ArgGroup, Args};
+use minidlt_client::{ClientError, block_on};
 use minidlt_config::{
     load_genesis,
     network::{DEFAULT_BASE_PORT, Joining, Local, Network},
     typed,
+};
+use minidlt_networks::{
+    interrupt::Interrupts,
+    layout::{LayoutError, Stop, lay_out, lay_out_joining, lay_out_own, leftovers},
 };
 use minidlt_protocol::{
     crypto::KeyKind,
@@ -19,11 +24,9 @@ use minidlt_protocol::{
     vote::ConsensusMode,
 };
 
-use super::Failure;
 use crate::{
-    client::{ClientError, run::block_on},
-    init::{InitError, Stop, founding::lay_out_own, lay_out, lay_out_joining, leftovers},
-    interrupt::Interrupts,
+    failure::Failure,
+    flags::values::{Consensus, known_rules},
     say,
 };
 
@@ -67,29 +70,6 @@ pub struct Init {
     /// Begin with this version of the rules, so that nodes of earlier releases can take part [default: the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules, conflicts_with = "join")]
     rules: Option<RulesVersion>,
-}
-
-/// Parses a version of the rules that this program knows.
-pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
-    let (first, latest) = (RulesVersion::FIRST, RulesVersion::LATEST);
-    let version = text.parse().ok().map(RulesVersion::new).filter(|version| (first..=latest).contains(version));
-    version.ok_or_else(|| format!("this program knows the versions from {first} to {latest}"))
-}
-
-/// The consensus mode, as an argument.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Consensus {
-    Bft,
-    FullConsent,
-}
-
-impl From<Consensus> for ConsensusMode {
-    fn from(consensus: Consensus) -> Self {
-        match consensus {
-            Consensus::Bft => Self::Bft,
-            Consensus::FullConsent => Self::FullConsent,
-        }
-    }
 }
 
 impl Init {
@@ -203,7 +183,7 @@ impl Init {
 }
 
 /// Lays out a new network, unless a signal ends this.
-pub async fn lay_out_new(network: Network, dir: &Path, interrupts: &mut Interrupts) -> Result<Genesis, InitError> {
+pub async fn lay_out_new(network: Network, dir: &Path, interrupts: &mut Interrupts) -> Result<Genesis, LayoutError> {
     let at = dir.to_owned();
     unless_told_to_end(interrupts, move |stop| lay_out(&network, &at, stop)).await
 }
@@ -220,15 +200,15 @@ pub fn laid_out(genesis: &Genesis, dir: &Path) -> String {
 }
 
 pub fn warn_of_leftovers(dir: &Path) {
-    leftovers(dir).into_iter().for_each(|left| say::warn(InitError::Leftover(left)));
+    leftovers(dir).into_iter().for_each(|left| say::warn(LayoutError::Leftover(left)));
 }
 
 /// Lays out files on a thread of its own, because this blocks, and a signal must be noticed meanwhile. If the files
 /// were complete when the signal came, they stay.
 async fn unless_told_to_end<T: Send + 'static>(
     interrupts: &mut Interrupts,
-    lay_out: impl FnOnce(&Stop) -> Result<T, InitError> + Send + 'static,
-) -> Result<T, InitError> {
+    lay_out: impl FnOnce(&Stop) -> Result<T, LayoutError> + Send + 'static,
+) -> Result<T, LayoutError> {
     let stop = Stop::default();
     let theirs = stop.clone();
     let mut layout = spawn_blocking(move || lay_out(&theirs));

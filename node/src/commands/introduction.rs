@@ -1,7 +1,8 @@
 //! `minidlt introduction`: fetches a membership proof, which lets a node that was away for long accept today's members.
 
-use super::{Failure, fetching::Fetching};
-use crate::client::introductions::fetch;
+use minidlt_client::proofs::membership::fetch;
+
+use crate::{failure::Failure, flags::proof::ProofFlags};
 
 /// Fetch and check a membership proof, which shows who is enrolled now
 ///
@@ -9,11 +10,11 @@ use crate::client::introductions::fetch;
 #[derive(Debug, clap::Args)]
 pub struct IntroductionCommand {
     #[command(flatten)]
-    fetching: Fetching,
+    proof: ProofFlags,
 }
 
 impl IntroductionCommand {
     pub fn run(self) -> Result<(), Failure> {
-        self.fetching.run(fetch)
+        self.proof.run(fetch)
     }
 }

@@ -9,13 +9,10 @@ use std::{
 };
 
 use clap::Args;
+use minidlt_networks::layout::{PRIVATE_DIRECTORY, write_private};
 use minidlt_protocol::crypto::KeyKind;
 
-use super::Failure;
-use crate::{
-    init::{PRIVATE_DIRECTORY, write_private},
-    say,
-};
+use crate::{failure::Failure, say};
 
 /// Make a signing key, and print its public key
 ///
@@ -78,7 +75,9 @@ fn make_directory_of(file: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use std::{fs, os::unix::fs::PermissionsExt};
+    use std::os::unix::fs::PermissionsExt;
+
+    use std::fs;
 
     use super::*;
 

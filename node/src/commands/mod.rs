@@ -1,46 +1,23 @@
-//! The commands, one file each: the arguments as a `clap::Args`, with a `run` that returns how it ended. To add a
+//! The commands, one file or folder each: the arguments as a `clap::Args`, with a `run` that returns how it ended. To add a
 //! command, add its file, its `mod` line, and its line in [`commands!`].
-//!
-//! Commands share these modules:
-//!
-//! | module | holds |
-//! |---|---|
-//! | [`change`] | signs a change of a member, policy, record type or contract, and submits it or writes it to a file |
-//! | [`member`] | what the commands for users and for nodes have in common |
-//! | [`look`] | lists and shows the same entries, and who changed them |
-//! | [`comparison`] | compares what an operation sets with what is on the ledger |
-//! | [`fetching`] | fetches a proof, and writes it |
-//! | [`reading`] | the flags that say how to read a file of records |
-//! | [`flags`] | the flags in place of a node's settings |
-//! | [`failure`] | turns errors into exit codes |
 
 mod bench;
 mod blocks;
-mod change;
 mod check_config;
 mod compare;
-mod comparison;
 mod contract;
 mod demo;
 mod endorse;
 mod export;
-mod failure;
-mod fetching;
-mod flags;
 mod genesis;
 mod init;
 mod introduction;
 mod keygen;
-mod look;
-mod manual;
-mod member;
-mod names;
 mod node;
 mod organisation;
 mod policy;
 mod private;
 mod proposals;
-mod reading;
 mod receipt;
 mod record_type;
 mod renew;
@@ -58,7 +35,7 @@ mod verify;
 mod verify_receipt;
 mod watch;
 
-pub use self::failure::{EXIT_CODES, Failure, Misuse};
+use crate::failure::Failure;
 
 /// Declares the enum that clap parses, and calls the `run` of each variant.
 macro_rules! commands {
@@ -88,7 +65,7 @@ commands! {
     Renew(renew::Renew),
     Restore(restore::Restore),
     Revive(revive::Revive),
-    Submit(submit::Submit),
+    Submit(submit::flags::Submit),
     Private(private::PrivateCommand),
     User(user::UserCommand),
     Node(node::NodeCommand),
@@ -112,5 +89,5 @@ commands! {
     Verify(verify::Verify),
     VerifyReceipt(verify_receipt::VerifyReceipt),
     Bench(bench::Bench),
-    Manual(manual::Manual),
+
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use minidlt_client::time::{now, parse_duration};
 use minidlt_protocol::{
     governance::{Change, ChangeNode, EnrolNode, FormerKeyFor},
     limits::MAX_LIFETIME_MILLIS,
@@ -9,16 +10,12 @@ use minidlt_protocol::{
     types::Timestamp,
 };
 
-use super::{
-    Failure,
-    change::node_role,
-    look::{Kind, Look},
-    member::{ChangeStatus, Member},
-};
 use crate::{
-    client::changes::public_key,
+    change::member::{ChangeStatus, Member},
+    entries::{EntryAction, Kind},
+    failure::Failure,
+    flags::{keys::public_key, values::node_role},
     say,
-    time::{now, parse_duration},
 };
 
 /// Enrol, change and list nodes
@@ -36,7 +33,7 @@ enum Action {
     #[command(flatten)]
     Status(ChangeStatus),
     #[command(flatten)]
-    Look(Look),
+    Entry(EntryAction),
 }
 
 /// Enrol a new node
@@ -103,7 +100,7 @@ impl NodeCommand {
                 member.change(|change| ChangeNode { public_key, former_key, ..change })
             }
             Action::Status(status) => status.run::<ChangeNode>(),
-            Action::Look(look) => look.run(Kind::Node),
+            Action::Entry(action) => action.run(Kind::Node),
         }
     }
 }

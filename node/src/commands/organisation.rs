@@ -2,20 +2,22 @@
 
 use std::path::PathBuf;
 
+use minidlt_client::changes::certificate;
 use minidlt_protocol::{
     governance::{AddOrganisation, Change, ChangeOrganisation, FirstAdmin, RemoveOrganisation},
     registry::{EntryKey, Role},
     types::{Identity, Name},
 };
 
-use super::{
-    Failure,
-    change::{Author, user_role},
-    look::{Kind, Look},
-};
-use crate::client::{
-    changes::{certificate, public_key},
-    connect::{Connect, ConnectNode},
+use crate::{
+    change::author::Author,
+    entries::{EntryAction, Kind},
+    failure::Failure,
+    flags::{
+        connect::{Connect, ConnectNode},
+        keys::public_key,
+        values::user_role,
+    },
 };
 
 /// Add, remove and list organisations, and change their CAs
@@ -34,7 +36,7 @@ enum Action {
     /// Remove an organisation for ever, and revoke all its members
     Remove(OfOne),
     #[command(flatten)]
-    Look(Look),
+    Entry(EntryAction),
 }
 
 /// Add an organisation with its first admin, who enrols its nodes and users
@@ -127,7 +129,7 @@ impl OrganisationCommand {
             Action::Remove(of) => of.change(|organisation, revision| {
                 Change::RemoveOrganisation(RemoveOrganisation { organisation, revision })
             }),
-            Action::Look(look) => look.run(Kind::Organisation),
+            Action::Entry(action) => action.run(Kind::Organisation),
         }
     }
 }

@@ -2,35 +2,29 @@
 
 use std::{
     io::{self, Write},
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
+use minidlt_client::{
+    answers::{NeededPolicy, Part},
+    api::entries::revision_if_there,
+    block_on,
+    changes::{check_signed, read_draft},
+};
 use minidlt_protocol::{
     governance::{Change, SetPolicy},
-    registry::{Agreement, EntryKey, Policy, policies},
+    registry::{Agreement, EntryKey, policies},
     types::Name,
 };
 use thiserror::Error;
 
-use super::{
-    Failure,
-    change::{Author, revision_if_there},
-    comparison,
-    look::{Kind, Look},
-};
 use crate::{
-    client::{
-        ClientError,
-        answers::{NeededPolicy, Part},
-        changes::{check_signed, read_draft},
-        connect::ConnectNode,
-        files::read_text,
-        run::block_on,
-    },
+    change::{author::Author, comparison},
+    entries::{EntryAction, Kind},
+    failure::Failure,
+    flags::{connect::ConnectNode, policy},
     say,
 };
-
-const MAX_POLICY_BYTES: usize = 64 << 10;
 
 /// Set and list policies, and show which of them a transaction meets
 #[derive(Debug, clap::Args)]
@@ -44,7 +38,7 @@ enum Action {
     Set(Set),
     Explain(Explain),
     #[command(flatten)]
-    Look(Look),
+    Entry(EntryAction),
 }
 
 /// Set a policy
@@ -84,14 +78,14 @@ impl PolicyCommand {
         match self.action {
             Action::Set(set) => set.run(),
             Action::Explain(explain) => explain.run(),
-            Action::Look(look) => look.run(Kind::Policy),
+            Action::Entry(action) => action.run(Kind::Policy),
         }
     }
 }
 
 impl Set {
     fn run(self) -> Result<(), Failure> {
-        let policy = parse(&self.policy)?;
+        let policy = policy::parse(&self.policy)?;
         let name = self.name;
         if !is_used(&name) {
             let known = policies::ALL.join(", ");
@@ -110,17 +104,6 @@ impl Set {
 
 fn is_used(name: &Name) -> bool {
     policies::is_used(name.as_str()) || Agreement::of_policy(name).is_some()
-}
-
-/// Parses a policy, which is given as JSON or as a file with it.
-pub fn parse(given: &str) -> Result<Policy, ClientError> {
-    let wrong = |error: serde_json::Error| format!("not a policy: {error}");
-    if given.trim_start().starts_with('{') {
-        return serde_json::from_str(given).map_err(|error| ClientError::Usage(wrong(error)));
-    }
-    let path = Path::new(given);
-    let text = read_text(path, MAX_POLICY_BYTES)?;
-    serde_json::from_str(&text).map_err(|error| ClientError::Content { path: path.into(), what: wrong(error) })
 }
 
 impl Explain {
@@ -183,18 +166,5 @@ mod tests {
             "policy policies: not met\n  missing 2 of these 2\n    met     admin of Org01: admin@Org01\n    \
              missing admin of Org02\n"
         );
-    }
-
-    #[test]
-    fn policy_is_read_from_json_or_a_file() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("policy.json");
-        std::fs::write(&path, r#"{"majority": "admin"}"#).unwrap();
-        let expected = minidlt_protocol::registry::default_policy();
-        assert_eq!(parse(r#" {"majority": "admin"}"#).unwrap(), expected);
-        assert_eq!(parse(path.to_str().unwrap()).unwrap(), expected);
-        assert!(parse("{}").unwrap_err().to_string().starts_with("not a policy: "));
-        std::fs::write(&path, "[]").unwrap();
-        assert!(parse(path.to_str().unwrap()).unwrap_err().to_string().contains("policy.json: not a policy: "));
     }
 }

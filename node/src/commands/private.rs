@@ -2,23 +2,19 @@
 
 use std::{fs, io::Write as _, path::PathBuf};
 
+use minidlt_client::{ClientError, answers::PrivateAnswer, block_on, time::rfc3339};
+use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
     private::{CustodyChange, Purge, Share, check_root},
     types::{Hash, Name},
 };
-use thiserror::Error;
 
-use super::{Failure, change::Author};
 use crate::{
-    client::{ClientError, answers::PrivateAnswer, connect::ConnectNode, run::block_on},
-    interrupt::{Interrupts, Signal},
+    change::author::Author,
+    failure::{Failure, Interruption},
+    flags::connect::ConnectNode,
     say,
-    time::rfc3339,
 };
-
-#[derive(Debug, Error)]
-#[error("interrupted by {0}")]
-struct Interrupted(Signal);
 
 /// Show, share and purge private records that your organisation holds
 #[derive(Debug, clap::Args)]
@@ -82,7 +78,7 @@ impl PrivateCommand {
                 }
                 // An attachment that is not complete is removed when this is dropped.
                 let shown = Interrupts::listen()?.unless_told(show.show()).await;
-                shown.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interrupted(signal))))
+                shown.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
             }),
             What::Share(ShareCommand { author, id, with }) => author.make(async |node| {
                 let root = node.private_record(&id).await?.root;

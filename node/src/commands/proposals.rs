@@ -1,37 +1,32 @@
 //! `minidlt proposals`: transactions that wait at the nodes for the endorsements of people.
 
-use std::{
-    io::Write as _,
-    time::{Duration, Instant},
-};
+use std::io::Write as _;
 
+use minidlt_client::{
+    ClientError, NodeClient, Session,
+    api::proposals::{Proposal, Proposals, WholeProposal},
+    block_on,
+    changes::{self, Summary},
+    time::rfc3339,
+};
 use minidlt_protocol::{draft::Draft, transaction::Operation, types::Hash};
 use serde::Deserialize as _;
-use thiserror::Error;
 
-use super::{
-    Failure,
-    change::{print_fate, submit, warn_if_cut_off, warn_if_hopeless},
-    comparison, endorse, policy,
-};
+use super::{endorse, policy};
 use crate::{
-    client::{
-        ClientError, NodeClient,
-        answers::one_line,
-        changes::{self, Done},
-        connect::{ConnectNode, Session},
-        proposals::{Proposal, Proposals, WholeProposal},
-        run::block_on,
-        waiting::nobody_reads,
+    change::{
+        author::warn_if_cut_off,
+        commit::{NotCommitted, follow},
+        comparison,
     },
-    say,
-    time::rfc3339,
+    failure::Failure,
+    flags::{connect::ConnectNode, keys::signing_key},
+    output::nobody_reads,
+    say::{self, one_line},
 };
 
 /// How much of an operation is printed in a list.
 const LISTED_CHARS: usize = 160;
-/// How long a command waits until a proposal with all signatures is committed.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// List, sign and withdraw transactions that wait for the signatures of people
 ///
@@ -102,15 +97,6 @@ struct One {
     id: String,
 }
 
-/// Why a proposal that everybody has signed is not committed.
-#[derive(Debug, Error)]
-enum NotCommitted {
-    #[error("all have signed, but it would be refused now: {0}")]
-    Refused(String),
-    #[error("all have signed, but the author's nodes have not submitted it yet; they will when they are back")]
-    NotSubmitted,
-}
-
 fn id(text: &str) -> Result<String, String> {
     let is_id = (4..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     if is_id { Ok(text.to_ascii_lowercase()) } else { Err("expected 4 to 64 hexadecimal digits".into()) }
@@ -161,8 +147,8 @@ fn line_of(proposal: &Proposal) -> String {
     let Proposal { id, author, .. } = proposal;
     let does = proposal.operation.as_ref().map_or("a large operation: show it".into(), |does| {
         // Of what contracts are changed by, a list has only a summary.
-        let known = Operation::deserialize(does).ok().map(|operation| Done::from(&operation));
-        let words = known.map(|Done { whom, what }| format!("{whom}, to be {what}: ")).unwrap_or_default();
+        let known = Operation::deserialize(does).ok().map(|operation| Summary::from(&operation));
+        let words = known.map(|Summary { whom, what }| format!("{whom}, to be {what}: ")).unwrap_or_default();
         let text = words + &one_line(&does.to_string());
         match text.char_indices().nth(LISTED_CHARS) {
             Some((end, _)) => format!("{}…", &text[..end]),
@@ -231,7 +217,7 @@ impl Sign {
             return Err(Failure::failed(ClientError::Usage(text)));
         }
         warn_if_cut_off(&draft.body.operation, &node).await;
-        let signature = changes::signing_key(&session.user)?.sign(&draft.statement());
+        let signature = signing_key(&session.user)?.sign(&draft.statement());
         changes::endorse(&mut draft, &session.user.identity, signature).map_err(Failure::failed)?;
         let proposal = node.propose(&draft.to_json()).await?;
         let waits = if proposal.complete { "nobody any more".into() } else { proposal.missing() };
@@ -249,44 +235,6 @@ async fn fetch(session: &Session, node: &NodeClient, id: &Hash) -> Result<(Propo
         return Err(ClientError::Unexpected { url: node.url().to_string(), what }.into());
     }
     Ok((proposal, draft))
-}
-
-/// Proposes a transaction. If no person has to sign it, it is submitted.
-pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    let transaction = draft.to_json();
-    let Some(refusal) = node.explain(&transaction).await?.refusal else { return submit(nodes, draft).await };
-    warn_if_hopeless(&refusal);
-    let proposal = node.propose(&transaction).await?;
-    if proposal.complete {
-        // The others had signed what waits there.
-        return follow(node, draft).await;
-    }
-    let (done, id) = (Done::from(&draft.body.operation), draft.id);
-    writeln!(
-        say::out(),
-        "{}: proposed to be {}; waits for {}; to sign it: minidlt proposals sign {id}",
-        done.whom,
-        done.what,
-        proposal.missing()
-    )?;
-    Ok(())
-}
-
-/// Waits until a proposal that has all signatures is committed, and prints what came of it.
-async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    let (mut known, since) = (None, Instant::now());
-    loop {
-        let Proposals { changes, proposals } = node.proposals(known).await?;
-        if !proposals.iter().any(|one| one.id == draft.id) {
-            return print_fate(&draft.body.operation, node.fate(&draft.id).await?);
-        }
-        if since.elapsed() > PATIENCE {
-            let refusal = node.explain(&draft.to_json()).await?.refusal;
-            let reason = refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail));
-            return Err(Failure::failed(reason));
-        }
-        known = Some(changes);
-    }
 }
 
 #[cfg(test)]

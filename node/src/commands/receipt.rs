@@ -2,6 +2,11 @@
 
 use std::time::Duration;
 
+use minidlt_client::{
+    ClientError,
+    proofs::receipts::{Expectation, fetch, not_found},
+    time::parse_duration,
+};
 use minidlt_protocol::{
     genesis::Genesis,
     private::{Disclosure, DisclosureError, PrivateContent},
@@ -9,20 +14,16 @@ use minidlt_protocol::{
     types::Hash,
 };
 
-use super::{Failure, fetching::Fetching, names};
 use crate::{
-    client::{
-        ClientError,
-        receipts::{Known, fetch, not_found},
-    },
-    time::parse_duration,
+    failure::Failure,
+    flags::{names, proof::ProofFlags},
 };
 
 /// Fetch a transaction's receipt, the proof that it was committed, and check it
 #[derive(Debug, clap::Args)]
 pub struct ReceiptCommand {
     #[command(flatten)]
-    fetching: Fetching,
+    proof: ProofFlags,
     /// Fetch the receipt of the transaction with this id
     #[arg(value_name = "ID")]
     id: Hash,
@@ -36,8 +37,8 @@ pub struct ReceiptCommand {
 
 impl ReceiptCommand {
     pub fn run(self) -> Result<(), Failure> {
-        self.fetching.run(async |node, genesis| {
-            let fetched = fetch(node, &self.id, genesis, Known::Nothing, self.timeout).await;
+        self.proof.run(async |node, genesis| {
+            let fetched = fetch(node, &self.id, genesis, Expectation::Nothing, self.timeout).await;
             let receipt = fetched.map_err(|error| not_found(error, &self.id))?;
             if self.disclose.is_empty() {
                 return Ok(receipt);

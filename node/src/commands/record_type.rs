@@ -3,6 +3,11 @@
 
 use std::path::{Path, PathBuf};
 
+use minidlt_client::{
+    ClientError, NodeClient,
+    api::{entries::find, record_types::record_type},
+    files::read_text,
+};
 use minidlt_import::exact;
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
@@ -12,14 +17,11 @@ use minidlt_protocol::{
     types::Name,
 };
 
-use super::{
-    Failure,
-    change::Author,
-    look::{Kind, Look},
-    policy,
-};
 use crate::{
-    client::{ClientError, NodeClient, changes::find, files::read_text, record_types::record_type},
+    change::author::Author,
+    entries::{EntryAction, Kind},
+    failure::Failure,
+    flags::policy,
     say,
 };
 
@@ -41,7 +43,7 @@ enum Action {
     /// Resume a suspended type
     Resume(OfOne),
     #[command(flatten)]
-    Look(Look),
+    Entry(EntryAction),
 }
 
 /// Set a type of records: a new one, or all of an existing one
@@ -84,7 +86,7 @@ impl RecordTypeCommand {
             Action::Set(set) => set.run(),
             Action::Suspend(of) => of.stand(MemberStatus::Suspended),
             Action::Resume(of) => of.stand(MemberStatus::Active),
-            Action::Look(look) => look.run(Kind::RecordType),
+            Action::Entry(action) => action.run(Kind::RecordType),
         }
     }
 }

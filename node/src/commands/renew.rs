@@ -14,11 +14,14 @@ use minidlt_actors::tls::LOOK_EVERY;
 use minidlt_config::{
     Problem,
     authority::{Authority, BadCa, Purpose},
-    authority_of, read_private,
+    authority_of,
+    certificates::{self, Credential, LEAF_DAYS},
+    read_private,
     tls::{NODE, ReplaceError, Tls, TlsFault, TlsFiles, Turn, USER, hosts},
     typed,
     user::{self, USER_FILE},
 };
+use minidlt_networks::layout::P12_PASSWORD;
 use minidlt_protocol::registry::Organisation;
 use openssl::{
     error::ErrorStack,
@@ -28,14 +31,7 @@ use openssl::{
 use thiserror::Error;
 
 use self::fitness::Unfit;
-use super::{Failure, flags::NodeFlags};
-use crate::{
-    init::{
-        P12_PASSWORD,
-        certificates::{self, Issued, LEAF_DAYS},
-    },
-    say,
-};
+use crate::{failure::Failure, flags::settings::NodeFlags, say};
 
 /// A user's certificate and key for browsers.
 const P12_FILE: &str = "tls.p12";
@@ -82,7 +78,7 @@ enum RenewError {
     #[error("{} holds no certificate whose subject and names could be taken over; have one issued by other means", .0.display())]
     NoCertificate(PathBuf),
     #[error("{0}")]
-    Issued(#[from] TlsFault),
+    Credential(#[from] TlsFault),
     #[error("there is no request that waits for a certificate: {} is missing; write one with --csr", .0.display())]
     NoRequest(PathBuf),
     #[error(transparent)]
@@ -173,7 +169,7 @@ impl Member {
         self.install(&turn, &issued)
     }
 
-    fn install(&self, turn: &Turn, issued: &Issued) -> Result<X509, RenewError> {
+    fn install(&self, turn: &Turn, issued: &Credential) -> Result<X509, RenewError> {
         self.files.replace(turn, issued.certificate(), issued.key())?;
         let p12 = self.files.directory.join(P12_FILE);
         if self.is_first || p12.exists() {
@@ -184,7 +180,7 @@ impl Member {
     }
 
     /// Issues a certificate, and checks it against its own CA, so that a useless one replaces nothing.
-    fn issue(&self, dir: &Path, days: u16) -> Result<Issued, RenewError> {
+    fn issue(&self, dir: &Path, days: u16) -> Result<Credential, RenewError> {
         let [certificate_path, key_path] = ["ca.crt", "ca.key"].map(|name| dir.join(name));
         let pem = read(&certificate_path)?;
         let key = match read_private(&key_path) {
@@ -256,7 +252,7 @@ impl Member {
             let (path, lost) = (path.display(), lost.join(", "));
             say::warn(format_args!("{path} does not name {lost}, as the old certificate did: clients refuse it there"));
         }
-        let certificate = self.install(&turn, &Issued::elsewhere(new.certificate, new.key))?;
+        let certificate = self.install(&turn, &Credential::elsewhere(new.certificate, new.key))?;
         fs::remove_file(&key).map_err(|error| ReplaceError::Io { path: key, error })?;
         Ok(certificate)
     }

@@ -13,8 +13,7 @@ use minidlt_actors::{
 use minidlt_config::{Flags, Settings, typed};
 use thiserror::Error;
 
-use super::Failure;
-use crate::say;
+use crate::{failure::Failure, say};
 
 /// Restore a node's ledger from a backup, or from another node's ledger
 ///

@@ -24,6 +24,7 @@ use minidlt_actors::{
         verify::{VerifyError, verify_directory},
     },
 };
+use minidlt_client::time::rfc3339;
 use minidlt_config::{
     load_genesis, load_unsigned_genesis,
     user::{self, UserSettings},
@@ -36,12 +37,7 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-use super::Failure;
-use crate::{
-    client::{changes::signing_key, files::write_atomic},
-    say,
-    time::rfc3339,
-};
+use crate::{failure::Failure, flags::keys::signing_key, output::write_file, say};
 
 /// How long to wait while others sign the same file, and the pause between two tries.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -313,7 +309,7 @@ fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     if text.len() > MAX_GENESIS_BYTES {
         return Err(ReviveError::TooLarge(text.len()).into());
     }
-    Ok(write_atomic(path, &text)?)
+    Ok(write_file(path, &text)?)
 }
 
 fn show(path: &Path, successor: &Genesis) -> Result<(), Failure> {

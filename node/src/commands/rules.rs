@@ -1,22 +1,17 @@
 //! `minidlt rules`: agrees on a newer version of the rules by which blocks are judged.
 
+use minidlt_client::{
+    ClientError, NodeClient,
+    answers::{Rules, Status},
+    api::entries::revision_if_there,
+};
 use minidlt_protocol::{
     governance::{Change, SetPolicy},
     registry::{Agreement, EntryKey, Policy},
     types::{Height, Identity, Name, RulesVersion},
 };
 
-use super::{
-    Failure,
-    change::{Author, revision_if_there},
-};
-use crate::{
-    client::{
-        ClientError, NodeClient,
-        answers::{Rules, Status},
-    },
-    say,
-};
+use crate::{change::author::Author, failure::Failure, say};
 
 /// Agree on a newer version of the rules
 #[derive(Debug, clap::Args)]

@@ -2,13 +2,16 @@
 
 use std::path::PathBuf;
 
+use minidlt_client::{
+    block_on,
+    changes::{check_ca, check_signed, normalise, read_draft},
+};
 use minidlt_protocol::transaction::Operation;
 
-use super::{Failure, change::submit, proposals::propose};
-use crate::client::{
-    changes::{check_ca, check_signed, normalise, read_draft},
-    connect::ConnectNode,
-    run::block_on,
+use crate::{
+    change::commit::{propose, submit},
+    failure::Failure,
+    flags::connect::ConnectNode,
 };
 
 /// Submit a transaction that --out wrote and others endorsed, and wait until it is committed

@@ -15,10 +15,10 @@ use minidlt_actors::{
     wiring::{self, Running},
 };
 use minidlt_config::Settings;
+use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Height;
 
-use super::{Failure, flags::NodeFlags};
-use crate::{interrupt::Interrupts, logging, service};
+use crate::{failure::Failure, flags::settings::NodeFlags, logging, service};
 
 /// Run a node until Ctrl-C, SIGTERM or an administrator stops it
 ///

@@ -1,7 +1,8 @@
 //! `minidlt state-proof`: fetches a proof of what the ledger's state holds.
 
-use super::{Failure, fetching::Fetching};
-use crate::client::state_proofs::{StateKey, fetch};
+use minidlt_client::proofs::state::{StateKey, fetch};
+
+use crate::{failure::Failure, flags::proof::ProofFlags};
 
 /// Fetch and check the proof of what the ledger's state holds
 ///
@@ -9,7 +10,7 @@ use crate::client::state_proofs::{StateKey, fetch};
 #[derive(Debug, clap::Args)]
 pub struct StateProofCommand {
     #[command(flatten)]
-    fetching: Fetching,
+    proof: ProofFlags,
     /// Prove this entry: user/NAME@ORGANISATION, node/NAME@ORGANISATION, organisation/NAME, policy/NAME,
     /// record-type/NAME, contract/NAME or state/CONTRACT/KEY
     #[arg(value_name = "ENTRY")]
@@ -18,6 +19,6 @@ pub struct StateProofCommand {
 
 impl StateProofCommand {
     pub fn run(self) -> Result<(), Failure> {
-        self.fetching.run(async |node, genesis| fetch(node, &self.key, genesis).await)
+        self.proof.run(async |node, genesis| fetch(node, &self.key, genesis).await)
     }
 }

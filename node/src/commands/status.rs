@@ -3,22 +3,20 @@
 use std::io::Write as _;
 
 use minidlt_actors::clocks::TOLERATED_MILLIS;
+use minidlt_client::{
+    answers::{At, Certificates, Consensus, Evidence, Fork, IndexOf, Peer, Place, Rules, Status, Validity},
+    block_on, counted,
+    time::rfc3339,
+};
 use minidlt_protocol::{
     genesis::Origin,
     types::{Height, Identity},
 };
 
-use super::Failure;
 use crate::{
-    client::{
-        answers::{
-            At, Certificates, Consensus, Evidence, Fork, IndexOf, Peer, Place, Rules, Status, Validity, one_line,
-        },
-        connect::ConnectNode,
-        run::block_on,
-    },
-    say,
-    time::rfc3339,
+    failure::Failure,
+    flags::connect::ConnectNode,
+    say::{self, one_line},
 };
 
 /// Show a node and its peers: heights, connections, what waits and who is missing
@@ -96,7 +94,7 @@ fn report(status: &Status) -> String {
     lines.extend(indexes.fields.iter().map(|IndexOf { field, height, state }| index(field, *height, state)));
     lines.extend(indexes.failed.iter().map(|reason| format!("INDEX      {reason}")));
     if *private_lacking > 0 {
-        let lacking = say::counted(*private_lacking, "private record");
+        let lacking = counted(*private_lacking, "private record");
         lines.push(format!("private    not here yet: {lacking}; other holders are asked"));
     }
     lines.extend(peers.iter().map(peer));

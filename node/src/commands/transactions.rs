@@ -3,6 +3,15 @@
 use std::{io::Write as _, path::PathBuf, slice};
 
 use clap::builder::PossibleValuesParser;
+use minidlt_client::{
+    ClientError, NodeClient,
+    answers::Found,
+    api::entries,
+    block_on, counted,
+    export::{Format, SearchExport},
+    time::{parse_time, rfc3339},
+};
+use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
     governance::operations,
     registry::EntryKey,
@@ -11,24 +20,15 @@ use minidlt_protocol::{
 };
 use serde::Deserialize as _;
 use serde_json::{Number, Value};
-use thiserror::Error;
 
-use super::{
-    Failure,
-    blocks::{PAGE, count},
-};
 use crate::{
-    client::{
-        ClientError, NodeClient,
-        answers::{Found, one_line},
-        changes,
+    failure::{Failure, Interruption},
+    flags::{
         connect::ConnectNode,
-        export::{Format, FoundRecords},
-        run::block_on,
+        export, names,
+        values::{PAGE, count},
     },
-    interrupt::{Interrupts, Signal},
-    say,
-    time::{parse_time, rfc3339},
+    say::{self, one_line},
 };
 
 /// How many transactions are shown, if the user does not say it.
@@ -84,17 +84,13 @@ pub struct Transactions {
     /// Write the records that are found to this file, which must not exist, and print nothing; there is no limit then
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     out: Option<PathBuf>,
-    #[arg(long, default_value = "jsonl", requires = "out")]
+    #[arg(long, default_value = "jsonl", requires = "out", value_parser = export::format())]
     format: Format,
     /// Write these fields of records as columns, by name or as a path with dots [default: one column, content, with each
     /// record as JSON]
-    #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = super::names::trimmed)]
-    columns: Vec<super::names::Names>,
+    #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = names::trimmed)]
+    columns: Vec<names::Names>,
 }
-
-#[derive(Debug, Error)]
-#[error("interrupted by {0}")]
-struct Interrupted(Signal);
 
 impl Transactions {
     pub fn run(self) -> Result<(), Failure> {
@@ -111,7 +107,7 @@ impl Transactions {
             let mut interrupts = Interrupts::listen()?;
             // A file that is not complete is removed when this is dropped.
             let found = interrupts.unless_told(self.find()).await;
-            found.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interrupted(signal))))
+            found.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
         })
     }
 
@@ -143,7 +139,7 @@ impl Transactions {
             say::note(format_args!("{} is a node of {other}: it finds no private records of {own}", node.url()));
         }
         let mut file = match &self.out {
-            Some(out) => Some(FoundRecords::begin(out, self.format, self.columns.concat())?),
+            Some(out) => Some(SearchExport::begin(out, self.format, self.columns.concat())?),
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
@@ -172,7 +168,7 @@ impl Transactions {
                 say::warn(format_args!("this node knows the chain only up to block {}; there are later ones", page.to));
             }
             if lacking > 0 && (left == 0 || page.next.is_none()) {
-                let lacking = say::counted(lacking, "private record");
+                let lacking = counted(lacking, "private record");
                 say::warn(format_args!("this node is still getting {lacking}; not everything was searched"));
             }
             match page.next {
@@ -189,7 +185,7 @@ impl Transactions {
             }
         }
         if let (Some(file), Some(out)) = (file, &self.out) {
-            writeln!(say::out(), "{} in {}", say::counted(file.finish()?, "record"), out.display())?;
+            writeln!(say::out(), "{} in {}", counted(file.finish()?, "record"), out.display())?;
         }
         Ok(())
     }
@@ -216,7 +212,7 @@ impl Transactions {
             let mut is_known = false;
             for key in &keys {
                 // If the node does not answer, nothing is said about the name.
-                is_known |= !matches!(changes::find(node, key).await, Ok(None));
+                is_known |= !matches!(entries::find(node, key).await, Ok(None));
             }
             if !is_known {
                 strangers += &format!("; there is no {what} {}", keys[0].name());

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use minidlt_client::{NodeClient, block_on};
 use minidlt_config::user::{self, USER_FILE, UserFile};
+use minidlt_networks::layout::lay_out_user;
 use minidlt_protocol::{
     crypto::PublicKey,
     governance::{Change, ChangeUser, EnrolUser},
@@ -12,15 +14,11 @@ use minidlt_protocol::{
 use serde_json::Value;
 use thiserror::Error;
 
-use super::{
-    Failure,
-    change::user_role,
-    look::{Kind, Look},
-    member::{ChangeStatus, Member},
-};
 use crate::{
-    client::{NodeClient, changes::public_key, connect::ConnectNode, run::block_on},
-    init::lay_out_user,
+    change::member::{ChangeStatus, Member},
+    entries::{EntryAction, Kind},
+    failure::Failure,
+    flags::{connect::ConnectNode, keys::public_key, values::user_role},
     say,
 };
 
@@ -39,7 +37,7 @@ enum Action {
     #[command(flatten)]
     Status(ChangeStatus),
     #[command(flatten)]
-    Look(Look),
+    Entry(EntryAction),
 }
 
 /// Enrol a new user
@@ -96,7 +94,7 @@ struct RotateKey {
      command again; otherwise give {user} another directory",
     directory.display()
 )]
-struct Taken {
+struct DirectoryInUse {
     directory: PathBuf,
     owner: Identity,
     user: Identity,
@@ -123,7 +121,7 @@ impl UserCommand {
                 member.change(|change| ChangeUser { public_key: Some(key), ..change })
             }
             Action::Status(status) => status.run::<ChangeUser>(),
-            Action::Look(look) => look.run(Kind::User),
+            Action::Entry(action) => action.run(Kind::User),
         }
     }
 }
@@ -185,7 +183,7 @@ fn lay_out(
     if let Ok(files) = user::tls_files(directory) {
         if files.identity != *user {
             let (directory, owner, user) = (directory.to_owned(), files.identity, user.clone());
-            return Err(Failure::usage(Taken { directory, owner, user }));
+            return Err(Failure::usage(DirectoryInUse { directory, owner, user }));
         }
         let (file, renewal) = (
             directory.join(USER_FILE),
@@ -233,7 +231,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::client::connect::Connect;
+    use crate::flags::connect::Connect;
 
     #[test]
     fn user_without_gateways_needs_one_only_if_its_organisation_has_nodes() {

@@ -9,17 +9,14 @@ use minidlt_actors::store::{
     OpenError, network_of,
     verify::{VerifyError, verify_directory},
 };
+use minidlt_client::{ClientError, files::read_text};
 use minidlt_config::{NODE_FILE, load_genesis, raw::Defaults};
 use minidlt_protocol::{genesis::Genesis, receipt::CertifiedHeader};
 use serde::Deserialize;
 use thiserror::Error;
 use yaml_serde::{Mapping, Value};
 
-use super::Failure;
-use crate::{
-    client::{ClientError, files::read_text},
-    say,
-};
+use crate::{failure::Failure, say};
 
 /// Check the whole chain of a stopped node, or of a backup: hashes, links, roots, signatures, state
 #[derive(Debug, clap::Args)]

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use minidlt_client::{ClientError, files::read_text, time::rfc3339};
 use minidlt_config::load_genesis;
 use minidlt_protocol::{
     codec,
@@ -23,11 +24,9 @@ use openssl::sha::sha256;
 use serde_json::{Value, json};
 use thiserror::Error;
 
-use super::Failure;
 use crate::{
-    client::{ClientError, answers::one_line, files::read_text},
-    say,
-    time::rfc3339,
+    failure::Failure,
+    say::{self, one_line},
 };
 
 /// Check receipts and state proofs offline, with the genesis file

@@ -2,20 +2,14 @@
 
 use std::io::Write as _;
 
+use minidlt_client::{
+    ClientError,
+    api::events::{Event, Events, View},
+    block_on, with_notice,
+};
 use minidlt_protocol::types::Height;
 
-use super::Failure;
-use crate::{
-    client::{
-        ClientError,
-        answers::BlockSummary,
-        connect::ConnectNode,
-        events::{Event, Events, View},
-        run::block_on,
-        waiting::{nobody_reads, with_notice},
-    },
-    say,
-};
+use crate::{failure::Failure, flags::connect::ConnectNode, lines::block_line, output::nobody_reads, say};
 
 /// Show blocks as they are committed, until Ctrl-C
 #[derive(Debug, clap::Args)]
@@ -36,9 +30,10 @@ impl Watch {
             let nodes = self.connect.session()?.nodes;
             let events = Events::new(nodes, View::Blocks, self.from.map(Height::new));
             let mut events = events.with_notice(|text| say::note(format_args!("minidlt: {text}")));
+            let notices = say::notices();
             loop {
                 let event = tokio::select! {
-                    event = with_notice(events.next(), async { "a block".into() }) => event?,
+                    event = with_notice(events.next(), async { "a block".into() }, &notices) => event?,
                     () = nobody_reads() => return Ok(()),
                 };
                 let line = if self.json { event.text } else { summary(&event)? };
@@ -49,7 +44,7 @@ impl Watch {
 }
 
 fn summary(event: &Event) -> Result<String, ClientError> {
-    Ok(event.read::<BlockSummary>()?.to_string())
+    Ok(block_line(&event.read()?))
 }
 
 #[cfg(test)]

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
+use minidlt_client::{ClientError, files::read_module};
 use minidlt_protocol::{
     contract::{self, ContractChange, Disable, Enable, Pending},
     registry::{EntryKey, Policy, default_policy},
     types::{Hash, Name},
 };
 
-use super::super::{Failure, change::Author, policy};
-use crate::client::{ClientError, files::read_module};
+use crate::{change::author::Author, failure::Failure, flags::policy};
 
 /// Deploy a contract
 ///

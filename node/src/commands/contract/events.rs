@@ -2,24 +2,27 @@
 
 use std::io::Write as _;
 
+use minidlt_client::{
+    ClientError,
+    answers::{Emitted, EmittedInBlock},
+    api::{
+        entries::find,
+        events::{Event, Events, View},
+    },
+    block_on,
+    time::rfc3339,
+    with_notice,
+};
 use minidlt_protocol::{
     registry::EntryKey,
     types::{Height, Name},
 };
 
-use super::super::Failure;
 use crate::{
-    client::{
-        ClientError,
-        answers::{Emitted, EmittedInBlock, one_line},
-        changes::find,
-        connect::ConnectNode,
-        events::{Event, Events, View},
-        run::block_on,
-        waiting::{nobody_reads, with_notice},
-    },
-    say,
-    time::rfc3339,
+    failure::Failure,
+    flags::connect::ConnectNode,
+    output::nobody_reads,
+    say::{self, one_line},
 };
 
 /// Show the events that a contract emits, as they are committed, until Ctrl-C
@@ -55,9 +58,10 @@ impl EventsOf {
             let view = View::Contract { name: self.name, event: self.event };
             let events = Events::new(session.nodes, view, self.from.map(Height::new));
             let mut events = events.with_notice(|text| say::note(format_args!("minidlt: {text}")));
+            let notices = say::notices();
             loop {
                 let event = tokio::select! {
-                    event = with_notice(events.next(), async { awaited.clone() }) => event?,
+                    event = with_notice(events.next(), async { awaited.clone() }, &notices) => event?,
                     () = nobody_reads() => return Ok(()),
                 };
                 let lines = if self.json { vec![event.text] } else { lines(&event)? };

@@ -1,19 +1,19 @@
 //! `minidlt contract`: deploys, changes, calls and queries contracts, and shows their state and events.
 
-mod calling;
+mod calls;
 mod changes;
 mod events;
 mod state;
 
 use self::{
-    calling::{Invoke, Query},
+    calls::{Invoke, Query},
     changes::{Deploy, OfOne, OfProposal, Update},
     events::EventsOf,
     state::State,
 };
-use super::{
-    Failure,
-    look::{Kind, Look},
+use crate::{
+    entries::{EntryAction, Kind},
+    failure::Failure,
 };
 
 /// Deploy, change, call, query and list contracts, and show their state and events
@@ -44,7 +44,7 @@ enum Action {
     State(State),
     Events(EventsOf),
     #[command(flatten)]
-    Look(Look),
+    Entry(EntryAction),
 }
 
 impl ContractCommand {
@@ -60,7 +60,7 @@ impl ContractCommand {
             Action::Query(query) => query.run(),
             Action::State(state) => state.run(),
             Action::Events(events) => events.run(),
-            Action::Look(look) => look.run(Kind::Contract),
+            Action::Entry(action) => action.run(Kind::Contract),
         }
     }
 }

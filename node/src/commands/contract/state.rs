@@ -2,13 +2,10 @@
 
 use std::io::Write as _;
 
+use minidlt_client::{answers::StateEntry, block_on};
 use minidlt_protocol::types::{Height, Name};
 
-use super::super::{Failure, look::print_history};
-use crate::{
-    client::{answers::StateEntry, connect::ConnectNode, run::block_on},
-    say,
-};
+use crate::{entries::print_history, failure::Failure, flags::connect::ConnectNode, lines::value_text, say};
 
 /// Show a contract's state: all of it, one key a line, or one key
 #[derive(Debug, clap::Args)]
@@ -47,7 +44,9 @@ impl State {
         loop {
             let page = node.state_page(&self.name, &from, height).await?;
             let mut out = say::out();
-            page.entries.iter().try_for_each(|StateEntry { key, value }| writeln!(out, "{key}  {value}"))?;
+            page.entries
+                .iter()
+                .try_for_each(|StateEntry { key, value }| writeln!(out, "{key}  {}", value_text(value)))?;
             match page.next {
                 Some(next) => (from, height) = (next, Some(page.height)),
                 None => return Ok(()),
@@ -58,7 +57,7 @@ impl State {
     async fn one(&self, key: &str) -> Result<(), Failure> {
         let node = self.connect.node().await?;
         let entry = node.state_value(&self.name, key, self.height.map(Height::new)).await?;
-        writeln!(say::out(), "{}", entry.value)?;
+        writeln!(say::out(), "{}", value_text(&entry.value))?;
         Ok(())
     }
 

@@ -5,10 +5,12 @@ use std::{
     os::unix::fs::{MetadataExt, PermissionsExt, chown},
 };
 
+use minidlt_client::time::now;
 use minidlt_config::{
     Flags,
     network::{Local, Network},
 };
+use minidlt_networks::layout::{Stop, lay_out};
 use minidlt_protocol::vote::ConsensusMode;
 use openssl::{
     asn1::Asn1Time,
@@ -19,10 +21,6 @@ use openssl::{
 use tempfile::TempDir;
 
 use super::*;
-use crate::{
-    init::{Stop, lay_out},
-    time::now,
-};
 
 fn network() -> (TempDir, PathBuf) {
     let parent = tempfile::tempdir().unwrap();

@@ -2,11 +2,11 @@
 
 use minidlt_protocol::contract::Returned;
 
+use self::fixture::{genesis, name, pinned, receipt};
 use super::*;
-use crate::client::{
-    receipts::fixture::{genesis, name, receipt},
-    state_proofs::tests::pinned,
-};
+
+#[path = "../../../clients/rust/src/proofs/fixture.rs"]
+mod fixture;
 
 fn verify_text(text: &str, genesis: &Genesis) -> Result<String, String> {
     let dir = tempfile::tempdir().unwrap();

@@ -1,0 +1,258 @@
+//! X.509 certificates (RFC 5280): each organisation's CA, and what it issues. Keys are of P-256, which every TLS 1.3
+//! implementation and browser supports.
+
+use std::{net::IpAddr, time::UNIX_EPOCH};
+
+use minidlt_protocol::types::{Identity, Name};
+use openssl::{
+    asn1::{Asn1Integer, Asn1Time},
+    bn::{BigNum, MsbOption},
+    ec::{EcGroup, EcKey},
+    error::ErrorStack,
+    hash::MessageDigest,
+    nid::Nid,
+    pkcs12::Pkcs12,
+    pkey::{PKey, PKeyRef, Private},
+    stack::Stack,
+    x509::{
+        X509, X509Builder, X509Name, X509NameBuilder, X509NameRef, X509Ref, X509Req, X509ReqBuilder,
+        extension::{
+            AuthorityKeyIdentifier, BasicConstraints, ExtendedKeyUsage, KeyUsage, SubjectAlternativeName,
+            SubjectKeyIdentifier,
+        },
+    },
+};
+
+use crate::tls::hosts;
+
+const DAY_SECONDS: i64 = 24 * 3_600;
+/// Ten years.
+const AUTHORITY_DAYS: i64 = 3_650;
+/// The longest validity that browsers accept.
+pub const LEAF_DAYS: u16 = 825;
+/// A new certificate is valid from a little earlier on, because the clocks of machines differ.
+const BACKDATED_SECONDS: i64 = 3_600;
+/// Bits of a random serial number, so that it is positive and fits the 20 bytes of RFC 5280.
+const SERIAL_BITS: i32 = 159;
+/// X.509 counts versions from 0.
+const VERSION_3: i32 = 2;
+
+/// An organisation's certificate authority.
+pub struct Authority {
+    organisation: Name,
+    certificate: X509,
+    key: PKey<Private>,
+}
+
+/// A certificate with its key, and the CA that issued it, if this is known.
+pub struct Credential {
+    certificate: X509,
+    key: PKey<Private>,
+    authority: Option<X509>,
+}
+
+/// What a certificate is for.
+pub enum Purpose<'a> {
+    /// A node, reached at this host.
+    Node {
+        host: &'a str,
+    },
+    User,
+}
+
+impl Authority {
+    pub fn new(organisation: &Name) -> Result<Self, ErrorStack> {
+        let key = new_key()?;
+        let name = subject("certificate authority", organisation)?;
+        let mut builder = builder(&name, &name, &key, AUTHORITY_DAYS)?;
+        builder.append_extension(BasicConstraints::new().critical().ca().pathlen(0).build()?)?;
+        builder.append_extension(KeyUsage::new().critical().key_cert_sign().crl_sign().build()?)?;
+        let identifier = SubjectKeyIdentifier::new().build(&builder.x509v3_context(None, None))?;
+        builder.append_extension(identifier)?;
+        builder.sign(&key, MessageDigest::sha256())?;
+        Ok(Self { organisation: organisation.clone(), certificate: builder.build(), key })
+    }
+
+    pub fn organisation(&self) -> &Name {
+        &self.organisation
+    }
+
+    pub fn certificate_pem(&self) -> Result<Vec<u8>, ErrorStack> {
+        self.certificate.to_pem()
+    }
+
+    pub fn key_pem(&self) -> Result<Vec<u8>, ErrorStack> {
+        self.key.private_key_to_pem_pkcs8()
+    }
+
+    /// A CA that exists already: its certificate and its key.
+    pub fn of(organisation: Name, certificate: X509, key: PKey<Private>) -> Self {
+        Self { organisation, certificate, key }
+    }
+
+    /// Issues a certificate with a new key.
+    pub fn issue(&self, member: &Identity, purpose: &Purpose<'_>) -> Result<Credential, ErrorStack> {
+        let name = subject(member.name.as_str(), &member.organisation)?;
+        let (names, is_server) = match purpose {
+            Purpose::Node { host } => (Some(alternative_names(host)), true),
+            Purpose::User => (None, false),
+        };
+        self.certify(&name, names, is_server, LEAF_DAYS)
+    }
+
+    /// Issues a certificate with the same names, a new key and new dates. If `is_server`, it is also valid for a
+    /// server.
+    pub fn renew(&self, old: &X509Ref, is_server: bool, days: u16) -> Result<Credential, ErrorStack> {
+        self.certify(old.subject_name(), names_of(old), is_server, days)
+    }
+
+    fn certify(
+        &self,
+        name: &X509NameRef,
+        names: Option<SubjectAlternativeName>,
+        is_server: bool,
+        days: u16,
+    ) -> Result<Credential, ErrorStack> {
+        let key = new_key()?;
+        let mut builder = builder(name, self.certificate.subject_name(), &key, i64::from(days))?;
+        // Nobody trusts it after the end of its CA. So warnings before its end come in time for that, too.
+        let ends = Asn1Time::days_from_now(u32::from(days))?;
+        if self.certificate.not_after() < ends {
+            builder.set_not_after(self.certificate.not_after())?;
+        }
+        builder.append_extension(BasicConstraints::new().critical().build()?)?;
+        builder.append_extension(KeyUsage::new().critical().digital_signature().build()?)?;
+        let mut usage = ExtendedKeyUsage::new();
+        usage.client_auth();
+        if is_server {
+            usage.server_auth();
+        }
+        builder.append_extension(usage.build()?)?;
+        self.append_identifiers(&mut builder, &self.certificate)?;
+        if let Some(names) = names {
+            let names = names.build(&builder.x509v3_context(Some(&self.certificate), None))?;
+            builder.append_extension(names)?;
+        }
+        builder.sign(&self.key, MessageDigest::sha256())?;
+        Ok(Credential { certificate: builder.build(), key, authority: Some(self.certificate.clone()) })
+    }
+
+    fn append_identifiers(&self, builder: &mut X509Builder, issuer: &X509Ref) -> Result<(), ErrorStack> {
+        let subject = SubjectKeyIdentifier::new().build(&builder.x509v3_context(Some(issuer), None))?;
+        builder.append_extension(subject)?;
+        let authority = AuthorityKeyIdentifier::new().keyid(true).build(&builder.x509v3_context(Some(issuer), None))?;
+        builder.append_extension(authority)
+    }
+}
+
+impl Credential {
+    /// A certificate that was issued by other means.
+    pub fn elsewhere(certificate: X509, key: PKey<Private>) -> Self {
+        Self { certificate, key, authority: None }
+    }
+
+    pub fn ends_with_its_ca(&self) -> bool {
+        self.authority.as_ref().is_some_and(|ca| ca.not_after() == self.certificate.not_after())
+    }
+
+    pub fn certificate(&self) -> &X509Ref {
+        &self.certificate
+    }
+
+    pub fn key(&self) -> &PKeyRef<Private> {
+        &self.key
+    }
+
+    pub fn certificate_pem(&self) -> Result<Vec<u8>, ErrorStack> {
+        self.certificate.to_pem()
+    }
+
+    pub fn key_pem(&self) -> Result<Vec<u8>, ErrorStack> {
+        self.key.private_key_to_pem_pkcs8()
+    }
+
+    /// Certificate, key and CA in one file, as browsers import it. The algorithms are old, because Windows Server 2016
+    /// and macOS report a wrong password for those that OpenSSL chooses today. They do not protect the key, which is
+    /// also beside this file without encryption. The file's mode does.
+    pub fn pkcs12(&self, name: &str, password: &str) -> Result<Vec<u8>, ErrorStack> {
+        let mut authorities = Stack::new()?;
+        self.authority.iter().try_for_each(|authority| authorities.push(authority.clone()))?;
+        let mut bundle = Pkcs12::builder();
+        bundle.name(name).pkey(&self.key).cert(&self.certificate).ca(authorities);
+        bundle.key_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC);
+        bundle.cert_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC).mac_md(MessageDigest::sha1());
+        bundle.build2(password)?.to_der()
+    }
+}
+
+fn new_key() -> Result<PKey<Private>, ErrorStack> {
+    PKey::from_ec_key(EcKey::generate(&*EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?)?)
+}
+
+fn subject(common_name: &str, organisation: &Name) -> Result<X509Name, ErrorStack> {
+    let mut name = X509NameBuilder::new()?;
+    name.append_entry_by_nid(Nid::ORGANIZATIONNAME, organisation.as_str())?;
+    name.append_entry_by_nid(Nid::COMMONNAME, common_name)?;
+    Ok(name.build())
+}
+
+fn builder(
+    subject: &X509NameRef,
+    issuer: &X509NameRef,
+    key: &PKey<Private>,
+    days: i64,
+) -> Result<X509Builder, ErrorStack> {
+    let mut serial = BigNum::new()?;
+    serial.rand(SERIAL_BITS, MsbOption::MAYBE_ZERO, false)?;
+    let start = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().cast_signed() - BACKDATED_SECONDS;
+    let (not_before, not_after) = (Asn1Time::from_unix(start)?, Asn1Time::from_unix(start + days * DAY_SECONDS)?);
+    let serial: Asn1Integer = serial.to_asn1_integer()?;
+    let mut builder = X509::builder()?;
+    builder.set_version(VERSION_3)?;
+    builder.set_serial_number(&serial)?;
+    builder.set_subject_name(subject)?;
+    builder.set_issuer_name(issuer)?;
+    builder.set_not_before(&not_before)?;
+    builder.set_not_after(&not_after)?;
+    builder.set_pubkey(key)?;
+    Ok(builder)
+}
+
+/// The usual names of this machine, and the host by which others reach it.
+fn alternative_names(host: &str) -> SubjectAlternativeName {
+    const USUAL: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+    names(USUAL.into_iter().chain(Some(host).filter(|host| !USUAL.contains(host))))
+}
+
+/// The host names and addresses in a certificate.
+fn names_of(certificate: &X509Ref) -> Option<SubjectAlternativeName> {
+    let hosts = hosts(certificate);
+    (!hosts.is_empty()).then(|| names(hosts.iter().map(String::as_str)))
+}
+
+fn names<'a>(hosts: impl Iterator<Item = &'a str>) -> SubjectAlternativeName {
+    let mut names = SubjectAlternativeName::new();
+    for host in hosts {
+        match host.parse::<IpAddr>() {
+            Ok(_) => names.ip(host),
+            Err(_) => names.dns(host),
+        };
+    }
+    names
+}
+
+/// A request to a CA that is elsewhere, for the certificate that [`Authority::renew`] would issue, and its new key.
+pub fn request(old: &X509Ref) -> Result<(X509Req, PKey<Private>), ErrorStack> {
+    let key = new_key()?;
+    let mut builder: X509ReqBuilder = X509Req::builder()?;
+    builder.set_version(0)?;
+    builder.set_subject_name(old.subject_name())?;
+    builder.set_pubkey(&key)?;
+    if let Some(names) = names_of(old) {
+        let mut extensions = Stack::new()?;
+        extensions.push(names.build(&builder.x509v3_context(None))?)?;
+        builder.add_extensions(&extensions)?;
+    }
+    builder.sign(&key, MessageDigest::sha256())?;
+    Ok((builder.build(), key))
+}

@@ -1,0 +1,82 @@
+//! What another organisation's node says of private records is not believed: it may have made it up.
+
+use std::slice;
+
+use minidlt_protocol::{
+    codec,
+    genesis::Genesis,
+    registry::{EntryKey, Organisation},
+    state_proof::{MAX_VALUE_BYTES, StateProof},
+    types::Name,
+};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::{
+    answers::Stranger,
+    error::ClientError,
+    proofs::state::{self, StateKey},
+    transport::{
+        claims::{Claim, claims_of},
+        node::{Asker, NodeClient},
+    },
+};
+
+impl NodeClient {
+    /// Whose the node is that has answered, unless it is of the user's organisation.
+    pub(crate) async fn stranger(&self) -> Result<Option<Stranger>, ClientError> {
+        let Some(Asker { organisation: own, genesis }) = self.asker.as_deref() else { return Ok(None) };
+        if self.verdict().doubts(own) {
+            self.verdict().believe(proven(self, own, genesis).await?);
+        }
+        if self.verdict().is_of(slice::from_ref(own)) == Some(true) {
+            return Ok(None);
+        }
+        let other = self.identity().map(|node| node.organisation).filter(|other| other != own);
+        let owner = other.map_or_else(|| "an organisation that it does not prove".into(), |other| other.to_string());
+        Ok(Some(Stranger { url: self.url().to_string(), owner }))
+    }
+
+    /// Gets transactions. If the node that gave this very answer is another organisation's, `distrust` is applied to it.
+    pub(super) async fn told<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        distrust: fn(&mut T, Stranger),
+    ) -> Result<T, ClientError> {
+        self.read(async |node| {
+            let mut answer = node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)?;
+            if let Some(stranger) = node.stranger().await? {
+                distrust(&mut answer, stranger);
+            }
+            Ok(answer)
+        })
+        .await
+    }
+}
+
+/// Forgets what a node says of private records. Returns whether it said anything.
+pub fn drop_contents<'a>(transactions: impl Iterator<Item = &'a mut Value>) -> bool {
+    let mut has_dropped = false;
+    for transaction in transactions.filter_map(Value::as_object_mut) {
+        has_dropped |= transaction.remove("content").is_some() | transaction.remove("attachments").is_some();
+    }
+    has_dropped
+}
+
+/// The same, for all transactions of a block.
+pub fn drop_contents_of(block: &mut Value) -> bool {
+    drop_contents(block.get_mut("content").and_then(Value::as_array_mut).into_iter().flatten())
+}
+
+/// The claims that a node proves for an organisation. None, if it has no sound proof.
+pub async fn proven(node: &NodeClient, organisation: &Name, genesis: &Genesis) -> Result<Vec<Claim>, ClientError> {
+    let key = StateKey::Entry(EntryKey::Organisation(organisation.clone()));
+    let text = match state::fetch(node, &key, genesis).await {
+        Ok(text) => text,
+        Err(error) if error.is_transient() => return Err(error),
+        Err(_) => return Ok(Vec::new()),
+    };
+    let value = StateProof::from_text(&text).ok().and_then(|proof| proof.proven.value);
+    let entry = value.and_then(|value| codec::decode::<Organisation>(&value.0, MAX_VALUE_BYTES).ok());
+    Ok(entry.iter().flat_map(claims_of).collect())
+}

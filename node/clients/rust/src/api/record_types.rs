@@ -1,0 +1,36 @@
+//! Reads the current definition of a record type.
+
+use std::time::{Duration, Instant};
+
+use minidlt_protocol::{record_type::RecordType, registry::EntryKey, types::Name};
+use serde::Deserialize as _;
+use serde_json::Value;
+use tokio::time::sleep;
+
+use super::entries::find;
+use crate::{error::ClientError, transport::node::NodeClient};
+
+/// How long to wait for the next header. It certifies what the last block changed, and comes soon by itself.
+const PATIENCE: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// A record type with its schema, also as the node gives it; `None` if there is none with this name. A node gives the schema
+/// as its last header certifies it, but the revision as it is now. If the revisions differ, this waits for the next header.
+pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(RecordType, Value)>, ClientError> {
+    let key = EntryKey::RecordType(name.clone());
+    let unexpected = |what: String| ClientError::Unexpected { url: node.url().to_string(), what };
+    let began = Instant::now();
+    loop {
+        let Some(now) = find(node, &key).await? else { return Ok(None) };
+        if let Some(value) = node.certified(&key).await? {
+            let found = RecordType::deserialize(&value).map_err(|error| unexpected(format!("{key}: {error}")))?;
+            if now["revision"].as_u64() == Some(found.revision) {
+                return Ok(Some((found, value)));
+            }
+        }
+        if began.elapsed() > PATIENCE {
+            return Err(unexpected(format!("{key} was changed, and no block has come since; try again later")));
+        }
+        sleep(PAUSE).await;
+    }
+}

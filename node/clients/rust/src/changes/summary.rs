@@ -1,0 +1,133 @@
+//! Describes in words what an operation did.
+
+use std::fmt;
+
+use minidlt_protocol::{
+    contract::{ContractChange, Pending},
+    governance::{
+        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
+    },
+    private::CustodyChange,
+    registry::{Agreement, MemberStatus},
+    transaction::Operation,
+};
+
+/// The entry or other thing that an operation was about, and what happened to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary {
+    pub whom: String,
+    pub what: &'static str,
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.whom, self.what)
+    }
+}
+
+/// What its signers should know before they sign, and the JSON of the operation does not tell.
+pub fn advice(operation: &Operation) -> Option<String> {
+    match operation {
+        Operation::Contract(change) => match &**change {
+            ContractChange::Approve(Pending { name, .. }) => {
+                Some(format!("to see the module that this puts in force: minidlt contract show {name}"))
+            }
+            _ => None,
+        },
+        Operation::Change(change) => match &**change {
+            Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: None, .. }) => Some(format!(
+                "this drops the former CA of {organisation}: its nodes and users that still have a certificate of that one \
+                 are cut off"
+            )),
+            Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(_), .. }) => Some(format!(
+                "beside the new CA, {organisation} keeps only the one that it has now: its nodes and users that still have a \
+                 certificate of an earlier one are cut off"
+            )),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+impl From<&Operation> for Summary {
+    fn from(operation: &Operation) -> Self {
+        match operation {
+            Operation::Change(change) => change.as_ref().into(),
+            Operation::Custody(change) => {
+                let what = if matches!(**change, CustodyChange::Share(_)) { "shared" } else { "purged" };
+                Self { whom: format!("private record {}", change.record()), what }
+            }
+            Operation::Private(_) => Self { whom: "the private record".into(), what: "kept" },
+            Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
+            Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },
+            Operation::Contract(change) => change.as_ref().into(),
+            Operation::Invoke(invoke) => Self { whom: format!("contract {}", invoke.contract), what: "invoked" },
+        }
+    }
+}
+
+impl From<&ContractChange> for Summary {
+    fn from(change: &ContractChange) -> Self {
+        let what = match change {
+            ContractChange::Deploy(_) => "deployed",
+            ContractChange::Approve(_) => "approved",
+            ContractChange::Withdraw(_) => "rid of what was proposed",
+            ContractChange::Update(_) => "updated",
+            ContractChange::Disable(_) => "disabled",
+            ContractChange::Enable(_) => "enabled",
+        };
+        Self { whom: format!("contract {}", change.name()), what }
+    }
+}
+
+impl From<&Change> for Summary {
+    fn from(change: &Change) -> Self {
+        let (whom, what) = match change {
+            Change::EnrolUser(enrol) => (format!("user {}", enrol.user), "enrolled"),
+            Change::ChangeUser(change @ ChangeUser { user, public_key, .. }) => {
+                (format!("user {user}"), changed(change.standing, public_key.is_some()))
+            }
+            Change::EnrolNode(enrol) => (format!("node {}", enrol.node), "enrolled"),
+            Change::ChangeNode(change @ ChangeNode { node, public_key, .. }) => {
+                (format!("node {node}"), changed(change.standing, public_key.is_some()))
+            }
+            Change::AddOrganisation(AddOrganisation { organisation, .. }) => {
+                (format!("organisation {organisation}"), "added")
+            }
+            Change::ChangeOrganisation(ChangeOrganisation { organisation, ca, .. }) => {
+                let what = if ca.is_some() { "given another CA" } else { "rid of its former CA" };
+                (format!("organisation {organisation}"), what)
+            }
+            Change::RemoveOrganisation(RemoveOrganisation { organisation, .. }) => {
+                (format!("organisation {organisation}"), "removed")
+            }
+            Change::SetPolicy(set) => match Agreement::of_policy(&set.name) {
+                Some(agreed) if set.policy == agreed.policy().1 => {
+                    (format!("version {} of the rules", agreed.version), "agreed on")
+                }
+                Some(agreed) => (format!("consent to version {} of the rules", agreed.version), "withdrawn"),
+                None => (format!("policy {}", set.name), "set"),
+            },
+            Change::SetRecordType(SetRecordType { name, standing, .. }) => {
+                let what = match standing {
+                    Some(MemberStatus::Suspended) => "suspended",
+                    Some(MemberStatus::Revoked) => "revoked",
+                    Some(MemberStatus::Active) => "resumed",
+                    None => "set",
+                };
+                (format!("record type {name}"), what)
+            }
+        };
+        Self { whom, what }
+    }
+}
+
+fn changed(standing: Option<MemberStatus>, has_new_key: bool) -> &'static str {
+    match standing {
+        Some(MemberStatus::Active) => "resumed",
+        Some(MemberStatus::Suspended) => "suspended",
+        Some(MemberStatus::Revoked) => "revoked",
+        None if has_new_key => "given another key",
+        None => "changed",
+    }
+}

@@ -1,0 +1,94 @@
+//! The usual way into a network.
+
+use std::{path::Path, time::Duration};
+
+use minidlt_protocol::{
+    state::ExecutionResult,
+    transaction::{Content, Operation},
+    types::{Hash, Height, Name},
+};
+use serde_json::Value;
+
+use crate::{
+    answers::Found,
+    api::events::{Events, View},
+    changes::decide,
+    error::ClientError,
+    notices::Notices,
+    proofs::receipts,
+    session::Session,
+    signer::Signer,
+    time::now,
+    transport::node::NodeClient,
+};
+
+/// How long a transaction may wait for its commit.
+const LIFETIME_MILLIS: u64 = 3_600_000;
+/// Time for the block after a transaction's, which its receipt needs.
+const RECEIPT_PATIENCE: Duration = Duration::from_secs(60);
+
+/// A user's connection to a network. If a node fails, the next one in the user's settings is asked.
+pub struct Client {
+    session: Session,
+    node: NodeClient,
+}
+
+/// A transaction that is on the ledger.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Commit {
+    pub id: Hash,
+    pub height: Height,
+    /// A change or a call of a contract can be committed as failed.
+    pub result: ExecutionResult,
+}
+
+impl Client {
+    /// Connects as the user of a directory, such as `network/users/trader`.
+    pub async fn connect(directory: impl AsRef<Path>) -> Result<Self, ClientError> {
+        Self::of(Session::open(directory.as_ref(), None, &[], Notices::default())?).await
+    }
+
+    /// Connects with other nodes or CAs than the user's own, or with a receiver for notices.
+    pub async fn of(session: Session) -> Result<Self, ClientError> {
+        Ok(Self { node: session.clone().into_node().await?, session })
+    }
+
+    /// Signs and submits a record, and waits until it is committed. With a type, it must match that.
+    pub async fn submit(&self, record: &Value, record_type: Option<Name>) -> Result<Commit, ClientError> {
+        self.commit(Operation::Record { record_type, contents: vec![Content::from_json(record)] }).await
+    }
+
+    /// The same for any operation, such as a call of a contract. After [`ClientError::Undecided`], look for the
+    /// transaction before you repeat this: each call signs a new one.
+    pub async fn commit(&self, operation: Operation) -> Result<Commit, ClientError> {
+        let signed = Signer::new(&self.session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
+        let signed = signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
+        let id = signed.id;
+        let outcome = decide(&self.session.nodes, &id, &signed.bytes).await?;
+        match (outcome.height, outcome.result) {
+            (Some(height), Some(result)) => Ok(Commit { id, height, result }),
+            _ => Err(ClientError::NotCommitted { id, reason: outcome.detail.or(outcome.reason).unwrap_or_default() }),
+        }
+    }
+
+    /// A page of the transactions that match a query, which is given as parameters of the API.
+    pub async fn find(&self, query: &[(&str, String)]) -> Result<Found, ClientError> {
+        self.node.find(query).await
+    }
+
+    /// The receipt of a committed transaction, checked against the user's genesis. `minidlt verify-receipt` reads this text.
+    pub async fn receipt(&self, id: &Hash) -> Result<String, ClientError> {
+        let genesis = &self.session.user.genesis;
+        receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_PATIENCE).await
+    }
+
+    /// The blocks from a height on, or the new ones: each once and in order, also across broken connections.
+    pub fn follow(&self, from: Option<Height>) -> Events {
+        Events::new(self.session.nodes.clone(), View::Blocks, from)
+    }
+
+    /// For all other requests, such as the queries of contracts.
+    pub fn node(&self) -> &NodeClient {
+        &self.node
+    }
+}

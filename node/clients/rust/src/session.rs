@@ -1,0 +1,220 @@
+//! A user's connections to its nodes, and the choice among them.
+
+use std::{path::Path, rc::Rc, time::Duration};
+
+use futures_util::{FutureExt as _, future::join_all};
+use minidlt_config::user::{self, UserSettings};
+use minidlt_protocol::{
+    limits::CLOCK_WINDOW_MILLIS,
+    types::{Hash, Name},
+};
+use tokio::time::sleep;
+
+use crate::{
+    answers::Status,
+    api::proven,
+    error::ClientError,
+    notices::{Notice, Notices},
+    transport::{
+        node::{Asker, NodeClient, http_client, http_client_through},
+        proxy::Proxy,
+        tls::Tls,
+        url::NodeUrl,
+        verdict::Verdict,
+    },
+};
+
+const TRUSTED_WITHIN: Duration = Duration::from_secs(1);
+
+/// A transaction from a clock that is ahead is sent again until nodes accept it. Beyond this time, nothing is signed.
+const WORTH_WAITING_S: i64 = 60;
+/// How far the time of a transaction may be ahead of the clock of the node that accepts it.
+const CLOCK_WINDOW_S: i64 = (CLOCK_WINDOW_MILLIS / 1_000).cast_signed();
+
+/// A user, and the nodes it talks to.
+#[derive(Clone)]
+pub struct Session {
+    pub user: Rc<UserSettings>,
+    pub nodes: Vec<NodeClient>,
+    notices: Notices,
+}
+
+/// A node trusts a CA a moment after it has the block that brings it. So a refused certificate is shown once more.
+async fn status_once_trusted(node: &NodeClient) -> Result<Status, ClientError> {
+    match node.status().await {
+        Err(ClientError::RefusesUs { .. }) => {
+            sleep(TRUSTED_WITHIN).await;
+            node.status().await
+        }
+        answer => answer,
+    }
+}
+
+impl Session {
+    /// Opens a session as the user of a directory, with the nodes at `urls` or, if there are none, with the user's own. `ca`
+    /// is a PEM file of CAs to trust in place of those that the user's files name. No node is asked yet.
+    pub fn open(directory: &Path, ca: Option<&Path>, urls: &[String], notices: Notices) -> Result<Self, ClientError> {
+        let user = user::load(directory)?;
+        user.warnings.iter().for_each(|warning| notices.warn(warning));
+        let urls = if urls.is_empty() { &user.nodes } else { urls };
+        let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
+        let tls = Rc::new(Tls::new(&user, ca)?);
+        let asker = Rc::new(Asker { organisation: user.identity.organisation.clone(), genesis: user.genesis.clone() });
+        let nodes = urls
+            .into_iter()
+            .map(|url| connect(&tls, url).map(|node| node.asked_by(asker.clone(), notices.clone())))
+            .collect::<Result<_, _>>()?;
+        Ok(Self { user: Rc::new(user), nodes, notices })
+    }
+
+    /// The first node that answers. If a read fails there later, another one is asked.
+    pub async fn into_node(mut self) -> Result<NodeClient, ClientError> {
+        let (node, status) = self.first_alive().await?;
+        if let Some(lack) = status.lack(node.url()) {
+            self.notices.warn(format_args!("{lack}; --node asks another one"));
+        }
+        // The others come first: they are asked when this node has failed.
+        self.nodes.sort_by_key(|other| other.url() == node.url());
+        let session = Rc::new(self);
+        Ok(node.or_at(move || {
+            let session = session.clone();
+            async move { session.first_alive().await.map(|(another, _)| another) }.boxed_local()
+        }))
+    }
+
+    /// The first node that answers, and its status. One that is connected with no other node comes last.
+    pub async fn first_alive(&self) -> Result<(NodeClient, Status), ClientError> {
+        self.first(|status| !status.is_apart()).await
+    }
+
+    /// The first node that answers, however it is, and its status.
+    pub async fn first_answering(&self) -> Result<(NodeClient, Status), ClientError> {
+        self.first(|_| true).await
+    }
+
+    /// The first node that answers and is good, else the first that answers, and its status. After an error that may be
+    /// one node's fault, the next node is asked. Any other error ends the search. A node that is not trusted is always
+    /// named, because somebody may answer at its address who should not.
+    async fn first(&self, is_good: fn(&Status) -> bool) -> Result<(NodeClient, Status), ClientError> {
+        let mut last = ClientError::no_node();
+        let (mut distrusted, mut second) = (Vec::new(), None);
+        for node in &self.nodes {
+            match status_once_trusted(node).await {
+                Ok(status) => {
+                    distrusted.drain(..).for_each(|error| self.notices.warn(error));
+                    match check_network(node, &status.network.id, &self.user) {
+                        // The one that was found before is of the user's network.
+                        Err(_) if second.is_some() => continue,
+                        checked => checked?,
+                    }
+                    if is_good(&status) {
+                        return Ok((node.clone(), status));
+                    }
+                    second.get_or_insert_with(|| (node.clone(), status));
+                }
+                Err(error @ ClientError::Certificate { .. }) => distrusted.push(error),
+                Err(error) if error.may_be_this_nodes() || second.is_some() => last = error,
+                Err(error) => return Err(error),
+            }
+        }
+        if let Some((node, status)) = second {
+            distrusted.iter().for_each(|error| self.notices.warn(error));
+            self.notices.tell(Notice::Isolation(node.url().to_string()));
+            return Ok((node, status));
+        }
+        let untrusted = distrusted.pop();
+        distrusted.iter().for_each(|error| self.notices.warn(error));
+        Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
+    }
+
+    /// Keeps only the nodes of these organisations, because others must not see what is sent. Each node is asked for its
+    /// status: only its certificate says whose it is.
+    pub async fn only_of(&mut self, organisations: &[Name]) -> Result<(), ClientError> {
+        let answers = join_all(self.nodes.iter().map(status_once_trusted)).await;
+        let unproven = self.prove(organisations, &answers).await;
+        let failed = answers.into_iter().find_map(Result::err).or(unproven);
+        let has_any = self.nodes.iter().any(|node| node.accept_only(organisations) == Some(true));
+        // One that does not answer now may do so later, and then its certificate is checked.
+        self.nodes.retain(|node| node.accept_only(organisations) != Some(false));
+        if has_any {
+            return Ok(());
+        }
+        let of = organisations.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let because = match failed {
+            // It may be theirs, and only not answer now.
+            Some(error) if !self.nodes.is_empty() => return Err(ClientError::none_answers(self.nodes.len(), error)),
+            failed => failed.map(|error| format!("; {error}")).unwrap_or_default(),
+        };
+        Err(ClientError::Usage(format!(
+            "only nodes of {of} may have this private record, and none of the nodes that were asked has a certificate from \
+             such an organisation's own CA, as the genesis or a proof of the ledger has it; name another with --node{because}"
+        )))
+    }
+
+    /// Asks the nodes that have answered for the CAs of these organisations, where a node's certificate leaves a doubt or is
+    /// not known yet. Returns an error that kept one from proving them.
+    async fn prove(&self, organisations: &[Name], answers: &[Result<Status, ClientError>]) -> Option<ClientError> {
+        let mut failed = None;
+        for organisation in organisations {
+            let mut is_wanted = answers.iter().any(Result::is_err);
+            for (node, _) in self.nodes.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
+                if !is_wanted && !node.verdict().doubts(organisation) {
+                    continue;
+                }
+                match proven(node, organisation, &self.user.genesis).await {
+                    Ok(claims) => {
+                        is_wanted &= claims.is_empty();
+                        self.nodes.iter().for_each(|node| node.verdict().believe(claims.iter().cloned()));
+                    }
+                    Err(error) => failed = Some(error),
+                }
+            }
+        }
+        failed
+    }
+
+    /// The first node that answers, for a caller that will sign. A transaction carries the time of this machine, so
+    /// its clock is compared with the node's.
+    pub async fn first_to_sign_for(&self) -> Result<(NodeClient, Status), ClientError> {
+        let (node, status) = self.first_alive().await?;
+        let (seconds, url) = (node.clock_ahead(), node.url().to_string());
+        if seconds > CLOCK_WINDOW_S + WORTH_WAITING_S {
+            return Err(ClientError::Clock { url, seconds });
+        }
+        if seconds > CLOCK_WINDOW_S {
+            let late = seconds - CLOCK_WINDOW_S;
+            self.notices.warn(format_args!(
+                "this machine's clock is {seconds} s ahead of the node's ({url}), which takes what is signed {late} s later"
+            ));
+        }
+        if seconds < -CLOCK_WINDOW_S {
+            let behind = -seconds;
+            self.notices.warn(format_args!(
+                "this machine's clock is {behind} s behind the node's ({url}): what is signed expires so much earlier"
+            ));
+        }
+        Ok((node, status))
+    }
+}
+
+/// Each node has a client of its own, so that a refused certificate is reported for the right node.
+fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
+    let (verdict, proxy) = (Verdict::default(), Proxy::of(&url)?);
+    let (tls, at, seen) = (tls.clone(), url.clone(), verdict.clone());
+    let client = |connector| match proxy {
+        Some(proxy) => http_client_through(proxy, connector),
+        None => http_client(connector),
+    };
+    Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(client)).with_verdict(verdict))
+}
+
+fn check_network(node: &NodeClient, theirs: &Hash, user: &UserSettings) -> Result<(), ClientError> {
+    if *theirs == user.network {
+        return Ok(());
+    }
+    let (theirs, ours) = (theirs.to_string(), user.network.to_string());
+    Err(ClientError::OtherNetwork { url: node.url().to_string(), theirs, ours })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,179 @@
+//! Signs records and other operations as transactions.
+
+use std::{fmt::Display, time::Duration};
+
+use minidlt_config::{Problem, user::UserSettings};
+use minidlt_import::Place;
+use minidlt_protocol::{
+    codec,
+    crypto::{PublicKey, SecretKey, Signature},
+    limits::MAX_BULK_TRANSACTION_BYTES,
+    private::{Attachment, PrivateContent, PrivateRecord, WithContent},
+    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    types::{Hash, Identity, Name, Timestamp},
+};
+
+use crate::{error::ClientError, notices::Notices};
+
+/// A signed transaction, which can be sent as often as needed.
+#[derive(Debug, Clone)]
+pub struct Envelope {
+    pub id: Hash,
+    /// What is sent: the transaction, or it and the content of its private record.
+    pub bytes: TransactionBytes,
+    pub records: usize,
+    pub expires: Timestamp,
+    /// Where its first record stands in the input, if it is of one.
+    pub place: Option<Place>,
+}
+
+impl Envelope {
+    /// Where its records stand in the input, as the end of a sentence.
+    pub fn whereabouts(&self) -> String {
+        match (self.place, self.records) {
+            (None, _) => String::new(),
+            (Some(place), 1) => format!(" ({place})"),
+            (Some(place), records) => format!(" ({records} records, counted from 0 at {place})"),
+        }
+    }
+}
+
+/// How records are private.
+#[derive(Debug, Clone)]
+pub struct Private {
+    /// The organisations that hold them, in order.
+    pub holders: Vec<Name>,
+    /// How long they hold them. `None`: for ever.
+    pub keep_for: Option<Duration>,
+    /// The files that belong to a single record.
+    pub attachments: Vec<Attachment>,
+}
+
+/// Stands in a file for the signature of an author whose key is in a token. It holds for no key, so programs that do not know
+/// it read the file, too.
+pub const UNSIGNED: Signature = Signature::from_bytes([0; 64]);
+
+/// Signs as one user.
+pub struct Signer {
+    network: Hash,
+    author: Identity,
+    /// `None` if a token signs later.
+    key: Option<SecretKey>,
+    lifetime_millis: u64,
+    nonce: u64,
+}
+
+impl Signer {
+    pub fn new(user: &UserSettings, lifetime_millis: u64) -> Result<Self, ClientError> {
+        // Nodes judge what it signs, so a doubt about the key is worth a word only if they refuse it.
+        Self::with(Some(user.signing_key()?.0), user, lifetime_millis)
+    }
+
+    /// For a transaction that is written to a file: a token can sign it there, if the user has no key.
+    pub fn to_file(user: &UserSettings, lifetime_millis: u64, notices: &Notices) -> Result<Self, ClientError> {
+        let key = match user.signing_key() {
+            Err(error) if matches!(error.problem(), Problem::NoKey(_)) => None,
+            found => {
+                let (key, doubt) = found?;
+                doubt.iter().for_each(|doubt| notices.warn(doubt));
+                Some(key)
+            }
+        };
+        Self::with(key, user, lifetime_millis)
+    }
+
+    fn with(key: Option<SecretKey>, user: &UserSettings, lifetime_millis: u64) -> Result<Self, ClientError> {
+        // A random start keeps apart the transactions of two runs in the same millisecond.
+        let mut nonce = [0; 8];
+        openssl::rand::rand_bytes(&mut nonce)?;
+        Ok(Self {
+            network: user.network,
+            author: user.identity.clone(),
+            key,
+            lifetime_millis,
+            nonce: u64::from_be_bytes(nonce),
+        })
+    }
+
+    /// `None` if a token signs later.
+    pub fn public_key(&self) -> Option<PublicKey> {
+        self.key.as_ref().map(SecretKey::public_key)
+    }
+
+    /// Signs records. Also checks what a node checks without its registry, so that a record that is too large or too
+    /// deeply nested is reported before anything is sent.
+    pub fn sign(
+        &mut self,
+        record_type: Option<Name>,
+        contents: Vec<Content>,
+        now: Timestamp,
+    ) -> Result<Envelope, Refusal> {
+        self.sign_operation(Operation::Record { record_type, contents }, now)
+    }
+
+    /// Signs a private record. What is sent has the content, too: only the holders get it.
+    pub fn sign_private(
+        &mut self,
+        record_type: Option<Name>,
+        Private { holders, keep_for, attachments }: Private,
+        record: Content,
+        now: Timestamp,
+    ) -> Result<Envelope, ClientError> {
+        let mut seed = [0; 32];
+        openssl::rand::rand_bytes(&mut seed)?;
+        let content = PrivateContent::new(self.author.clone(), seed, record).with_attachments(attachments);
+        let refused = |reason: &dyn Display| ClientError::Usage(format!("it would not be accepted: {reason}"));
+        let root = content.root().map_err(|error| refused(&error))?;
+        let until = keep_for.map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
+        let operation = Operation::Private(PrivateRecord { root, holders, record_type, until }.into());
+        let prepared = self.sign_operation(operation, now).map_err(|refusal| refused(&refusal))?;
+        let item = codec::encode(&WithContent { transaction: prepared.bytes, content });
+        if item.len() > MAX_BULK_TRANSACTION_BYTES {
+            let size = item.len();
+            return Err(refused(&format_args!("it has {size} bytes, of {MAX_BULK_TRANSACTION_BYTES} at most")));
+        }
+        Ok(Envelope { bytes: item.into(), ..prepared })
+    }
+
+    /// The same for any operation.
+    pub fn sign_operation(&mut self, operation: Operation, now: Timestamp) -> Result<Envelope, Refusal> {
+        self.nonce = self.nonce.wrapping_add(1);
+        let body = Body {
+            network: self.network,
+            author: self.author.clone(),
+            created: now,
+            expires: now.plus_millis(self.lifetime_millis),
+            nonce: self.nonce,
+            operation,
+        };
+        let signed = match &self.key {
+            Some(key) => SignedTransaction::sign(&body, key),
+            None => SignedTransaction::new(codec::encode(&body), UNSIGNED),
+        };
+        let bytes = TransactionBytes::from(&signed);
+        let transaction = Transaction::parse(bytes, &self.network)?;
+        Ok(Envelope {
+            id: transaction.id,
+            records: transaction.records(),
+            expires: transaction.expires,
+            bytes: transaction.bytes,
+            place: None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transaction_tells_where_its_records_stand() {
+        let prepared = |place, records| {
+            let (id, expires, bytes) = (Hash::ZERO, Timestamp::default(), Vec::<u8>::new().into());
+            Envelope { id, bytes, records, expires, place }.whereabouts()
+        };
+        assert_eq!(prepared(Some(Place::Line(3)), 1), " (line 3)");
+        assert_eq!(prepared(Some(Place::Element(3)), 50), " (50 records, counted from 0 at record 3)");
+        assert_eq!(prepared(None, 1), "");
+    }
+}

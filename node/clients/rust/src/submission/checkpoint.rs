@@ -1,0 +1,495 @@
+//! Finds out whether a file was submitted before, and what is left to do.
+
+use std::{
+    fs::File,
+    io, iter,
+    path::{Path, PathBuf},
+};
+
+use minidlt_protocol::{
+    crypto::PublicKey,
+    genesis::Genesis,
+    types::{Hash, Identity},
+};
+
+use super::{
+    hiding::Openings,
+    journal::{Backlog, Fate, Header, Journal, interrupted, open, path_for},
+    matching::{Counts, Misfits, count},
+};
+use crate::{
+    error::ClientError,
+    lock::holder,
+    notices::{Notices, counted},
+    time::{now, rfc3339},
+};
+
+/// Most characters of a record that are shown.
+const SHOWN: usize = 200;
+
+/// What is to be submitted, as far as it tells whether it was submitted before.
+pub struct Submission<'a> {
+    pub file: &'a Path,
+    pub header: Header,
+    /// The digest of each record.
+    pub records: Vec<Hash>,
+    pub network: Hash,
+    pub author: Identity,
+    /// What opens the hidden fields, if there are any.
+    pub openings: Option<PathBuf>,
+}
+
+/// The journal of a file, if it can have one.
+#[derive(Default)]
+pub struct Checkpoint {
+    pub journal: Option<Journal>,
+    pub left: Backlog,
+    of: Option<JournalFile>,
+    notices: Notices,
+}
+
+struct JournalFile {
+    journal: File,
+    path: PathBuf,
+    file: PathBuf,
+    header: Header,
+    /// That of an earlier submission which was complete. It stays in the journal until something is signed.
+    finished: Option<Header>,
+    network: Hash,
+    /// How often the file has each record.
+    records: Counts,
+    /// Whether the earlier run had the same author, and options that make the same of a record.
+    is_alike: bool,
+    /// How many records a transaction may have now, if an earlier run put more into one.
+    fewer: Option<usize>,
+}
+
+impl Checkpoint {
+    /// Opens the journal beside a file. If none can be created, the submission begins without it, and cannot be
+    /// continued after an interruption. If one exists and cannot be used, this is an error, because it may name
+    /// transactions that were sent.
+    pub fn open(submitted: Submission, notices: Notices) -> Result<Self, ClientError> {
+        let Submission { file, header, records, network, author, openings } = submitted;
+        if !header.fits() {
+            return Err(ClientError::Usage("--hash and --attach name more than one submission can have".into()));
+        }
+        let Some(path) = path_for(file, &network) else { return Ok(Self::default()) };
+        let Some(journal) = lock(file, &path, &notices)? else { return Ok(Self::default()) };
+        let unusable = |reason| unusable(file, &path, &reason);
+        let mut finished = None;
+        let mut is_alike = match Header::read(&journal).map_err(unusable)? {
+            Some((earlier, true)) if earlier.finished.is_none() => earlier.is_alike(&header),
+            earlier => {
+                finished = earlier.map(|(earlier, _)| earlier).filter(|earlier| earlier.finished.is_some());
+                finished.iter().for_each(|earlier| warn_of(earlier, &header, file, "are", &notices));
+                finished.as_ref().unwrap_or(&header).write(&journal).map_err(unusable)?;
+                true
+            }
+        };
+        let openings = match openings.filter(|path| path.exists()) {
+            Some(path) => Openings::read(&path).map_err(|reason| ClientError::Unreadable { path, reason })?,
+            None => Openings::default(),
+        };
+        let taken_up = journal.try_clone().and_then(|journal| Journal::take_up(journal, &network, &openings));
+        let (taken_up, left) = taken_up.map_err(unusable)?;
+        if !left.transactions.is_empty() {
+            let signed: usize = left.transactions.values().map(|earlier| earlier.records.len()).sum();
+            let of = header.records;
+            notices.note(format_args!(
+                "taking up a submission that was interrupted: {signed} of {of} records were signed"
+            ));
+        }
+        is_alike &= left.authors.iter().all(|one| *one == author);
+        // The header tells only how many the first run put into each.
+        let is_exceeded = |most: &usize| left.transactions.values().any(|earlier| earlier.records.len() > *most);
+        let fewer = header.records_each().filter(is_exceeded);
+        let (file, records) = (file.to_owned(), count(records));
+        let of = JournalFile { journal, path, file, header, finished, network, records, is_alike, fewer };
+        Ok(Self { journal: Some(taken_up), left, of: Some(of), notices })
+    }
+
+    /// Whether each earlier transaction can simply be sent again, because the file still has its records.
+    pub fn is_as_it_was(&self) -> bool {
+        // The journal of another submission is begun anew, also if nothing of it is left.
+        let fits = |of: &JournalFile| {
+            self.left.transactions.is_empty() || self.left.misfits(&of.records) == Misfits::default()
+        };
+        self.of.as_ref().is_none_or(|of| of.is_alike && of.fewer.is_none() && fits(of))
+    }
+
+    /// Forgets the earlier transactions that the file has other records for now, if no node has them. Otherwise, nothing
+    /// more may be sent: a record that is merely read or written in another way would be there twice.
+    pub fn forget_misfits(&mut self) -> Result<(), ClientError> {
+        let Some(of) = &self.of else { return Ok(()) };
+        let refused = |what| Err(ClientError::Content { path: of.file.clone(), what });
+        if !of.is_alike {
+            let held = self.left.transactions.values().filter(|earlier| earlier.fate != Fate::Unknown);
+            let count: usize = held.map(|earlier| earlier.records.len()).sum();
+            if count > 0 {
+                let authors: Vec<String> = self.left.authors.iter().map(ToString::to_string).collect();
+                return refused(format!(
+                    "{} of it went to the ledger before, by {}, with other options or as another user; nothing was sent \
+                     now. Repeat the command as it was then, and it sends the rest",
+                    counted(count as u64, "record"),
+                    authors.join(", ")
+                ));
+            }
+            self.left.transactions.clear();
+            return of.header.write(&of.journal).map_err(|reason| unusable(&of.file, &of.path, &reason));
+        }
+        if let Some(most) = of.fewer {
+            // They may have been refused because they hold too many records. All others are sent again unchanged.
+            self.left.transactions.retain(|_, earlier| earlier.fate != Fate::Unknown || earlier.records.len() <= most);
+        }
+        let Misfits { gone, loose } = self.left.misfits(&of.records);
+        if let Some((at, number)) = gone.first() {
+            let record = self.left.record(*at, *number, &of.network);
+            let record = record.map_err(|reason| unusable(&of.file, &of.path, &reason))?;
+            let record: String = record.to_json().map(|record| record.to_string()).unwrap_or_default();
+            return refused(format!(
+                "{} of it went to the ledger before, and the file does not have the same any more: {}{}; nothing was sent \
+                 now. Undo this change of the file or the options, and repeat the command: it sends the rest. Submit \
+                 another batch, or a correction of what is on the ledger, from another file",
+                counted(gone.len() as u64, "record"),
+                record.chars().take(SHOWN).collect::<String>(),
+                if gone.len() > 1 { ", …" } else { "" },
+            ));
+        }
+        loose.iter().for_each(|at| drop(self.left.transactions.remove(at)));
+        Ok(())
+    }
+
+    /// The transactions that another key than this one signed.
+    pub fn signed_otherwise(&self, key: &PublicKey) -> Result<Vec<u64>, ClientError> {
+        let Some(of) = &self.of else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        for (at, earlier) in &self.left.transactions {
+            let is_by_it = self.left.is_signed_by(key, *at, earlier, &of.network);
+            if !is_by_it.map_err(|reason| unusable(&of.file, &of.path, &reason))? {
+                found.push(*at);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Forgets transactions that no block can hold any more, so that their records are signed anew.
+    pub fn withdraw(&mut self, transactions: &[u64]) -> Result<(), ClientError> {
+        let (Some(of), Some(journal)) = (&self.of, &mut self.journal) else { return Ok(()) };
+        journal.withdraw(transactions).map_err(|reason| unusable(&of.file, &of.path, &reason))?;
+        transactions.iter().for_each(|at| drop(self.left.transactions.remove(at)));
+        Ok(())
+    }
+
+    /// Begins the journal anew if an earlier submission was complete. This must happen before anything is signed: what
+    /// follows the header of a complete one is not taken up.
+    pub fn begin(&self) -> Result<(), ClientError> {
+        let Some(of) = self.of.as_ref().filter(|of| of.finished.is_some()) else { return Ok(()) };
+        of.header.write(&of.journal).map_err(|reason| unusable(&of.file, &of.path, &reason))
+    }
+
+    /// Tells the user how to continue after an early end.
+    pub fn tell(&self) {
+        if self.of.is_some() {
+            self.notices.note("the same command takes it up where it was, and commits nothing twice, also after you have corrected what \
+                 was refused",
+            );
+        }
+    }
+
+    /// Empties the journal, because no node took anything. So the next run may have other options.
+    pub fn begin_anew(self) {
+        if let Some(of) = self.of
+            && let Err(reason) = of.finished.as_ref().unwrap_or(&of.header).write(&of.journal)
+        {
+            self.notices.warn(format_args!("the journal of the submission could not be emptied: {reason}"));
+        }
+    }
+
+    /// Notes in the journal that all was done.
+    pub fn finish(self) {
+        let Some(of) = self.of else { return };
+        let finished = Header { finished: Some(now()), ..of.header };
+        if let Err(reason) = finished.write(&of.journal) {
+            self.notices.warn(format_args!("that all was submitted could not be kept: {reason}"));
+        }
+    }
+}
+
+/// Opens the journal for this run alone. `None` if there is none, and none can be created.
+fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, ClientError> {
+    let was_there = path.exists();
+    match open(path) {
+        Ok(Some(journal)) => Ok(Some(journal)),
+        Ok(None) => {
+            let what = format!("it is being submitted already, by {}; nothing was sent now", holder(path));
+            Err(ClientError::Content { path: file.into(), what })
+        }
+        Err(reason) if was_there => Err(unusable(file, path, &reason)),
+        Err(reason) => {
+            // The next run would take an empty one for a journal that it cannot use.
+            let _is_removed = std::fs::remove_file(path);
+            notices.warn(format_args!("{}: {reason}; if this is interrupted, it cannot be taken up", path.display()));
+            Ok(None)
+        }
+    }
+}
+
+fn unusable(file: &Path, journal: &Path, reason: &io::Error) -> ClientError {
+    let what = format!(
+        "what was sent of it before is noted in {}, which cannot be used: {reason}; nothing was sent now. Make that file \
+         usable again. Or see with minidlt transactions what is on the ledger, and submit the rest from another file",
+        journal.display()
+    );
+    ClientError::Content { path: file.into(), what }
+}
+
+/// Refuses a file of which a part may be on the chain that this network carries on. Nodes of this network do not know its
+/// transactions, so all would be submitted once more.
+pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientError> {
+    let mut old = iter::successors(genesis.predecessor.as_ref(), |one| one.genesis.predecessor.as_ref());
+    let Some(journal) = old.find_map(|one| interrupted(file, &one.genesis.id())) else { return Ok(()) };
+    let what = format!(
+        "a part of it may have been committed on the network that this one carries on, before it was interrupted; nothing \
+         was sent now. Find out there what is missing, and submit that from another file. To submit all, remove {}",
+        journal.display()
+    );
+    Err(ClientError::Content { path: file.into(), what })
+}
+
+/// Warns like [`Checkpoint::open`] if a file was submitted before, and changes nothing.
+pub fn warn_if_submitted(Submission { file, header, network, .. }: &Submission, notices: &Notices) {
+    let journal = path_for(file, network).and_then(|path| File::open(path).ok());
+    if let Some((earlier, _)) = journal.and_then(|journal| Header::read(&journal).ok().flatten()) {
+        warn_of(&earlier, header, file, "would be", notices);
+    }
+}
+
+/// Warns if the file, or what it held before, was submitted completely. `are` or `would be` tells whether it happens again.
+fn warn_of(earlier: &Header, header: &Header, file: &Path, are: &str, notices: &Notices) {
+    let Some(then) = earlier.finished.map(rfc3339) else { return };
+    let file = file.display();
+    if earlier.contents == header.contents {
+        notices.warn(format_args!("the same records were submitted at {then}; they {are} submitted once more"));
+    } else {
+        notices.warn(format_args!(
+            "{file} was submitted before, at {then}; the records that it holds now {are} all submitted, also those of then"
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use minidlt_protocol::{
+        codec,
+        limits::{MAX_ATTACHMENTS, MAX_BULK_TRANSACTION_BYTES},
+        transaction::Content,
+    };
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::submission::journal::{
+        digest,
+        tests::{NETWORK, signed},
+    };
+
+    fn open(file: &Path, records: &[Value], options: &str, author: &str) -> Result<Checkpoint, ClientError> {
+        let digests: Vec<Hash> = records.iter().map(|record| digest(&Content::from_json(record))).collect();
+        let (records, options) = (digests.len() as u64, options.to_owned());
+        let header = Header { contents: Hash::ZERO, options, records, finished: None };
+        let (network, author) = (NETWORK, author.parse().unwrap());
+        Checkpoint::open(
+            Submission { file, header, records: digests, network, author, openings: None },
+            Notices::default(),
+        )
+    }
+
+    /// Submits three records, of which the second is rejected. Returns what the next run finds.
+    fn after_a_rejection(file: &Path, then: &[Value], options: &str, author: &str) -> Checkpoint {
+        let records = [1, 2, 3].map(|price| json!({"price": price}));
+        let mut first = open(file, &records, "trade 1 ", "trader@Org01").unwrap();
+        let journal = first.journal.as_mut().unwrap();
+        for (number, record) in (0..).zip(&records) {
+            journal.add(number, &signed(number, vec![Content::from_json(record)])).unwrap();
+        }
+        journal.keep().unwrap();
+        drop(first);
+        let mut next = open(file, then, options, author).unwrap();
+        let fates = [Fate::Committed, Fate::Unknown, Fate::Committed];
+        next.left.transactions.values_mut().zip(fates).for_each(|(earlier, fate)| earlier.fate = fate);
+        next
+    }
+
+    #[test]
+    fn corrected_file_is_taken_up_if_it_has_all_that_is_on_the_ledger() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = |name: &str| directory.path().join(name);
+        let prices = |prices: &[u8]| prices.iter().map(|price| json!({"price": price})).collect::<Vec<_>>();
+        let author = "trader@Org01";
+        let same = after_a_rejection(&file("same"), &prices(&[1, 2, 3]), "trade 1 ", author);
+        assert!(same.is_as_it_was() && same.left.transactions.len() == 3);
+
+        let mut corrected = after_a_rejection(&file("corrected"), &prices(&[9, 1, 3, 1]), "trade 50 ", author);
+        assert!(!corrected.is_as_it_was());
+        corrected.forget_misfits().unwrap();
+        let left = corrected.left.transactions.values().map(|earlier| earlier.fate).collect::<Vec<_>>();
+        assert_eq!(left, [Fate::Committed; 2], "what was rejected is signed anew");
+
+        let larger = after_a_rejection(&file("larger"), &prices(&[1, 2, 3]), "trade 50 ", author);
+        assert!(larger.is_as_it_was(), "the same bytes are sent again");
+        let (path, records) = (file("fewer"), prices(&[1, 2, 3]));
+        let mut first = open(&path, &records, "trade 3 ", author).unwrap();
+        let journal = first.journal.as_mut().unwrap();
+        journal.add(0, &signed(0, records.iter().map(Content::from_json).collect())).unwrap();
+        journal.keep().unwrap();
+        drop(first);
+        let mut fewer = open(&path, &records, "trade 2 ", author).unwrap();
+        assert!(!fewer.is_as_it_was());
+        fewer.forget_misfits().unwrap();
+        assert!(fewer.left.transactions.is_empty(), "it may have been refused because it holds too many records");
+        // The first run put one into each, and another one three.
+        let path = file("fewer again");
+        drop(after_a_rejection(&path, &records, "trade 1 ", author));
+        let mut second = open(&path, &records, "trade 3 ", author).unwrap();
+        second.left.transactions.clear();
+        let journal = second.journal.as_mut().unwrap();
+        journal.add(0, &signed(3, records.iter().map(Content::from_json).collect())).unwrap();
+        journal.keep().unwrap();
+        drop(second);
+        assert!(!open(&path, &records, "trade 2 ", author).unwrap().is_as_it_was());
+
+        let refusal = |mut checkpoint: Checkpoint| {
+            assert!(!checkpoint.is_as_it_was());
+            checkpoint.forget_misfits().unwrap_err().to_string()
+        };
+        let said = refusal(after_a_rejection(&file("changed"), &prices(&[8, 2, 3]), "trade 1 ", author));
+        assert!(
+            said.contains("1 record of it went to the ledger before, ") && said.contains(": {\"price\":1}; "),
+            "{said}"
+        );
+        for (options, author) in [("deal 1 ", author), ("trade 1 price", author), ("trade 1 ", "admin@Org01")] {
+            let said = refusal(after_a_rejection(&file(options), &prices(&[1, 2, 3]), options, author));
+            assert!(
+                said.contains("2 records of it went to the ledger before, by trader@Org01, with other options"),
+                "{said}"
+            );
+        }
+    }
+
+    /// What was signed with other options has expired since. The journal must not keep these options, or a later run with
+    /// the new ones would be refused.
+    #[test]
+    fn submission_of_which_nothing_is_left_is_begun_anew() {
+        let directory = tempfile::tempdir().unwrap();
+        let (file, prices) = (directory.path().join("anew"), [1, 2, 3].map(|price| json!({"price": price})));
+        let mut other = after_a_rejection(&file, &prices, "deal 1 ", "trader@Org01");
+        other.left.transactions.clear();
+        assert!(!other.is_as_it_was());
+        other.forget_misfits().unwrap();
+        other.journal.as_mut().unwrap().add(0, &signed(7, vec![Content::from_json(&prices[0])])).unwrap();
+        other.journal.as_mut().unwrap().keep().unwrap();
+        drop(other);
+        let next = open(&file, &prices, "deal 1 ", "trader@Org01").unwrap();
+        assert!(next.is_as_it_was() && next.left.transactions.len() == 1);
+    }
+
+    /// The options name each attachment with its digest.
+    #[test]
+    fn submission_with_many_attachments_is_taken_up() {
+        let directory = tempfile::tempdir().unwrap();
+        let attachment = |number| format!(" with {} {number:0>255}", Hash::ZERO);
+        let options = format!("trade 3 {}", (0..MAX_ATTACHMENTS).map(attachment).collect::<String>());
+        let records = [1, 2, 3].map(|price| json!({"price": price}));
+        let file = directory.path().join("trade.json");
+        let mut first = open(&file, &records, &options, "trader@Org01").unwrap();
+        let journal = first.journal.as_mut().unwrap();
+        journal.add(0, &signed(0, records.iter().map(Content::from_json).collect())).unwrap();
+        journal.keep().unwrap();
+        drop(first);
+        let next = open(&file, &records, &options, "trader@Org01").unwrap();
+        assert!(next.is_as_it_was() && next.left.transactions.len() == 1);
+        assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &NETWORK));
+        let endless = "x".repeat(2 * MAX_BULK_TRANSACTION_BYTES);
+        assert!(matches!(open(&file, &records, &endless, "trader@Org01"), Err(ClientError::Usage(_))));
+    }
+
+    #[test]
+    fn journal_without_a_readable_heading_is_kept() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("trades.csv");
+        drop(after_a_rejection(&file, &[], "trade 1 ", "trader@Org01"));
+        let journal = path_for(&file, &NETWORK).unwrap();
+        let sound = fs::read(&journal).unwrap();
+        let other = codec::encode(&"heading");
+        for damaged in
+            [[&[0xff], &sound[1..]].concat(), [&other, &sound[codec::first_item(&sound).unwrap()..]].concat()]
+        {
+            fs::write(&journal, &damaged).unwrap();
+            let said = open(&file, &[], "trade 1 ", "trader@Org01").err().expect("refused").to_string();
+            assert!(said.contains("trades.csv.submission, which cannot be used: "), "{said}");
+            assert_eq!(fs::read(&journal).unwrap(), damaged);
+        }
+        assert_eq!(interrupted(&file, &NETWORK), Some(journal.clone()), "its transactions can be read");
+        // A crash left these while the header was written.
+        for torn in [&sound[..20], &[0; 90]] {
+            fs::write(&journal, torn).unwrap();
+            assert!(open(&file, &[], "trade 1 ", "trader@Org01").unwrap().left.transactions.is_empty());
+        }
+    }
+
+    /// A run that fails before it signs anything must not hide from the next one that all was submitted before.
+    #[test]
+    fn complete_submission_is_remembered_until_something_is_signed() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("trades.csv");
+        let records = [json!({"price": 1})];
+        let run = || open(&file, &records, "trade 1 ", "trader@Org01").unwrap();
+        let is_finished = || {
+            let journal = File::open(path_for(&file, &NETWORK).unwrap()).unwrap();
+            Header::read(&journal).unwrap().unwrap().0.finished.is_some()
+        };
+        run().finish();
+        drop(run());
+        assert!(is_finished(), "no node was there");
+        let refused = run();
+        refused.begin().unwrap();
+        assert!(!is_finished());
+        refused.begin_anew();
+        assert!(is_finished(), "all was refused");
+
+        let mut interrupted = run();
+        interrupted.begin().unwrap();
+        let journal = interrupted.journal.as_mut().unwrap();
+        journal.add(0, &signed(0, vec![Content::from_json(&records[0])])).unwrap();
+        journal.keep().unwrap();
+        drop(interrupted);
+        assert_eq!(run().left.transactions.len(), 1);
+    }
+
+    /// A network that carries on another has a journal of its own for the same file.
+    #[test]
+    fn interrupted_submission_is_found_by_its_network() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("trades.csv");
+        assert_eq!(interrupted(&file, &NETWORK), None);
+        let checkpoint = after_a_rejection(&file, &[], "trade 1 ", "trader@Org01");
+        assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &NETWORK));
+        assert_eq!(interrupted(&file, &Hash::from_bytes([1; 32])), None);
+        checkpoint.finish();
+        assert_eq!(interrupted(&file, &NETWORK), None);
+    }
+
+    #[test]
+    fn file_is_submitted_by_one_run_at_a_time() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("trades.csv");
+        let records = [json!({"price": 1})];
+        let first = open(&file, &records, "", "trader@Org01").unwrap();
+        let said = open(&file, &records, "", "trader@Org01").err().expect("refused").to_string();
+        assert!(said.contains("trades.csv: it is being submitted already, by process "), "{said}");
+        assert!(said.contains(&std::process::id().to_string()), "{said}");
+        drop(first);
+        assert!(open(&file, &records, "", "trader@Org01").is_ok());
+    }
+}

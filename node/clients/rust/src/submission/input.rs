@@ -1,0 +1,114 @@
+//! Opens files, pipes and standard input to read records. [`minidlt_import`] says how each format is read.
+
+use std::{
+    fs::File,
+    io::{self, Read, Seek as _},
+    os::fd::AsFd as _,
+    path::Path,
+    sync::Arc,
+    time::SystemTime,
+};
+
+use minidlt_import::{Format, Looked, Options, RecordError, Records, look, stream};
+
+use crate::{error::ClientError, notices::Notices};
+
+/// Where records come from.
+pub enum Input {
+    /// A pipe of JSON lines. Each record is taken as it arrives.
+    Stream(Records),
+    File(InputFile),
+}
+
+/// An input that can be read several times.
+pub struct InputFile {
+    file: Arc<File>,
+    name: String,
+    format: Format,
+    /// Whether this is a copy of what came from a pipe.
+    pub is_copy: bool,
+}
+
+/// Opens a file, or standard input for `-`. An input that can be read only once is copied to a temporary file first,
+/// unless it is JSON lines.
+pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
+    let is_standard = path == Path::new("-");
+    let name = if is_standard { "standard input".into() } else { path.display().to_string() };
+    let by_name = || Format::of_extension(path.extension()?.to_str()?);
+    let Some(format) = format.or_else(by_name) else {
+        let what = "its name does not tell its format; say --format json, jsonl, csv, xlsx or ods";
+        return Err(ClientError::Usage(format!("{name}: {what}")));
+    };
+    let failed = |reason| RecordError::Io { file: name.clone(), reason };
+    let source = match is_standard {
+        true => io::stdin().as_fd().try_clone_to_owned().map(File::from),
+        false => File::open(path),
+    };
+    let source = source.map_err(failed)?;
+    let kind = source.metadata().map_err(failed)?;
+    if kind.is_dir() {
+        return Err(failed(io::ErrorKind::IsADirectory.into()).into());
+    }
+    // If standard input is a file, another process may have read its beginning.
+    let is_file = kind.is_file() && !is_standard;
+    if !is_file && format == Format::JsonLines {
+        return Ok(Input::Stream(stream(source, &name, format)));
+    }
+    let file = if is_file { source } else { copied(source).map_err(failed)? };
+    Ok(Input::File(InputFile { file: Arc::new(file), name, format, is_copy: !is_file }))
+}
+
+/// Copies to a file without a name, which disappears with the program.
+fn copied(mut source: File) -> io::Result<File> {
+    let mut copy = tempfile::tempfile()?;
+    io::copy(&mut source, &mut copy)?;
+    copy.rewind()?;
+    Ok(copy)
+}
+
+impl InputFile {
+    /// The name of the input in errors.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Examines the file, and tells what was decided about its format.
+    pub fn look(&self, options: &Options, notices: &Notices) -> Result<Looked, RecordError> {
+        let (looked, notes) = look(&mut self.file.clone(), &self.name, self.format, options)?;
+        notes.iter().for_each(|note| notices.note(format_args!("{}: {note}", self.name)));
+        Ok(looked)
+    }
+
+    /// All records, from the first.
+    pub fn records(&self, looked: &Looked) -> Result<Records, RecordError> {
+        let failed = |reason| RecordError::Io { file: self.name.clone(), reason };
+        let mut file = self.file.clone();
+        file.rewind().map_err(failed)?;
+        let as_it_was = state(&self.file).map_err(failed)?;
+        Ok(looked.records(StableFile { file, as_it_was }))
+    }
+}
+
+/// A file's length, and when it was last written.
+type State = (u64, SystemTime);
+
+fn state(file: &File) -> io::Result<State> {
+    let now = file.metadata()?;
+    Ok((now.len(), now.modified()?))
+}
+
+/// A file whose reading fails once somebody writes to it, because the new content was not checked.
+struct StableFile {
+    file: Arc<File>,
+    as_it_was: State,
+}
+
+impl Read for StableFile {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let length = self.file.read(into)?;
+        match state(&self.file)? == self.as_it_was {
+            true => Ok(length),
+            false => Err(io::Error::other("it was changed while it was read")),
+        }
+    }
+}

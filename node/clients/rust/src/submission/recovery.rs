@@ -1,0 +1,265 @@
+//! Finds out what happened to the transactions of an earlier run.
+//!
+//! | transaction | what happens |
+//! |---|---|
+//! | has expired | If it is committed, it is done. Otherwise, its records are signed again |
+//! | was signed with a former key | The same |
+//! | can still be committed | It is sent again |
+//! | can still be committed, but the file has other records now | All nodes are asked. If one has it, nothing is sent |
+
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use minidlt_protocol::{
+    crypto::PublicKey,
+    limits::CLOCK_WINDOW_MILLIS,
+    registry::EntryKey,
+    types::{Hash, Identity, Timestamp},
+};
+use serde_json::Value;
+use tokio::time::sleep;
+
+use super::{
+    checkpoint::Checkpoint,
+    journal::{Backlog, Fate},
+    pipeline::Outcome,
+};
+use crate::{
+    answers::{State, Status},
+    api::entries::find,
+    error::ClientError,
+    notices::counted,
+    time,
+    transport::node::NodeClient,
+};
+
+const QUESTIONS: usize = 16;
+const PAUSE: Duration = Duration::from_secs(1);
+/// Longer than clocks may differ.
+const PATIENCE: Duration = Duration::from_secs(90);
+
+/// What the earlier run has certainly committed.
+#[derive(Debug, Default)]
+pub struct Carryover {
+    records: u64,
+    ids: Vec<Hash>,
+}
+
+impl Carryover {
+    fn of(left: &Backlog) -> Self {
+        let committed = || left.transactions.values().filter(|earlier| earlier.fate == Fate::Committed);
+        let records = committed().map(|earlier| earlier.records.len() as u64).sum();
+        Self { records, ids: committed().map(|earlier| earlier.id).collect() }
+    }
+
+    /// Adds the result of this run.
+    pub fn and(mut self, outcome: Outcome, keep_ids: usize) -> Outcome {
+        let mut tally = outcome.tally;
+        for count in [&mut tally.signed, &mut tally.accepted, &mut tally.committed] {
+            *count += self.records;
+        }
+        self.ids.extend(&outcome.ids);
+        self.ids.truncate(keep_ids);
+        Outcome { tally, ids: self.ids, ..outcome }
+    }
+}
+
+/// Leaves only transactions that are committed, or can be sent again. The first node must answer. `key` is the one that
+/// `author` signs with now.
+pub async fn settle(
+    checkpoint: &mut Checkpoint,
+    nodes: &[NodeClient],
+    author: &Identity,
+    key: Option<PublicKey>,
+) -> Result<Carryover, ClientError> {
+    let Some((first, _)) = nodes.split_first() else { return Ok(Carryover::default()) };
+    settle_expired(&mut checkpoint.left, first).await?;
+    if let Some(key) = key {
+        settle_replaced(checkpoint, nodes, author, &key).await?;
+    }
+    if !checkpoint.is_as_it_was() {
+        // What was sent last may not have arrived yet.
+        sleep(PAUSE).await;
+        let open = checkpoint.left.open();
+        ask_all_nodes(&mut checkpoint.left, &open, nodes).await?;
+        checkpoint.forget_misfits()?;
+    }
+    let before = Carryover::of(&checkpoint.left);
+    if before.records > 0 {
+        let records = counted(before.records, "record");
+        first.notices.note(format_args!("already on the ledger, and not sent again: {records}"));
+    }
+    Ok(before)
+}
+
+/// Marks the committed transactions among the expired ones, and removes the others.
+async fn settle_expired(left: &mut Backlog, node: &NodeClient) -> Result<(), ClientError> {
+    let now = time::now();
+    let expired: Vec<u64> = left.transactions.iter().filter(|(_, one)| one.expires < now).map(|(at, _)| *at).collect();
+    let Some(last) = expired.iter().map(|at| left.transactions[at].expires).max() else { return Ok(()) };
+    wait_until_past(node, last).await?;
+    ask_about(left, &expired, node).await?;
+    left.transactions.retain(|_, one| one.expires >= now || one.fate == Fate::Committed);
+    Ok(())
+}
+
+/// Marks the committed transactions among those of the author's former keys, and withdraws the others.
+///
+/// A node that has the new key on its ledger has all blocks in which the former one counted. As long as the first node
+/// does not have it, nothing is certain. The others are asked, too, because a user can get a former key back: then a node
+/// that is behind has this key as well, but not the blocks of the key between.
+async fn settle_replaced(
+    checkpoint: &mut Checkpoint,
+    nodes: &[NodeClient],
+    author: &Identity,
+    key: &PublicKey,
+) -> Result<(), ClientError> {
+    if !checkpoint.left.authors.iter().all(|one| one == author) {
+        return Ok(());
+    }
+    let Some(first) = nodes.first().filter(|_| !checkpoint.left.transactions.is_empty()) else { return Ok(()) };
+    let user = find(first, &EntryKey::User(author.clone())).await?.unwrap_or_default();
+    let was_changed = user["revision"].as_u64().is_some_and(|revision| revision > 0);
+    if !was_changed || user["public_key"] != key.to_string() {
+        return Ok(());
+    }
+    let replaced = checkpoint.signed_otherwise(key)?;
+    ask_all_nodes(&mut checkpoint.left, &replaced, nodes).await?;
+    let is_committed = |at: &u64| checkpoint.left.transactions[at].fate == Fate::Committed;
+    let withdrawn: Vec<u64> = replaced.into_iter().filter(|at| !is_committed(at)).collect();
+    if !withdrawn.is_empty() {
+        let records: u64 = withdrawn.iter().map(|at| checkpoint.left.transactions[at].records.len() as u64).sum();
+        let records = counted(records, "record");
+        first.notices.note(format_args!("signed with a former key of {author}, and signed anew now: {records}"));
+    }
+    checkpoint.withdraw(&withdrawn)
+}
+
+/// Asks all nodes about these transactions. The first one must answer.
+async fn ask_all_nodes(left: &mut Backlog, transactions: &[u64], nodes: &[NodeClient]) -> Result<(), ClientError> {
+    for (number, node) in nodes.iter().enumerate() {
+        match ask_about(left, transactions, node).await {
+            // What it had reached the other nodes, too.
+            Err(error) if number > 0 && error.may_be_this_nodes() => {}
+            asked => asked?,
+        }
+    }
+    Ok(())
+}
+
+async fn ask_about(left: &mut Backlog, transactions: &[u64], node: &NodeClient) -> Result<(), ClientError> {
+    let asked = transactions.iter().map(|at| (*at, &left.transactions[at]));
+    let asked = asked.filter(|(_, earlier)| earlier.fate != Fate::Committed).map(|(at, earlier)| (at, earlier.id));
+    let asked = asked.map(|(at, id)| async move { Ok::<_, ClientError>((at, fate(node, &id).await?)) });
+    let found: Vec<(u64, Fate)> = stream::iter(asked).buffered(QUESTIONS).try_collect().await?;
+    for (at, fate) in found {
+        // Another node may know more.
+        left.transactions.entry(at).and_modify(|earlier| earlier.fate = earlier.fate.min(fate));
+    }
+    Ok(())
+}
+
+async fn fate(node: &NodeClient, id: &Hash) -> Result<Fate, ClientError> {
+    match node.transaction(id).await.map(|found| found.status) {
+        Ok(State::Committed) => Ok(Fate::Committed),
+        Ok(State::Pending) => Ok(Fate::Pending),
+        Ok(State::Rejected | State::Dumped) => Ok(Fate::Unknown),
+        Err(error) if error.problem_kind() == Some("not-found") => Ok(Fate::Unknown),
+        Err(error) => Err(error),
+    }
+}
+
+/// Waits until no later block can hold a transaction that expired at this time.
+async fn wait_until_past(node: &NodeClient, expires: Timestamp) -> Result<(), ClientError> {
+    let began = Instant::now();
+    let mut noted = false;
+    let orderers = orderers_in(&node.entries("nodes").await?);
+    while !is_past(&node.status().await?, &orderers, expires, time::now()) {
+        if began.elapsed() > PATIENCE {
+            let what = "it is not certain yet whether what was sent before is committed; try again when the network is";
+            return Err(ClientError::Usage(format!("{what} idle, or has committed something else")));
+        }
+        if !std::mem::replace(&mut noted, true) {
+            node.notices.note("waiting until it is certain which of the records sent before are committed");
+        }
+        sleep(PAUSE).await;
+    }
+    Ok(())
+}
+
+/// The nodes that decide blocks, each as `name@organisation`.
+fn orderers_in(nodes: &[Value]) -> BTreeSet<String> {
+    let decides = |node: &&Value| {
+        let is_orderer = node["roles"].as_array().is_some_and(|roles| roles.iter().any(|role| role == "orderer"));
+        is_orderer && node["standing"].as_str().is_none_or(|standing| standing == "active")
+    };
+    let name = |node: &Value| Some(format!("{}@{}", node["name"].as_str()?, node["organisation"].as_str()?));
+    nodes.iter().filter(decides).filter_map(name).collect()
+}
+
+/// Whether no later block can hold a transaction that expired at this time. No block is older than the one before, so a
+/// head after the expiry proves it. An idle network has no such block. Then it is enough that the time is past by every
+/// member's clock, that nothing waits to be committed, and that a quorum of the orderers has the same height.
+fn is_past(status: &Status, orderers: &BTreeSet<String>, expires: Timestamp, now: Timestamp) -> bool {
+    let peers = status.peers.iter().filter(|peer| peer.height.is_some_and(|height| height == status.height));
+    let peers = peers.map(|peer| format!("{}@{}", peer.name, peer.organisation));
+    let level = peers.chain([status.node.to_string()]).filter(|node| orderers.contains(node)).count();
+    let is_quorum = 3 * level > 2 * orderers.len();
+    let is_idle = !status.consensus.active && status.mempool.transactions == 0 && is_quorum;
+    status.created > expires || (is_idle && now > expires.plus_millis(CLOCK_WINDOW_MILLIS))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn status(created: u64, active: bool, heights: [Option<u64>; 3]) -> Status {
+        let peer = |at: usize| {
+            json!({
+                "name": format!("node{}", at + 1), "organisation": "Org01", "address": "a", "state": "connected",
+                "height": heights[at],
+            })
+        };
+        let (hash, peers) = (Hash::ZERO.to_string(), [0, 1, 2].map(peer));
+        serde_json::from_value(json!({
+            "node": {"name": "node0", "organisation": "Org01"},
+            "network": {"name": "n", "id": hash},
+            "consensus": {"mode": "bft", "active": active, "height": 6, "round": 0},
+            "voting": {"state": "voting", "reason": Value::Null},
+            "height": 5,
+            "head": hash,
+            "created": created,
+            "peers": peers,
+            "mempool": {"transactions": 0, "bytes": 0},
+            "uptime_s": 1,
+            "version": "0.1.0",
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn expiry_is_final_by_a_later_block_or_an_idle_quorum() {
+        let [expires, soon, late] = [100_000, 110_000, 200_000].map(Timestamp::from_millis);
+        let level = [Some(5), Some(5), None];
+        let nodes = |orderers: &[usize]| {
+            let node = |at: usize| {
+                let roles = if orderers.contains(&at) { ["peer", "orderer"].as_slice() } else { &["peer"] };
+                json!({ "name": format!("node{at}"), "organisation": "Org01", "roles": roles })
+            };
+            orderers_in(&[0, 1, 2, 3].map(node))
+        };
+        let all = nodes(&[0, 1, 2, 3]);
+        assert!(is_past(&status(100_001, true, [None; 3]), &all, expires, soon));
+        assert!(is_past(&status(50_000, false, level), &all, expires, late));
+        assert!(!is_past(&status(50_000, false, level), &all, expires, soon));
+        assert!(!is_past(&status(50_000, true, level), &all, expires, late));
+        assert!(!is_past(&status(50_000, false, [Some(5), Some(6), None]), &all, expires, late));
+        // The only orderer is cut off, and may have committed more than the others know.
+        assert!(!is_past(&status(50_000, false, level), &nodes(&[3]), expires, late));
+    }
+}

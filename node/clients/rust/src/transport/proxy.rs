@@ -1,0 +1,190 @@
+//! Reaches nodes through the proxy that `HTTPS_PROXY` names, by `CONNECT` (RFC 9110, 9.3.6). TLS runs through the tunnel,
+//! so the proxy sees only the node's address.
+
+use std::{env, io, net::IpAddr, time::Duration};
+
+use awc::http::Uri;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use percent_encoding::percent_decode_str;
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time::timeout,
+};
+use url::Url;
+
+use super::url::NodeUrl;
+use crate::error::ClientError;
+
+/// Limit for connecting to the proxy, and for its answer.
+pub const TUNNEL_TIMEOUT: Duration = Duration::from_secs(10);
+/// Limit for the status line and the headers of that answer.
+const MAX_HEAD_BYTES: usize = 16 << 10;
+
+/// The way to one node. Not `Debug`, because it has a password.
+#[derive(Clone)]
+pub struct Proxy {
+    /// `HOST:PORT` of the proxy, and of the node.
+    address: String,
+    node: String,
+    /// For the header `Proxy-Authorization`, in base64.
+    credentials: Option<String>,
+}
+
+impl Proxy {
+    /// The proxy that the environment names for this node, if any.
+    pub fn of(node: &NodeUrl) -> Result<Option<Self>, ClientError> {
+        Self::by(node, |name| env::var(name).ok())
+    }
+
+    fn by(node: &NodeUrl, environment: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, ClientError> {
+        let variable = |names: [&'static str; 2]| {
+            names.into_iter().find_map(|name| Some((name, environment(name).filter(|value| !value.is_empty())?)))
+        };
+        let Some((name, proxy)) = variable(["https_proxy", "HTTPS_PROXY"]) else { return Ok(None) };
+        let uri: Uri = node.to_string().parse().map_err(|_| ClientError::Url(node.to_string()))?;
+        let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or_default());
+        let (_, exceptions) = variable(["no_proxy", "NO_PROXY"]).unwrap_or_default();
+        if is_direct(host, port, &exceptions) {
+            return Ok(None);
+        }
+        // The value is not shown: it may have a password.
+        let wrong = || {
+            ClientError::Usage(format!(
+                "{name} is not a proxy's address with http://; write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special \
+                 characters as %XX, or name {host} in NO_PROXY"
+            ))
+        };
+        Self::parse(&proxy, format!("{host}:{port}")).map(Some).ok_or_else(wrong)
+    }
+
+    fn parse(text: &str, node: String) -> Option<Self> {
+        let url = Url::parse(&if text.contains("://") { text.into() } else { format!("http://{text}") }).ok()?;
+        // With a `/`, `?` or `#` in the password, its beginning would pass for the port.
+        if url.scheme() != "http" || url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
+            return None;
+        }
+        let credentials = format!("{}:{}", url.username(), url.password().unwrap_or_default());
+        let encoded = || STANDARD.encode(percent_decode_str(&credentials).collect::<Vec<u8>>());
+        let address = format!("{}:{}", url.host_str()?, url.port_or_known_default()?);
+        Some(Self { address, node, credentials: (credentials != ":").then(encoded) })
+    }
+
+    /// Opens a connection that leads to the node.
+    pub async fn tunnel(&self) -> io::Result<TcpStream> {
+        let late = || io::Error::other(format!("no answer within {} s", TUNNEL_TIMEOUT.as_secs()));
+        let opened = timeout(TUNNEL_TIMEOUT, self.connect()).await.unwrap_or_else(|_| Err(late()));
+        opened.map_err(|error| io::Error::other(format!("the proxy {} (HTTPS_PROXY): {error}", self.address)))
+    }
+
+    async fn connect(&self) -> io::Result<TcpStream> {
+        let Self { address, node, credentials } = self;
+        let mut stream = TcpStream::connect(address).await?;
+        let authorisation = credentials.as_ref().map(|basic| format!("Proxy-Authorization: Basic {basic}\r\n"));
+        let request = format!("CONNECT {node} HTTP/1.1\r\nHost: {node}\r\n{}\r\n", authorisation.unwrap_or_default());
+        stream.write_all(request.as_bytes()).await?;
+        // Nothing else of its answer is shown: it may repeat the request.
+        match status(&mut stream).await? {
+            200..300 => Ok(stream),
+            407 => Err(io::Error::other("it asks for a user and a password, or refuses these (status 407)")),
+            status => Err(io::Error::other(format!(
+                "it does not connect to the node (status {status}); to go without it, name the node's host in NO_PROXY"
+            ))),
+        }
+    }
+}
+
+/// Reads the head of an answer, and no byte of what follows it.
+async fn status(stream: &mut TcpStream) -> io::Result<u16> {
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") && !head.ends_with(b"\n\n") {
+        if head.len() == MAX_HEAD_BYTES {
+            return Err(io::Error::other(format!("its answer has more than {MAX_HEAD_BYTES} bytes of headers")));
+        }
+        head.push(stream.read_u8().await?);
+    }
+    let head = String::from_utf8_lossy(&head);
+    let status = head.strip_prefix("HTTP/1.").and_then(|rest| rest.split_whitespace().nth(1)?.parse().ok());
+    status.ok_or_else(|| io::Error::other("its answer is not HTTP"))
+}
+
+/// Whether a host is this machine, or one of `exceptions`: `*`, names, domains, addresses and ranges, each with or without a
+/// port.
+fn is_direct(host: &str, port: u16, exceptions: &str) -> bool {
+    let plain = |host: &str| host.trim_matches(['[', ']', '.']).to_ascii_lowercase();
+    let host = plain(host);
+    let address = host.parse::<IpAddr>().ok();
+    let is_meant = |name: &str| match (address, plain(name.strip_prefix("*.").unwrap_or(name))) {
+        (_, name) if name == "*" => true,
+        (Some(address), range) => is_in(address, &range) || is_in(address.to_canonical(), &range),
+        (None, name) => host == name || host.ends_with(&format!(".{name}")),
+    };
+    let is_exception = |exception: &str| match exception.rsplit_once(':') {
+        // An IPv6 address has a port only if it is in brackets.
+        Some((name, only)) if !name.contains(':') || name.ends_with(']') => only.parse() == Ok(port) && is_meant(name),
+        _ => is_meant(exception),
+    };
+    let exceptions = exceptions.split(',').flat_map(str::split_whitespace);
+    ["localhost", "127.0.0.0/8", "::1"].into_iter().chain(exceptions).any(is_exception)
+}
+
+/// Whether an address is in a range, `ADDRESS/BITS`, or is this `ADDRESS`.
+fn is_in(address: IpAddr, range: &str) -> bool {
+    let (first, bits) = range.split_once('/').map_or((range, None), |(first, bits)| (first, Some(bits)));
+    let (common, all) = match (address, first.parse::<IpAddr>()) {
+        (IpAddr::V4(one), Ok(IpAddr::V4(other))) => ((one.to_bits() ^ other.to_bits()).leading_zeros(), u32::BITS),
+        (IpAddr::V6(one), Ok(IpAddr::V6(other))) => ((one.to_bits() ^ other.to_bits()).leading_zeros(), u128::BITS),
+        _ => return false,
+    };
+    bits.map_or(Ok(all), str::parse::<u32>).is_ok_and(|bits| common >= bits)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn proxy(environment: &[(&str, &str)]) -> Result<Option<Proxy>, ClientError> {
+        let value = |name: &str| environment.iter().find(|(one, _)| *one == name).map(|(_, value)| (*value).to_owned());
+        Proxy::by(&"https://node.example:3401".parse().unwrap(), value)
+    }
+
+    #[test]
+    fn proxy_is_left_out_for_this_machine_and_for_exceptions() {
+        #[derive(serde::Deserialize)]
+        struct Case {
+            no_proxy: Vec<String>,
+            direct: Vec<String>,
+            proxied: Vec<String>,
+        }
+        let cases: Vec<Case> = serde_json::from_str(include_str!("../../../proxy-cases.json")).unwrap();
+        for Case { no_proxy, direct, proxied } in cases {
+            for exceptions in no_proxy {
+                let mut found = [direct.clone(), proxied.clone()].concat();
+                found.retain(|host| is_direct(host, 3401, &exceptions));
+                assert_eq!(found, direct, "with {exceptions:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn proxy_variables_count_in_both_cases() {
+        let address = |environment: &[_]| proxy(environment).unwrap().map(|proxy| proxy.address);
+        assert_eq!(address(&[]), None);
+        assert_eq!(address(&[("HTTPS_PROXY", "upper:3128"), ("https_proxy", "")]).unwrap(), "upper:3128");
+        assert_eq!(address(&[("HTTPS_PROXY", "upper:3128"), ("https_proxy", "http://lower/")]).unwrap(), "lower:80");
+        for name in ["no_proxy", "NO_PROXY"] {
+            assert_eq!(address(&[("HTTPS_PROXY", "socks5://not.even.read"), (name, "example")]), None);
+        }
+    }
+
+    #[test]
+    fn proxy_password_is_decoded_and_never_shown() {
+        let found = proxy(&[("HTTPS_PROXY", "http://ann:s%40cret@[::1]:3128")]).unwrap().unwrap();
+        assert_eq!((found.address.as_str(), found.credentials), ("[::1]:3128", Some(STANDARD.encode("ann:s@cret"))));
+        for wrong in ["socks5://ann:4711@p:1", "https://ann:4711@p", "http://ann:4711/x@p", "ann:4711#x@p", "ann:4711@"]
+        {
+            let said = proxy(&[("HTTPS_PROXY", wrong)]).err().expect(wrong).to_string();
+            assert!(said.starts_with("HTTPS_PROXY is not a proxy's address") && !said.contains("4711"), "{said}");
+        }
+    }
+}

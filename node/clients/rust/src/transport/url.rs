@@ -1,0 +1,66 @@
+//! The address of a node, and paths below it.
+
+use std::{fmt, rc::Rc, str::FromStr};
+
+use awc::http::Uri;
+use minidlt_config::user::is_node_url;
+use minidlt_protocol::types::Name;
+
+use crate::error::ClientError;
+
+/// The root of a node's API, `https://HOST:PORT`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeUrl(Rc<str>);
+
+impl FromStr for NodeUrl {
+    type Err = ClientError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if is_node_url(text) && text.parse::<Uri>().is_ok() {
+            Ok(Self(text.trim_end_matches('/').into()))
+        } else {
+            Err(ClientError::Url(text.into()))
+        }
+    }
+}
+
+impl fmt::Display for NodeUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// The API's path of a contract's key.
+pub fn key_path(contract: &Name, key: &str) -> String {
+    format!("/v1/contracts/{contract}/state/{}", escaped(key))
+}
+
+/// Percent-encodes a part of a path or of a query: all bytes but letters, digits, '-' and '_'. Dots, too, because a key
+/// may be '..'.
+pub fn escaped(text: &str) -> String {
+    let byte = |byte: u8| match byte {
+        b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' => char::from(byte).to_string(),
+        other => format!("%{other:02X}"),
+    };
+    text.bytes().map(byte).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_url_is_the_root_of_an_https_address() {
+        assert_eq!("https://localhost:3401/".parse::<NodeUrl>().unwrap().to_string(), "https://localhost:3401");
+        for bad in ["localhost:3401", "http://localhost:3401", "https://h/v1", "https://h?x=1", "https://u:p@h", ""] {
+            assert!(bad.parse::<NodeUrl>().is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn contract_key_is_escaped_to_one_path_segment() {
+        let contract = "keeper".parse().unwrap();
+        assert_eq!(key_path(&contract, "a/b?c%~.."), "/v1/contracts/keeper/state/a%2Fb%3Fc%25%7E%2E%2E");
+        assert_eq!(escaped("a@Org01,b-c_d"), "a%40Org01%2Cb-c_d");
+    }
+}

@@ -1,0 +1,150 @@
+//! A throwaway cluster: real node processes of this program, in a directory of their own. Dropping the value ends them
+//! and removes the directory, also after a panic.
+
+use std::{
+    env,
+    fs::{self, DirBuilder},
+    net::{Ipv4Addr, SocketAddr, TcpListener},
+    os::unix::fs::DirBuilderExt as _,
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{ClientError, Notices};
+use minidlt_config::network::{Local, Network, PORT_STRIDE};
+use minidlt_protocol::{crypto::KeyKind, vote::ConsensusMode};
+
+use super::error::BenchError;
+use crate::{
+    layout::{PRIVATE_DIRECTORY, Stop, lay_out},
+    nodes::{self, CtrlC, Node, READY_WITHIN, Unready, first_ended},
+};
+
+/// Each node has `PORT_STRIDE` ports to itself, and uses the first ones.
+const PORTS_USED: u16 = 3;
+const FIRST_PORT: u16 = 21_000;
+/// Below the range that systems use for outgoing connections.
+const LAST_PORT: u16 = 32_000;
+const LOG_LINES: usize = 10;
+
+/// What is needed to measure a node.
+#[derive(Debug, Clone, Copy)]
+pub struct Process {
+    pub id: u32,
+    pub health_port: u16,
+}
+
+pub struct Cluster {
+    directory: PathBuf,
+    nodes: Vec<Node>,
+    notices: Notices,
+}
+
+impl Cluster {
+    /// Initialises a network and starts its nodes.
+    pub fn start(count: usize, consensus: ConsensusMode, keys: KeyKind, notices: Notices) -> Result<Self, BenchError> {
+        let base_port = free_ports(count)?;
+        let local = Local { nodes: count, consensus, base_port };
+        let network = Network { keys, ..Network::local(local).map_err(ClientError::from)? };
+        let directory = env::temp_dir().join(format!("minidlt-bench-{}", std::process::id()));
+        // The directory must be new: on drop it is removed, and one that exists may belong to somebody else.
+        let made = DirBuilder::new().mode(PRIVATE_DIRECTORY).create(&directory);
+        made.map_err(|reason| BenchError::File { path: directory.clone(), action: "be made", reason })?;
+        let mut cluster = Self { directory, nodes: Vec::new(), notices };
+        lay_out(&network, &cluster.directory, &Stop::default())?;
+        for node in &network.nodes {
+            let health = SocketAddr::from((Ipv4Addr::LOCALHOST, node.health_port()));
+            let directory = cluster.directory.join(node.name.as_str());
+            cluster.nodes.push(Node::start(&directory, health, CtrlC::ReachesNodes)?);
+        }
+        Ok(cluster)
+    }
+
+    pub fn directory(&self) -> &Path {
+        &self.directory
+    }
+
+    pub fn processes(&self) -> Vec<Process> {
+        let process = |node: &Node| Process { id: node.process.id(), health_port: node.health.port() };
+        self.nodes.iter().map(process).collect()
+    }
+
+    /// Waits until every node says that it is ready.
+    pub async fn ready(&mut self) -> Result<(), BenchError> {
+        match nodes::ready(&mut self.nodes, |_| ()).await {
+            Ok(_) => Ok(()),
+            Err(Unready::Ended(at, how)) => Err(self.ended(at, how)),
+            Err(Unready::Late(late)) => {
+                let (at, answer) = late.into_iter().next().unwrap_or_default();
+                let (node, log) = self.told_by(at);
+                Err(BenchError::NotReady { node, seconds: READY_WITHIN.as_secs(), answer, log })
+            }
+        }
+    }
+
+    /// Kills all nodes but the first ones. Nothing of the cluster is kept, so they need no clean shutdown.
+    pub fn keep_first(&mut self, count: usize) {
+        let mut others = self.nodes.split_off(count);
+        // Both fail only if the process has ended.
+        others.iter_mut().for_each(|node| drop(node.process.kill()));
+        others.iter_mut().for_each(|node| drop(node.process.wait()));
+    }
+
+    /// Fails if a node has ended by itself.
+    pub fn check_alive(&mut self) -> Result<(), BenchError> {
+        first_ended(&mut self.nodes).map_or(Ok(()), |(at, how)| Err(self.ended(at, how)))
+    }
+
+    fn ended(&self, at: usize, status: String) -> BenchError {
+        let (node, log) = self.told_by(at);
+        BenchError::Ended { node, status, log }
+    }
+
+    /// A node's name, and the end of its log.
+    fn told_by(&self, at: usize) -> (String, String) {
+        (self.nodes[at].name(), tail(&self.nodes[at].log()))
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        self.keep_first(0);
+        if let Err(error) = fs::remove_dir_all(&self.directory) {
+            self.notices.warn(format_args!("{}: cannot be removed: {error}", self.directory.display()));
+        }
+    }
+}
+
+fn tail(log: &Path) -> String {
+    let text = fs::read(log).unwrap_or_default();
+    let text = String::from_utf8_lossy(&text);
+    let lines: Vec<&str> = text.lines().collect();
+    lines[lines.len().saturating_sub(LOG_LINES)..].join("\n")
+}
+
+/// The first port of a range that has free ports for all nodes.
+fn free_ports(nodes: usize) -> Result<u16, BenchError> {
+    let none = BenchError::NoPorts { wanted: nodes.saturating_mul(usize::from(PORT_STRIDE)), from: FIRST_PORT };
+    let Some(row) = u16::try_from(nodes).ok().and_then(|nodes| nodes.checked_mul(PORT_STRIDE)) else {
+        return Err(none);
+    };
+    let free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+    let row_free = |base: &u16| {
+        let mut used = (*base..*base + row).filter(|port| (port - base) % PORT_STRIDE < PORTS_USED);
+        used.all(free)
+    };
+    let last = LAST_PORT.saturating_sub(row);
+    (FIRST_PORT..last).step_by(usize::from(row)).find(row_free).ok_or(none)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ports_in_use_are_skipped() {
+        let base = free_ports(2).unwrap();
+        let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, base + PORT_STRIDE + PORTS_USED - 1)).unwrap();
+        assert_ne!(free_ports(2).unwrap(), base);
+        assert!(free_ports(usize::MAX).is_err() && free_ports(5000).is_err());
+    }
+}

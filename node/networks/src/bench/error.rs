@@ -1,0 +1,45 @@
+//! Why a bench gave no result.
+
+use std::{io, path::PathBuf};
+
+use minidlt_client::ClientError;
+use minidlt_protocol::{transaction::Refusal, types::Name};
+use thiserror::Error;
+
+use super::progress::Position;
+use crate::{interrupt::Signal, layout::LayoutError, nodes::StartError};
+
+#[derive(Debug, Error)]
+pub enum BenchError {
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    #[error("{}: cannot {action}: {reason}", path.display())]
+    File { path: PathBuf, action: &'static str, reason: io::Error },
+    #[error(transparent)]
+    Init(#[from] LayoutError),
+    #[error(transparent)]
+    Start(#[from] StartError),
+    #[error("{node} ended by itself ({status}); the end of its log:\n{log}")]
+    Ended { node: String, status: String, log: String },
+    #[error("{node} was not ready within {seconds} s ({answer}); the end of its log:\n{log}")]
+    NotReady { node: String, seconds: u64, answer: String, log: String },
+    #[error("no row of {wanted} free ports was found from {from} on")]
+    NoPorts { wanted: usize, from: u16 },
+    #[error("a transaction of the load would not be accepted: {0}; try fewer --records-per-transaction")]
+    Transaction(Refusal),
+    #[error("a transaction of the load is signed by nobody, or by who may use no node")]
+    Unsigned,
+    #[error("the contract cannot be called: {what}: {reason}")]
+    Preparing { what: String, reason: String },
+    #[error("the network has another contract {0}; give this one's files another name")]
+    AnotherContract(Name),
+    #[error("signals cannot be caught: {0}")]
+    Signals(io::Error),
+    #[error("interrupted by {signal} while {reached}{}", ending(*throwaway))]
+    Interrupted { signal: Signal, reached: Position, throwaway: bool },
+}
+
+/// Says in the message what happened to a throwaway cluster.
+fn ending(throwaway: bool) -> &'static str {
+    if throwaway { "; the cluster was ended and its files removed" } else { "" }
+}

@@ -1,0 +1,286 @@
+//! Sends the transactions that are due, and notes when each was committed.
+//!
+//! The commit time is when the event stream of one node reported the block. By then the block is on that node's disk.
+
+use std::{
+    cell::RefCell,
+    rc::Rc,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use actix_rt::{
+    task::spawn_blocking,
+    time::{sleep_until, timeout},
+};
+use minidlt_client::{
+    ClientError, NodeClient,
+    answers::{CommittedIds, State, SubmittedEntry},
+    api::events::{Events, View},
+};
+use minidlt_protocol::types::Height;
+use tokio::sync::{Notify, Semaphore};
+
+use super::{
+    cluster::Process, counters::Counters, error::BenchError, pace::Pace, plan::WARM_UP, process::Usage,
+    progress::Tracker, workload::Workload,
+};
+
+/// Concurrent requests to all nodes together: a few connections to each.
+const MAX_REQUESTS: usize = 32;
+/// How long to wait, after the load has ended, for transactions that are not committed yet.
+const DRAIN: Duration = Duration::from_secs(10);
+/// How long the event stream may be disconnected.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// What a process had used at the start of the measured time, halfway, and at its end.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct UsageSamples {
+    pub before: Usage,
+    pub halfway: Usage,
+    pub after: Usage,
+}
+
+/// What was measured. All times count from the start of the load.
+#[derive(Debug, Default)]
+pub struct Measurement {
+    /// Start and end of the measured time.
+    pub from: Duration,
+    pub to: Duration,
+    /// One for each transaction sent, in order.
+    pub sent: Vec<Sample>,
+    /// Blocks committed in the measured time.
+    pub blocks: Vec<BlockSeen>,
+    /// CPU time and memory of each node of a throwaway cluster.
+    pub nodes: Vec<UsageSamples>,
+    pub client: UsageSamples,
+    /// The counters of all nodes of a throwaway cluster together, over the measured time.
+    pub counted: Option<Counters>,
+    /// The first reason why a request failed or a transaction was refused.
+    pub complaint: Option<String>,
+    /// All signed transactions were sent before the end, though more were due.
+    pub ran_out: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Sample {
+    /// The moment from which its latency counts.
+    pub from: Duration,
+    pub fate: Fate,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Fate {
+    UnderWay,
+    Committed(Duration),
+    Refused,
+    /// The request failed, so it is unknown whether the node accepted the transaction.
+    Unanswered,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BlockSeen {
+    pub transactions: usize,
+    pub bytes: usize,
+}
+
+/// What to send, and how.
+pub struct Load {
+    pub presigned: Workload,
+    pub pace: Pace,
+    /// The measured time, after the warm-up.
+    pub duration: Duration,
+    pub tracker: Tracker,
+    /// The nodes of a throwaway cluster; empty for a running network.
+    pub processes: Vec<Process>,
+}
+
+struct LoadState {
+    began: Instant,
+    presigned: Workload,
+    tracker: Tracker,
+    measured: RefCell<Measurement>,
+    under_way: RefCell<usize>,
+    /// Notified when the fate of a transaction is known, because more may be due then.
+    settled: Notify,
+}
+
+/// Loads `nodes` during the warm-up and the measured time. `head` is the height of their chain.
+pub async fn run(nodes: Vec<NodeClient>, head: Height, load: Load) -> Result<Measurement, BenchError> {
+    let Load { presigned, pace, duration, tracker, processes } = load;
+    let events = Events::new(nodes.clone(), View::Ids, Some(head.next())).with_patience(PATIENCE);
+    let measured = Measurement { from: WARM_UP, to: WARM_UP + duration, ..Measurement::default() };
+    let shared = Rc::new(LoadState {
+        began: Instant::now(),
+        presigned,
+        tracker,
+        measured: RefCell::new(measured),
+        under_way: RefCell::new(0),
+        settled: Notify::new(),
+    });
+    let watching = actix_rt::spawn(watch(shared.clone(), events));
+    let usage = actix_rt::spawn(sample(shared.clone(), processes));
+    send_all(&shared, &nodes, pace).await;
+    // It fails only if the task panicked or was aborted, and neither happens here. Then there would be no samples.
+    let _ = usage.await;
+
+    let deadline = Instant::now() + DRAIN;
+    while *shared.under_way.borrow() > 0 && !watching.is_finished() {
+        if timeout(deadline.saturating_duration_since(Instant::now()), shared.settled.notified()).await.is_err() {
+            break;
+        }
+    }
+    if watching.is_finished() {
+        if let Ok(Err(error)) = watching.await {
+            return Err(error.into());
+        }
+    } else {
+        watching.abort();
+    }
+    Ok(shared.measured.take())
+}
+
+async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
+    let requests = Arc::new(Semaphore::new(MAX_REQUESTS));
+    let total = shared.presigned.transactions.len();
+    let end = shared.measured.borrow().to;
+    let mut nodes = nodes.iter().cycle();
+    let mut next = 0;
+    loop {
+        let now = shared.now();
+        if now >= end {
+            return;
+        }
+        if next >= total {
+            shared.measured.borrow_mut().ran_out = pace.wants_more(end, total);
+            sleep_until((shared.began + end).into()).await;
+            return;
+        }
+        let due = pace.due(now, next, *shared.under_way.borrow()).min(total - next);
+        if due == 0 {
+            let idle = pace.idle(now, next);
+            match pace {
+                Pace::Open { .. } => sleep_exactly(idle).await,
+                // It need not be exact, because the next transaction is due when one is settled.
+                Pace::Closed { .. } => {
+                    let _either = timeout(idle, shared.settled.notified()).await;
+                }
+            }
+            continue;
+        }
+        // Never fails: the semaphore is never closed.
+        let (Ok(permit), Some(node)) = (requests.clone().acquire_owned().await, nodes.next()) else { return };
+        let now = shared.now();
+        let sent =
+            (next..next + due).map(|number| Sample { from: pace.counts_from(number, now), fate: Fate::UnderWay });
+        shared.measured.borrow_mut().sent.extend(sent);
+        shared.tracker.submitted(due);
+        *shared.under_way.borrow_mut() += due;
+        let (shared, node) = (shared.clone(), node.clone());
+        actix_rt::spawn(async move {
+            shared.send(&node, next..next + due).await;
+            drop(permit);
+        });
+        next += due;
+    }
+}
+
+/// Sleeps as exactly as the system can. The timers of the runtime are up to 2 ms late, which would count as latency.
+async fn sleep_exactly(time: Duration) {
+    // It fails only if the thread panics, which it does not.
+    let _ = spawn_blocking(move || std::thread::sleep(time)).await;
+}
+
+impl LoadState {
+    fn now(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    async fn send(&self, node: &NodeClient, range: std::ops::Range<usize>) {
+        let sequence = self.presigned.transactions[range.clone()].iter().flat_map(|bytes| bytes.as_slice()).copied();
+        match node.submit(sequence.collect()).await {
+            Ok(submitted) => {
+                for (number, SubmittedEntry { status, problem }) in range.zip(submitted.transactions) {
+                    if status.is_none_or(|status| matches!(status, State::Rejected | State::Dumped)) {
+                        self.settle(number, Fate::Refused);
+                        self.complain(|| problem.map_or_else(|| "refused".into(), |problem| problem.to_string()));
+                    }
+                }
+            }
+            Err(error) => {
+                let refused = matches!(error, ClientError::Refused { .. });
+                let fate = if refused { Fate::Refused } else { Fate::Unanswered };
+                range.for_each(|number| self.settle(number, fate));
+                self.complain(|| error.to_string());
+            }
+        }
+    }
+
+    /// Notes the fate of a transaction. The first one counts, unless it was `Unanswered`.
+    fn settle(&self, number: usize, fate: Fate) {
+        let mut measured = self.measured.borrow_mut();
+        let Some(sent) = measured.sent.get_mut(number) else { return };
+        match sent.fate {
+            Fate::UnderWay => {
+                *self.under_way.borrow_mut() -= 1;
+                sent.fate = fate;
+                self.settled.notify_one();
+            }
+            Fate::Unanswered => sent.fate = fate,
+            Fate::Committed(_) | Fate::Refused => return,
+        }
+        match fate {
+            Fate::Committed(_) => self.tracker.committed(),
+            Fate::Refused => self.tracker.refused(),
+            Fate::UnderWay | Fate::Unanswered => {}
+        }
+    }
+
+    fn complain(&self, what: impl FnOnce() -> String) {
+        self.measured.borrow_mut().complaint.get_or_insert_with(what);
+    }
+
+    fn on_block(&self, block: &CommittedIds) {
+        let now = self.now();
+        let mut seen = BlockSeen { transactions: block.ids.len(), bytes: 0 };
+        for id in &block.ids {
+            if let Some(number) = self.presigned.places.get(id) {
+                seen.bytes += self.presigned.transactions[*number].as_slice().len();
+                self.settle(*number, Fate::Committed(now));
+            }
+        }
+        let mut measured = self.measured.borrow_mut();
+        if measured.from <= now && now < measured.to {
+            measured.blocks.push(seen);
+        }
+    }
+}
+
+async fn watch(shared: Rc<LoadState>, mut events: Events) -> Result<(), ClientError> {
+    loop {
+        shared.on_block(&events.next().await?.read()?);
+    }
+}
+
+/// Samples what all processes have used, at the start of the measured time, halfway, and at its end.
+async fn sample(shared: Rc<LoadState>, processes: Vec<Process>) {
+    let (from, to) = (shared.measured.borrow().from, shared.measured.borrow().to);
+    let all = || processes.iter().map(|process| Usage::of(process.id)).chain([Usage::own()]).collect::<Vec<_>>();
+    let ports: Vec<u16> = processes.iter().map(|process| process.health_port).collect();
+    let (mut samples, mut counted) = (Vec::new(), Vec::new());
+    for at in [from, (from + to) / 2, to] {
+        sleep_until((shared.began + at).into()).await;
+        samples.push(all());
+        counted.push(Counters::of_all(&ports).await);
+    }
+    let counted = counted[0].zip(counted[2]).map(|(before, after)| after.since(&before));
+    let used = |process| UsageSamples {
+        before: samples[0][process],
+        halfway: samples[1][process],
+        after: samples[2][process],
+    };
+    let mut measured = shared.measured.borrow_mut();
+    measured.nodes = (0..processes.len()).map(used).collect();
+    measured.client = used(processes.len());
+    measured.counted = counted.filter(|_| !processes.is_empty());
+}

@@ -1,0 +1,144 @@
+//! `minidlt bench`: measures how fast a cluster is, and how near this is to what the machine allows.
+//!
+//! Every node checks each signature once. So a cluster on one machine cannot commit more than
+//! `bound = cores / (nodes × verify time)` transactions a second, if each has one signature. The bench first measures
+//! the verify time, and then compares what was committed with that bound.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `verify` | the time that one signature check takes |
+//! | `cluster` | a throwaway cluster of real node processes, which never outlives the bench |
+//! | `workload`, `users` | transactions signed beforehand, so that signing is not measured |
+//! | `calls` | calls of a contract as the load |
+//! | `pace` | when each transaction is due |
+//! | `load` | sends what is due, and notes when it was committed |
+//! | `process`, `counters` | CPU time and memory of the nodes and of the bench itself; the nodes' own counters |
+//! | `progress` | the progress of the bench, reported if it is interrupted |
+//! | `report` | the result: flat keys with units |
+//!
+//! With a rate, transactions are scheduled beforehand, and latency counts from the scheduled moment. So the time that
+//! transactions wait for a stalled cluster is measured, too (no coordinated omission). Without a rate, a fixed number
+//! of transactions is kept under way, to find the highest throughput.
+
+mod calls;
+mod cluster;
+mod counters;
+mod error;
+mod load;
+mod pace;
+mod plan;
+mod process;
+mod progress;
+mod report;
+mod statistics;
+mod users;
+mod verify;
+mod workload;
+
+use std::thread;
+
+use futures_util::future::join_all;
+use minidlt_client::{ClientError, NodeClient, Notices, Session};
+use minidlt_config::user;
+
+pub use self::{calls::Contract, error::BenchError, plan::Plan, report::Report};
+use self::{
+    cluster::Cluster,
+    pace::Pace,
+    plan::WARM_UP,
+    progress::{Stage, Tracker},
+    workload::{Work, Workload},
+};
+use crate::interrupt::Interrupts;
+
+/// Transactions that are kept under way if no rate is given.
+const MAX_UNDER_WAY: usize = 4_000;
+/// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound allows.
+const RESERVE: f64 = 1.1;
+
+/// Runs the bench. Ctrl-C, SIGTERM and SIGHUP end it and the cluster.
+pub async fn run(plan: Plan, notices: &Notices) -> Result<Report, BenchError> {
+    let mut interrupts = Interrupts::listen().map_err(BenchError::Signals)?;
+    let (tracker, throwaway) = (Tracker::default(), plan.network.is_none());
+    tokio::select! {
+        // The signal comes first: Ctrl-C also ends the nodes, and the error must name the signal, not an ended node.
+        biased;
+        signal = interrupts.next() => {
+            Err(BenchError::Interrupted { signal, reached: tracker.reached(), throwaway })
+        }
+        report = measure(plan, tracker.clone(), notices) => report,
+    }
+}
+
+async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<Report, BenchError> {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    if let Some(network) = &plan.network {
+        let trader = user::load(&network.join("users/trader")).and_then(|trader| trader.signing_key());
+        plan.keys = trader.map_err(ClientError::from)?.0.public_key().kind();
+    }
+    let verify_time = verify::median_time(plan.keys);
+    notices.note(format_args!("one signature check takes {:.1} µs", verify_time.as_secs_f64() * 1e6));
+
+    let mut cluster = match &plan.network {
+        Some(_) => None,
+        None => Some(Cluster::start(plan.nodes, plan.consensus, plan.keys, notices.clone())?),
+    };
+    let directory = plan.network.clone().or_else(|| cluster.as_ref().map(|cluster| cluster.directory().to_owned()));
+    let users = directory.unwrap_or_default().join("users");
+    if let Some(cluster) = &mut cluster {
+        notices.note(format_args!("waiting for {} nodes to be ready", plan.nodes));
+        cluster.ready().await?;
+    }
+    let session = Session::open(&users.join("trader"), None, &[], notices.clone())?;
+    let (_, status) = session.first_alive().await?;
+    let nodes = session.nodes.len();
+    let running = answering(&session.nodes).await;
+    let running = &running[..running.len().saturating_sub(plan.down)];
+    let work = match plan.contract.clone() {
+        None => Work::Records(plan.records_per_transaction),
+        Some(contract) => {
+            notices.note(format_args!("preparing contract {}", contract.name));
+            Work::Calls(contract.deploy(&users, notices).await?)
+        }
+    };
+    let signatures = work.signatures();
+    let bound_per_s = cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
+
+    let pace = plan.rate_per_s.map_or(Pace::Closed { under_way: MAX_UNDER_WAY }, |per_s| Pace::Open { per_s });
+    let seconds = (WARM_UP + plan.duration).as_secs_f64();
+    let wanted = plan.rate_per_s.unwrap_or(bound_per_s * RESERVE) * seconds;
+    tracker.enter(Stage::Signing);
+    notices.note(format_args!("signing up to {wanted:.0} transactions beforehand"));
+    let presigned = Workload::sign(&users, wanted.ceil() as usize, work, cores).await?;
+
+    tracker.enter(Stage::Loading);
+    notices.note(format_args!("loading {} nodes for {seconds} s", running.len()));
+    // Nodes close idle connections, and the first ones were idle while transactions were signed.
+    let session = Session::open(&users.join("trader"), None, running, notices.clone())?;
+    if let Some(cluster) = &mut cluster {
+        cluster.keep_first(plan.nodes - plan.down);
+    }
+    let processes = cluster.as_ref().map(Cluster::processes).unwrap_or_default();
+    let load = load::Load { presigned, pace, duration: plan.duration, tracker, processes };
+    let measured = load::run(session.nodes, status.height, load).await?;
+    if let Some(cluster) = &mut cluster {
+        cluster.check_alive()?;
+    }
+    if let Some(complaint) = &measured.complaint {
+        notices.note(format_args!("not all were taken: {complaint}"));
+    }
+    if measured.ran_out {
+        let sent = measured.sent.len();
+        notices.note(format_args!("all {sent} signed transactions were sent before the end, so the result is too low"));
+    }
+    let consensus = status.consensus.mode;
+    let down = nodes - running.len();
+    let facts = report::Facts { consensus, nodes, down, cores, verify_time, bound_per_s, plan: &plan, signatures };
+    Ok(Report::new(&facts, &measured))
+}
+
+/// The addresses of the nodes that answer.
+async fn answering(nodes: &[NodeClient]) -> Vec<String> {
+    let answers = join_all(nodes.iter().map(NodeClient::status)).await;
+    nodes.iter().zip(answers).filter(|(_, answer)| answer.is_ok()).map(|(node, _)| node.url().to_string()).collect()
+}

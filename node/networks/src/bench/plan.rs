@@ -1,0 +1,28 @@
+//! What a bench measures.
+
+use std::{path::PathBuf, time::Duration};
+
+use minidlt_protocol::{crypto::KeyKind, vote::ConsensusMode};
+
+use super::calls::Contract;
+
+/// Load before the measured time, so that connections are open and caches are warm.
+pub const WARM_UP: Duration = Duration::from_secs(2);
+
+/// What to measure.
+#[derive(Debug, Clone)]
+pub struct Plan {
+    pub nodes: usize,
+    /// How many of them are killed before the load.
+    pub down: usize,
+    pub consensus: ConsensusMode,
+    pub keys: KeyKind,
+    pub duration: Duration,
+    /// Transactions a second; as many as possible if `None`.
+    pub rate_per_s: Option<f64>,
+    pub records_per_transaction: usize,
+    /// The directory of a running network, to load in place of a throwaway cluster.
+    pub network: Option<PathBuf>,
+    /// The contract to call, in place of submitting records.
+    pub contract: Option<Contract>,
+}

@@ -1,0 +1,220 @@
+//! The result of a bench, as flat keys with their units in their names.
+
+use std::{fmt, time::Duration};
+
+use serde_json::{Value, json};
+
+use super::{
+    counters::Counters,
+    load::{Fate, Measurement, UsageSamples},
+    plan::Plan,
+    statistics::{percentile, ratio},
+};
+
+/// What is known before the load.
+pub struct Facts<'a> {
+    pub consensus: String,
+    pub nodes: usize,
+    /// Those of them that do not run.
+    pub down: usize,
+    pub cores: usize,
+    pub verify_time: Duration,
+    pub bound_per_s: f64,
+    pub plan: &'a Plan,
+    /// Signatures of a transaction, on average.
+    pub signatures: f64,
+}
+
+/// Keys and values, in the order they are shown.
+pub struct Report(Vec<(String, Value)>);
+
+impl Report {
+    pub fn new(facts: &Facts<'_>, measured: &Measurement) -> Self {
+        let mut report = Self(Vec::new());
+        report.add("version", json!(env!("CARGO_PKG_VERSION")));
+        report.add("nodes", json!(facts.nodes));
+        report.add("down", json!(facts.down));
+        report.add("consensus", json!(facts.consensus));
+        report.add("cores", json!(facts.cores));
+        report.add("load", json!(if facts.plan.rate_per_s.is_some() { "open-loop" } else { "closed-loop" }));
+        report.add("duration_s", rounded((measured.to - measured.from).as_secs_f64()));
+        report.add("rate_per_s", facts.plan.rate_per_s.map_or(Value::Null, rounded));
+        let Plan { records_per_transaction: records, contract, .. } = facts.plan;
+        report.add("contract", json!(contract.as_ref().map(|contract| &contract.name)));
+        report.add("records_per_transaction", json!(if contract.is_some() { 0 } else { *records }));
+        report.add("keys", json!(facts.plan.keys.to_string()));
+        report.add("signatures_per_transaction", rounded(facts.signatures));
+        report.add("verify_us", rounded(facts.verify_time.as_secs_f64() * 1e6));
+        report.add("bound_per_s", rounded(facts.bound_per_s));
+        report.add_counts(facts, measured);
+        report.add_latency(measured);
+        report.add_blocks(measured);
+        report.add_commits(measured);
+        report.add_usage(measured);
+        report
+    }
+
+    fn add(&mut self, key: impl Into<String>, value: Value) {
+        self.0.push((key.into(), value));
+    }
+
+    /// Counts are of the transactions scheduled in the measured time; rates are of the commits seen in it.
+    fn add_counts(&mut self, facts: &Facts<'_>, measured: &Measurement) {
+        let within = |at: Duration| measured.from <= at && at < measured.to;
+        let scheduled = || measured.sent.iter().filter(|sent| within(sent.from));
+        let fated = |fate: fn(Fate) -> bool| scheduled().filter(|sent| fate(sent.fate)).count();
+        self.add("submitted", json!(scheduled().count()));
+        self.add("committed", json!(fated(|fate| matches!(fate, Fate::Committed(_)))));
+        self.add("refused", json!(fated(|fate| fate == Fate::Refused)));
+        self.add("unanswered", json!(fated(|fate| fate == Fate::Unanswered)));
+        self.add("pending_at_end", json!(fated(|fate| fate == Fate::UnderWay)));
+        let seen = measured.sent.iter().filter(|sent| matches!(sent.fate, Fate::Committed(at) if within(at))).count();
+        let committed_per_s = seen as f64 / (measured.to - measured.from).as_secs_f64();
+        self.add("committed_per_s", rounded(committed_per_s));
+        let records = if facts.plan.contract.is_some() { 0 } else { facts.plan.records_per_transaction };
+        self.add("records_per_s", rounded(committed_per_s * records as f64));
+        self.add("ratio", rounded(ratio(committed_per_s, facts.bound_per_s)));
+        self.add("ran_out_of_transactions", json!(measured.ran_out));
+    }
+
+    fn add_latency(&mut self, measured: &Measurement) {
+        let scheduled = measured.sent.iter().filter(|sent| measured.from <= sent.from && sent.from < measured.to);
+        let latency = scheduled.filter_map(|sent| match sent.fate {
+            Fate::Committed(at) => Some(at.saturating_sub(sent.from)),
+            _ => None,
+        });
+        let mut latencies: Vec<Duration> = latency.collect();
+        latencies.sort_unstable();
+        for (name, percent) in [("p50", 50.0), ("p90", 90.0), ("p99", 99.0), ("max", 100.0)] {
+            let value = percentile(&latencies, percent).map(|latency| rounded(latency.as_secs_f64() * 1e3));
+            self.add(format!("latency_{name}_ms"), value.unwrap_or_default());
+        }
+    }
+
+    fn add_blocks(&mut self, measured: &Measurement) {
+        let count = measured.blocks.len() as f64;
+        let transactions: usize = measured.blocks.iter().map(|block| block.transactions).sum();
+        let bytes: usize = measured.blocks.iter().map(|block| block.bytes).sum();
+        self.add("block_count", json!(measured.blocks.len()));
+        self.add("block_transactions_mean", rounded(ratio(transactions as f64, count)));
+        self.add("block_bytes_mean", rounded(ratio(bytes as f64, count)));
+    }
+
+    /// CPU time of a node's `Store` for each transaction. Only a throwaway cluster gives it.
+    fn add_commits(&mut self, measured: &Measurement) {
+        let Some(Counters { committed, failed, execute_s, state_s, write_s }) = measured.counted else { return };
+        self.add("failed", json!(failed / measured.nodes.len() as f64));
+        for (name, seconds) in [("execute", execute_s), ("state", state_s), ("write", write_s)] {
+            self.add(format!("{name}_cpu_us"), rounded(ratio(seconds * 1e6, committed)));
+        }
+    }
+
+    fn add_usage(&mut self, measured: &Measurement) {
+        for (number, UsageSamples { before, halfway, after }) in measured.nodes.iter().enumerate() {
+            self.add(format!("node{number}_cpu_seconds"), rounded(after.cpu_seconds - before.cpu_seconds));
+            self.add(format!("node{number}_peak_memory_mib"), rounded(after.peak_mib));
+            self.add(format!("node{number}_rss_mib_at_warmup"), rounded(before.rss_mib));
+            self.add(format!("node{number}_rss_mib_halfway"), rounded(halfway.rss_mib));
+            self.add(format!("node{number}_rss_mib_at_end"), rounded(after.rss_mib));
+        }
+        let UsageSamples { before, after, .. } = measured.client;
+        self.add("client_cpu_seconds", rounded(after.cpu_seconds - before.cpu_seconds));
+    }
+
+    /// A JSON object, one key a line.
+    pub fn to_json(&self) -> String {
+        let lines: Vec<String> = self.0.iter().map(|(key, value)| format!("  \"{key}\": {value}")).collect();
+        format!("{{\n{}\n}}\n", lines.join(",\n"))
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|(key, value)| writeln!(f, "{key:<28} {value}"))
+    }
+}
+
+/// Rounds to three decimal places: none of these numbers is more precise.
+fn rounded(value: f64) -> Value {
+    json!((value * 1e3).round() / 1e3)
+}
+
+#[cfg(test)]
+mod tests {
+    use minidlt_protocol::vote::ConsensusMode;
+
+    use super::*;
+    use crate::bench::{
+        load::{BlockSeen, Sample},
+        process::Usage,
+    };
+
+    #[test]
+    fn report_counts_only_the_measured_time() {
+        let at = Duration::from_millis;
+        let sent = |from, fate| Sample { from: at(from), fate };
+        let measured = Measurement {
+            from: at(1000),
+            to: at(3000),
+            sent: vec![
+                sent(900, Fate::Committed(at(1100))),
+                sent(1000, Fate::Committed(at(1010))),
+                sent(1500, Fate::Refused),
+                sent(2000, Fate::Committed(at(2030))),
+                sent(2990, Fate::Committed(at(3040))),
+                sent(2995, Fate::UnderWay),
+            ],
+            blocks: vec![BlockSeen { transactions: 3, bytes: 900 }, BlockSeen { transactions: 0, bytes: 0 }],
+            counted: Some(Counters { committed: 2.0, execute_s: 0.0001, ..Counters::default() }),
+            nodes: vec![UsageSamples {
+                before: Usage { cpu_seconds: 1.0, ..Usage::default() },
+                halfway: Usage { rss_mib: 7.0, ..Usage::default() },
+                after: Usage { cpu_seconds: 3.5, ..Usage::default() },
+            }],
+            ..Measurement::default()
+        };
+        let plan = Plan {
+            nodes: 1,
+            down: 0,
+            keys: Default::default(),
+            consensus: ConsensusMode::Bft,
+            duration: at(2000),
+            rate_per_s: None,
+            records_per_transaction: 10,
+            network: None,
+            contract: None,
+        };
+        let facts = Facts {
+            consensus: "bft".into(),
+            nodes: 1,
+            down: 0,
+            cores: 2,
+            verify_time: Duration::from_micros(40),
+            bound_per_s: 3.0,
+            plan: &plan,
+            signatures: 1.0,
+        };
+        let report: Value = serde_json::from_str(&Report::new(&facts, &measured).to_json()).unwrap();
+        for (key, expected) in [
+            ("submitted", json!(5)),
+            ("committed", json!(3)),
+            ("refused", json!(1)),
+            ("pending_at_end", json!(1)),
+            ("committed_per_s", json!(1.5)),
+            ("records_per_s", json!(15.0)),
+            ("ratio", json!(0.5)),
+            ("latency_p50_ms", json!(30.0)),
+            ("latency_max_ms", json!(50.0)),
+            ("block_count", json!(2)),
+            ("block_transactions_mean", json!(1.5)),
+            ("node0_cpu_seconds", json!(2.5)),
+            ("node0_rss_mib_halfway", json!(7.0)),
+            ("rate_per_s", Value::Null),
+            ("verify_us", json!(40.0)),
+            ("execute_cpu_us", json!(50.0)),
+            ("failed", json!(0.0)),
+        ] {
+            assert_eq!(report[key], expected, "{key}");
+        }
+    }
+}

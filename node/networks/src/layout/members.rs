@@ -1,0 +1,161 @@
+//! The directories of nodes and users.
+
+use std::{net::SocketAddr, path::Path};
+
+use minidlt_actors::vote_log;
+use minidlt_config::{
+    Administrators,
+    certificates::{Authority, Purpose},
+    generate_key_of,
+    network::{Network, NetworkNode, NetworkUser},
+    user::{USER_FILE, UserFile},
+};
+use minidlt_protocol::{
+    crypto::PublicKey,
+    genesis::GenesisError,
+    types::{Identity, Name},
+};
+use serde::Serialize;
+
+use super::{
+    directory::StagingDirectory,
+    error::LayoutError,
+    files::{P12_PASSWORD, ca_of},
+};
+
+/// Writes the directories of the members whose organisation has its CA here.
+pub struct Members<'a> {
+    pub network: &'a Network,
+    pub authorities: &'a [Authority],
+    /// Whether the organisation joins a network, whose genesis then does not have its CA.
+    pub joins: bool,
+    pub staging: &'a StagingDirectory,
+}
+
+/// The settings that `init` writes to a node's file. All others have their defaults.
+#[derive(Serialize)]
+struct NodeConfig {
+    identity: Identity,
+    genesis: &'static str,
+    key: &'static str,
+    data_dir: &'static str,
+    api_listen: String,
+    peers_listen: String,
+    health_listen: String,
+    tls: TlsConfig,
+    log_level: &'static str,
+}
+
+#[derive(Serialize)]
+struct TlsConfig {
+    certificate: &'static str,
+    key: &'static str,
+}
+
+impl NodeConfig {
+    fn new(node: &NetworkNode) -> Self {
+        let at = |port| SocketAddr::new(node.listens_at(), port).to_string();
+        Self {
+            identity: Identity::new(node.name.clone(), node.organisation.clone()),
+            genesis: "../genesis.yaml",
+            key: "node.key",
+            data_dir: "data",
+            api_listen: at(node.port),
+            peers_listen: at(node.peers_port()),
+            health_listen: format!("127.0.0.1:{}", node.health_port()),
+            tls: TlsConfig { certificate: "tls.crt", key: "tls.key" },
+            log_level: "info",
+        }
+    }
+}
+
+/// The end of the file of a node that runs among those of other organisations.
+const OWN_ADMINISTRATORS: &str = "\
+# Only administrators of this node's organisation may stop it, copy its ledger, and so on. Without this line, those of all
+# organisations may.
+administrators: own
+";
+
+/// A user's file, as text.
+pub fn user_file(file: &UserFile) -> Result<Vec<u8>, yaml_serde::Error> {
+    let head = "# Paths are relative to this file. The password of tls.p12 is: minidlt\n";
+    Ok([head, &yaml_serde::to_string(file)?].concat().into_bytes())
+}
+
+impl Members<'_> {
+    /// Returns the nodes' public keys, in the network's order.
+    pub fn write_nodes(&self) -> Result<Vec<PublicKey>, LayoutError> {
+        let own = self.network.nodes.iter().filter(|node| self.authority(&node.organisation).is_some());
+        own.map(|node| self.write_node(node)).collect()
+    }
+
+    /// Returns the users' public keys, in the network's order.
+    pub fn write_users(&self) -> Result<Vec<PublicKey>, LayoutError> {
+        let own = self.network.users.iter().filter(|user| self.authority(&user.organisation).is_some());
+        own.map(|user| self.write_user(user)).collect()
+    }
+
+    fn write_node(&self, node: &NetworkNode) -> Result<PublicKey, LayoutError> {
+        let at = node.name.as_str();
+        let config = NodeConfig::new(node);
+        self.staging.private_directory(at)?;
+        self.staging.private_directory(&format!("{at}/{}", config.data_dir))?;
+        // Without a vote log, a node does not vote, because it cannot know whether it did so before.
+        for (file, nothing_signed) in vote_log::of_a_new_node()? {
+            self.staging.private(&format!("{at}/{}/{file}", config.data_dir), &nothing_signed)?;
+        }
+        let head = "# Paths are relative to this file. All keys, defaults and bounds: config/README.md.\n";
+        let end = if self.network.administrators == Administrators::Own { OWN_ADMINISTRATORS } else { "" };
+        let text = [head, &yaml_serde::to_string(&config)?, end].concat();
+        self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;
+        let purpose = Purpose::Node { host: &node.host };
+        self.write_member(at, config.key, &config.identity, &purpose)
+    }
+
+    fn write_user(&self, user: &NetworkUser) -> Result<PublicKey, LayoutError> {
+        let at = format!("users/{}", user.name);
+        let identity = Identity::new(user.name.clone(), user.organisation.clone());
+        let ca = self.joins.then(|| Path::new("../..").join(ca_of(&user.organisation)));
+        let file = UserFile { ca, ..UserFile::new(identity.clone(), self.urls(user)) };
+        self.staging.private_directory(&at)?;
+        self.staging.public(&format!("{at}/{USER_FILE}"), &user_file(&file)?)?;
+        self.write_member(&at, "user.key", &identity, &Purpose::User)
+    }
+
+    /// A user without gateways can still read, through any node.
+    fn urls(&self, user: &NetworkUser) -> Vec<String> {
+        let nodes = &self.network.nodes;
+        let url = |node: &NetworkNode| format!("https://{}", node.at(node.port));
+        let own: Vec<String> = user.gateways.iter().filter_map(|at| nodes.get(*at)).map(url).collect();
+        if own.is_empty() { nodes.iter().map(url).collect() } else { own }
+    }
+
+    fn write_member(
+        &self,
+        at: &str,
+        key_file: &str,
+        identity: &Identity,
+        purpose: &Purpose<'_>,
+    ) -> Result<PublicKey, LayoutError> {
+        let key = generate_key_of(self.network.keys)?;
+        self.staging.private(&format!("{at}/{key_file}"), &key.pem)?;
+        let missing = || GenesisError::Missing {
+            list: "network",
+            name: identity.to_string(),
+            what: "organisation",
+            missing: identity.organisation.to_string(),
+        };
+        let issued = self.authority(&identity.organisation).ok_or_else(missing)?.issue(identity, purpose)?;
+        self.staging.public(&format!("{at}/tls.crt"), &issued.certificate_pem()?)?;
+        self.staging.private(&format!("{at}/tls.key"), &issued.key_pem()?)?;
+        if let Purpose::User = purpose {
+            let bundle = issued.pkcs12(&identity.to_string(), P12_PASSWORD)?;
+            self.staging.private(&format!("{at}/tls.p12"), &bundle)?;
+        }
+        Ok(key.public_key)
+    }
+
+    fn authority(&self, organisation: &Name) -> Option<&Authority> {
+        self.authorities.iter().find(|authority| authority.organisation() == organisation)
+    }
+}

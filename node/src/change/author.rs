@@ -1,0 +1,232 @@
+//! Signs a change. Then it is submitted, proposed, or written to a file for others to endorse.
+
+use std::{
+    io::Write as _,
+    path::{Path, PathBuf},
+    slice,
+    time::Duration,
+};
+
+use minidlt_client::{
+    ClientError, NodeClient, Session,
+    answers::Explained,
+    api::entries::{find, revision},
+    block_on,
+    changes::{Summary, advice, check_beside, check_ca, write_new_draft},
+    signer::{Signer, UNSIGNED},
+    time::now,
+};
+use minidlt_config::user::UserSettings;
+use minidlt_protocol::{
+    contract::{ContractChange, Invoke},
+    draft::Draft,
+    governance::{Change, ChangeNode, RemoveOrganisation},
+    limits::MAX_LIFETIME_MILLIS,
+    private::CustodyChange,
+    registry::EntryKey,
+    transaction::Operation,
+    types::Identity,
+};
+
+use super::commit::{propose, submit, warn_if_hopeless};
+use crate::{
+    failure::Failure,
+    flags::{connect::ConnectNode, values::lifetime},
+    output::to_device,
+    say,
+};
+
+/// How long a change may wait for its commit, if the user gives no time.
+const LIFETIME: Duration = Duration::from_secs(3_600);
+/// The same for a change that others endorse first: the longest possible time, because people need time.
+const LIFETIME_OF_PEOPLE: Duration = Duration::from_millis(MAX_LIFETIME_MILLIS);
+
+/// Who makes a change, and what to do with it once it is signed. `C` are the flags that name the user and the nodes.
+#[derive(Debug, clap::Args)]
+pub struct Author<C: clap::Args = ConnectNode> {
+    #[command(flatten)]
+    pub connect: C,
+    #[command(flatten)]
+    how: Delivery,
+}
+
+impl<C: clap::Args + Into<ConnectNode>> Author<C> {
+    /// Whether others endorse the transaction before it is submitted.
+    pub fn asks_others(&self) -> bool {
+        self.how.asks_others()
+    }
+
+    /// Makes a transaction. `act` builds what it does from what the asked node knows.
+    pub fn make<A: Act>(self, act: impl AsyncFnOnce(&NodeClient) -> Result<A, ClientError>) -> Result<(), Failure> {
+        self.make_if_needed(async |node| act(node).await.map(Some))
+    }
+
+    /// The same, where `act` may find that nothing is left to do.
+    pub fn make_if_needed<A: Act>(
+        self,
+        act: impl AsyncFnOnce(&NodeClient) -> Result<Option<A>, ClientError>,
+    ) -> Result<(), Failure> {
+        let (connect, how): (ConnectNode, Delivery) = (self.connect.into(), self.how);
+        block_on(async {
+            let session = connect.session()?;
+            let (node, _) = session.first_to_sign_for().await?;
+            let Some(act) = act(&node).await? else { return Ok(()) };
+            how.carry_out(session, &node, act.operation()).await
+        })
+    }
+
+    /// Changes an existing entry. The change names the entry's revision.
+    pub fn change<A: Act>(self, key: EntryKey, change: impl FnOnce(u64) -> A) -> Result<(), Failure> {
+        self.make(async |node| Ok(change(revision(node, &key).await?)))
+    }
+
+    /// Writes a change to a file without asking a node, for a user whom no node trusts any more.
+    pub fn change_unasked(self, change: Change) -> Result<(), Failure> {
+        let (connect, how): (ConnectNode, Delivery) = (self.connect.into(), self.how);
+        let user = connect.session()?.user;
+        let operation = change.operation();
+        check_beside(&operation, &[]).map_err(Failure::usage)?;
+        let draft = how.sign(&user, operation)?;
+        how.out.as_ref().map_or(Ok(()), |path| block_on(write(&draft, path, &[])))
+    }
+}
+
+/// What to do with a change once it is signed.
+#[derive(Debug, clap::Args)]
+struct Delivery {
+    /// Write the transaction to FILE, to be endorsed and sent, and submit nothing
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Let the transaction wait at the nodes until all who must sign it have signed: see minidlt proposals
+    #[arg(long, conflicts_with = "out")]
+    propose: bool,
+    /// Let the transaction expire if it is not committed within this time, such as 30m, at most 24h [default: 1h, or
+    /// 24h with --out or --propose]
+    #[arg(long, value_name = "TIME", value_parser = lifetime)]
+    lifetime: Option<Duration>,
+}
+
+impl Delivery {
+    fn asks_others(&self) -> bool {
+        self.propose || self.out.is_some()
+    }
+
+    async fn carry_out(self, session: Session, node: &NodeClient, operation: Operation) -> Result<(), Failure> {
+        check_ca(&operation, node).await?;
+        // Who approves a contract has seen what is proposed: its id is given.
+        if let Some(advice) = advice(&operation).filter(|_| matches!(operation, Operation::Change(_))) {
+            say::note(advice);
+        }
+        warn_if_cut_off(&operation, node).await;
+        let draft = self.sign(&session.user, operation)?;
+        match &self.out {
+            Some(path) => {
+                // The file is written all the same, also if the node does not say.
+                match node.explain(&draft.to_json()).await {
+                    Ok(Explained { refusal: Some(refusal), .. }) => warn_if_hopeless(&refusal),
+                    // Such as a schema that no node takes. A token signs later.
+                    Err(error @ ClientError::Refused { .. })
+                        if !error.is_transient() && draft.signed.signature != UNSIGNED =>
+                    {
+                        say::warn(error);
+                    }
+                    _ => {}
+                }
+                write(&draft, path, slice::from_ref(node)).await
+            }
+            None if self.propose => propose(&session.nodes, node, &draft).await,
+            None => submit(&session.nodes, &draft).await,
+        }
+    }
+
+    fn sign(&self, user: &UserSettings, operation: Operation) -> Result<Draft, Failure> {
+        let (network, now) = (user.network, now());
+        let lifetime = self.lifetime.unwrap_or(if self.asks_others() { LIFETIME_OF_PEOPLE } else { LIFETIME });
+        let millis = u64::try_from(lifetime.as_millis()).unwrap_or(MAX_LIFETIME_MILLIS);
+        let signer =
+            if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) };
+        let prepared = signer?.sign_operation(operation, now);
+        prepared.and_then(|prepared| Draft::of(prepared.bytes, &network)).map_err(Failure::usage)
+    }
+}
+
+/// Warns if the asked node will not learn of the block that suspends it. A node that votes decides that block itself.
+pub async fn warn_if_cut_off(operation: &Operation, node: &NodeClient) {
+    let Some(asked) = node.identity().filter(|asked| suspends(operation, asked)) else { return };
+    let entry = find(node, &EntryKey::Node(asked)).await.ok().flatten().unwrap_or_default();
+    if entry["roles"].as_array().is_some_and(|roles| roles.iter().all(|role| role != "orderer")) {
+        say::warn(
+            "this command asks the very node that the change cuts off, which does not learn of it: end it when it waits, and \
+             look through another node what became of it",
+        );
+    }
+}
+
+/// Whether a change suspends or revokes this node, or removes its organisation.
+fn suspends(operation: &Operation, asked: &Identity) -> bool {
+    let Operation::Change(change) = operation else { return false };
+    match &**change {
+        Change::ChangeNode(ChangeNode { node, standing, .. }) => {
+            node == asked && standing.is_some_and(|standing| !standing.is_active())
+        }
+        Change::RemoveOrganisation(RemoveOrganisation { organisation, .. }) => *organisation == asked.organisation,
+        _ => false,
+    }
+}
+
+/// What a transaction does to an entry of the ledger or with it.
+pub trait Act {
+    fn operation(self) -> Operation;
+}
+
+impl Act for Change {
+    fn operation(self) -> Operation {
+        Operation::Change(self.into())
+    }
+}
+
+impl Act for ContractChange {
+    fn operation(self) -> Operation {
+        Operation::Contract(self.into())
+    }
+}
+
+impl Act for Invoke {
+    fn operation(self) -> Operation {
+        Operation::Invoke(self.into())
+    }
+}
+
+impl Act for CustodyChange {
+    fn operation(self) -> Operation {
+        Operation::Custody(self.into())
+    }
+}
+
+/// What is to be done with a transaction's file.
+pub fn next_step(draft: &Draft) -> String {
+    match draft.signed.signature {
+        UNSIGNED => format!("signed by the token of {}: minidlt endorse --help", draft.body.author),
+        _ => "endorsed".into(),
+    }
+}
+
+async fn write(draft: &Draft, path: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
+    write_new_draft(draft, path, nodes, to_device).await?;
+    let done = Summary::from(&draft.body.operation);
+    writeln!(say::out(), "{}: to be {}; have {} {}", done.whom, done.what, path.display(), next_step(draft))?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removal_of_an_organisation_cuts_off_its_nodes() {
+        let remove = RemoveOrganisation { organisation: "Org05".parse().unwrap(), revision: 1 };
+        let remove = Operation::Change(Change::RemoveOrganisation(remove).into());
+        let [own, other] = ["node4@Org05", "node0@Org01"].map(|node| suspends(&remove, &node.parse().unwrap()));
+        assert!(own && !other);
+    }
+}

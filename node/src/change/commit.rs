@@ -1,0 +1,199 @@
+//! Submits or proposes a signed transaction, follows it until it is decided, and prints what came of it.
+
+use std::{
+    io::Write as _,
+    time::{Duration, Instant},
+};
+
+use minidlt_client::{
+    NodeClient,
+    answers::{ExplainedRefusal, TransactionOutcome},
+    api::{entries::find, proposals::Proposals},
+    changes::{Summary, decide},
+};
+use minidlt_networks::interrupt::{Interrupts, Signal};
+use minidlt_protocol::{
+    contract::{ContractChange, Returned},
+    draft::Draft,
+    registry::EntryKey,
+    state::ExecutionResult,
+    transaction::Operation,
+    types::{Hash, Height},
+};
+use thiserror::Error;
+
+use crate::{
+    failure::Failure,
+    say::{self, one_line},
+};
+
+/// The kinds of a refusal because of missing endorsements.
+const LACKS_ENDORSEMENTS: [&str; 2] = ["policy-not-met", "private-not-held"];
+
+/// How long a command waits until a proposal with all signatures is committed.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Why a submitted change has no effect.
+#[derive(Debug, Error)]
+enum NotDone {
+    #[error("{whom} is not {what}: block {height} has it as failed: {reason}")]
+    Failed { whom: String, what: &'static str, height: Height, reason: String },
+    #[error("{whom} is not {what}: {reason}")]
+    Undone { whom: String, what: &'static str, reason: String },
+    #[error("interrupted by {signal}: transaction {id} is undecided, it may yet be committed")]
+    Interrupted { signal: Signal, id: Hash },
+}
+
+/// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
+/// the reason may be gone by the time it is sent.
+pub fn warn_if_hopeless(ExplainedRefusal { kind, detail }: &ExplainedRefusal) {
+    if !LACKS_ENDORSEMENTS.contains(&kind.as_str()) {
+        say::warn(format_args!("it would be refused now: {detail}"));
+    }
+}
+
+/// Submits a transaction, and waits until it is decided.
+pub async fn submit(nodes: &[NodeClient], draft: &Draft) -> Result<(), Failure> {
+    let mut interrupts = Interrupts::listen()?;
+    let bytes = draft.to_bytes();
+    let fate = tokio::select! {
+        fate = decide(nodes, &draft.id, &bytes) => fate?,
+        signal = interrupts.next() => {
+            return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
+        }
+    };
+    let line = described(Summary::from(&draft.body.operation), fate).map_err(Failure::failed)?;
+    let standing = match &draft.body.operation {
+        Operation::Contract(change) => standing(nodes, change, &draft.id).await,
+        _ => String::new(),
+    };
+    let line = format!("{line}{standing}");
+    // It is done. Who sees this fail must know that before repeating it.
+    writeln!(say::out(), "{line}").inspect_err(|_| say::note(&line))?;
+    Ok(())
+}
+
+/// Says whether a contract is in force after this transaction deployed or updated it, and if not, what to do. Empty if
+/// no node answers.
+async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> String {
+    let (name, before) = match change {
+        ContractChange::Deploy(deploy) => (&deploy.name, None),
+        ContractChange::Update(update) => (&update.name, Some(update.revision)),
+        _ => return String::new(),
+    };
+    for node in nodes {
+        let Ok(Some(entry)) = find(node, &EntryKey::Contract(name.clone())).await else { continue };
+        if entry["proposal"] == id.to_string() {
+            return format!(
+                ", proposed and not in force yet; to approve it: minidlt contract approve {name} {id}; where several have \
+                 to sign, add --propose"
+            );
+        }
+        // A node that does not have the block yet shows the contract as it was.
+        if entry["standing"] != "proposed" && entry["revision"].as_u64() > before {
+            return ", in force".into();
+        }
+    }
+    String::new()
+}
+
+/// Prints what became of a transaction.
+pub fn print_fate(operation: &Operation, fate: TransactionOutcome) -> Result<(), Failure> {
+    let line = described(Summary::from(operation), fate).map_err(Failure::failed)?;
+    writeln!(say::out(), "{line}")?;
+    Ok(())
+}
+
+fn described(done: Summary, fate: TransactionOutcome) -> Result<String, NotDone> {
+    let Summary { whom, what } = done;
+    let undecided = || "the node does not say why".to_owned();
+    match (fate.height, fate.result) {
+        (Some(height), Some(ExecutionResult::Ok)) => Ok(format!("{whom} {what} in block {height}")),
+        (Some(height), Some(ExecutionResult::Returned(Returned { result, .. }))) if result.is_empty() => {
+            Ok(format!("{whom} {what} in block {height}"))
+        }
+        (Some(height), Some(ExecutionResult::Returned(Returned { result, .. }))) => {
+            Ok(format!("{whom} {what} in block {height}: {}", one_line(&result)))
+        }
+        (Some(height), Some(ExecutionResult::Failed { reason })) => Err(NotDone::Failed { whom, what, height, reason }),
+        _ => Err(NotDone::Undone { whom, what, reason: fate.detail.or(fate.reason).unwrap_or_else(undecided) }),
+    }
+}
+
+/// Why a proposal that everybody has signed is not committed.
+#[derive(Debug, Error)]
+pub enum NotCommitted {
+    #[error("all have signed, but it would be refused now: {0}")]
+    Refused(String),
+    #[error("all have signed, but the author's nodes have not submitted it yet; they will when they are back")]
+    NotSubmitted,
+}
+
+/// Proposes a transaction. If no person has to sign it, it is submitted.
+pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
+    let transaction = draft.to_json();
+    let Some(refusal) = node.explain(&transaction).await?.refusal else { return submit(nodes, draft).await };
+    warn_if_hopeless(&refusal);
+    let proposal = node.propose(&transaction).await?;
+    if proposal.complete {
+        // The others had signed what waits there.
+        return follow(node, draft).await;
+    }
+    let (done, id) = (Summary::from(&draft.body.operation), draft.id);
+    writeln!(
+        say::out(),
+        "{}: proposed to be {}; waits for {}; to sign it: minidlt proposals sign {id}",
+        done.whom,
+        done.what,
+        proposal.missing()
+    )?;
+    Ok(())
+}
+
+/// Waits until a proposal that has all signatures is committed, and prints what came of it.
+pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
+    let (mut known, since) = (None, Instant::now());
+    loop {
+        let Proposals { changes, proposals } = node.proposals(known).await?;
+        if !proposals.iter().any(|one| one.id == draft.id) {
+            return print_fate(&draft.body.operation, node.fate(&draft.id).await?);
+        }
+        if since.elapsed() > PATIENCE {
+            let refusal = node.explain(&draft.to_json()).await?.refusal;
+            let reason = refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail));
+            return Err(Failure::failed(reason));
+        }
+        known = Some(changes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn described(fate: serde_json::Value) -> Result<String, String> {
+        let done = Summary { whom: "user x@Org01".into(), what: "enrolled" };
+        let fate: TransactionOutcome = serde_json::from_value(fate).unwrap();
+        super::described(done, fate).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn change_succeeds_only_if_it_took_effect() {
+        let id = "0".repeat(64);
+        let committed = |result| json!({"id": id, "status": "committed", "height": 7, "position": 0, "result": result});
+        assert_eq!(described(committed(json!({"status": "ok"}))).unwrap(), "user x@Org01 enrolled in block 7");
+        assert_eq!(
+            described(committed(json!({"status": "failed", "reason": "it is stale"}))).unwrap_err(),
+            "user x@Org01 is not enrolled: block 7 has it as failed: it is stale"
+        );
+        let returned = |result| committed(json!({"status": "returned", "result": result, "events": [], "fuel": 9}));
+        assert_eq!(described(returned("[1,\n2]")).unwrap(), "user x@Org01 enrolled in block 7: [1,\\n2]");
+        assert_eq!(described(returned("")).unwrap(), "user x@Org01 enrolled in block 7");
+        let dumped = json!({"id": id, "status": "dumped", "reason": "not-seen", "detail": "no block held it"});
+        assert_eq!(described(dumped).unwrap_err(), "user x@Org01 is not enrolled: no block held it");
+        let rejected = json!({"id": id, "status": "rejected", "kind": "stale-revision", "reason": "it is stale"});
+        assert_eq!(described(rejected).unwrap_err(), "user x@Org01 is not enrolled: it is stale");
+    }
+}

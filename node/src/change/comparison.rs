@@ -1,0 +1,263 @@
+//! Compares what an operation sets with what is on the ledger, for those who are to sign it.
+
+use std::{
+    collections::BTreeSet,
+    io::{self, Write as _},
+};
+
+use minidlt_client::{
+    ClientError, NodeClient,
+    api::{entries::find, record_types::record_type},
+    counted,
+};
+use minidlt_protocol::{
+    contract::ContractChange,
+    governance::Change,
+    registry::{Agreement, EntryKey},
+    transaction::{Operation, readable},
+    types::Name,
+};
+use openssl::{hash::MessageDigest, x509::X509};
+use serde_json::{Value, json};
+
+use crate::say::{self, one_line};
+
+/// What an operation can set of an entry.
+const PARTS: [&str; 12] = [
+    "standing",
+    "policy",
+    "invokers",
+    "schema",
+    "version",
+    "module",
+    "roles",
+    "gateways",
+    "address",
+    "public_key",
+    "ca",
+    "former_ca",
+];
+/// Most lines about one schema.
+const MAX_SCHEMA_LINES: usize = 100;
+
+/// Prints what an operation changes of an entry that is there. Of other operations, it prints nothing.
+pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
+    match compare(node, operation).await {
+        Ok(lines) => {
+            let mut out = say::out();
+            lines.iter().try_for_each(|line| writeln!(out, "{line}"))
+        }
+        Err(error) => {
+            say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
+            Ok(())
+        }
+    }
+}
+
+async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>, ClientError> {
+    let Some(key) = changed(operation) else { return Ok(Vec::new()) };
+    let now = match &key {
+        EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| value),
+        _ => find(node, &key).await?,
+    };
+    let Some(now) = now else { return Ok(vec![format!("{key} is new")]) };
+    if let Operation::Change(change) = operation
+        && let Change::RemoveOrganisation(remove) = &**change
+    {
+        let members = members(node, &remove.organisation).await?;
+        return Ok(vec![format!("{key}:"), format!("  members: now {members}; afterwards all are revoked, for ever")]);
+    }
+    let mut lines = differences(&now, &set_by(operation, &now));
+    lines.insert(0, if lines.is_empty() { format!("{key} stays as it is") } else { format!("{key}:") });
+    Ok(lines)
+}
+
+/// The entry that an operation changes and that may be there before.
+fn changed(operation: &Operation) -> Option<EntryKey> {
+    match operation {
+        Operation::Change(change) => match &**change {
+            Change::ChangeUser(change) => Some(EntryKey::User(change.user.clone())),
+            Change::ChangeNode(change) => Some(EntryKey::Node(change.node.clone())),
+            Change::ChangeOrganisation(change) => Some(EntryKey::Organisation(change.organisation.clone())),
+            Change::RemoveOrganisation(remove) => Some(EntryKey::Organisation(remove.organisation.clone())),
+            // Such a policy is only the form of an agreement on rules.
+            Change::SetPolicy(set) if Agreement::of_policy(&set.name).is_some() => None,
+            Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
+            Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
+            Change::EnrolUser(_) | Change::EnrolNode(_) | Change::AddOrganisation(_) => None,
+        },
+        Operation::Contract(change) => match &**change {
+            ContractChange::Update(_) | ContractChange::Approve(_) => Some(EntryKey::Contract(change.name().clone())),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// The parts of an entry that an operation sets.
+fn set_by(operation: &Operation, now: &Value) -> Value {
+    let mut told = readable(operation).unwrap_or_default();
+    let set = told.as_object_mut().and_then(|of| of.values_mut().next()?.as_object_mut()?.values_mut().next());
+    let mut set = set.map(Value::take).unwrap_or_default();
+    match operation {
+        Operation::Change(change) if matches!(**change, Change::SetRecordType(_)) => {
+            // It replaces the whole type: what it leaves out is gone.
+            for (part, left_out) in [("policy", Value::Null), ("standing", json!("active"))] {
+                if set[part].is_null() {
+                    set[part] = left_out;
+                }
+            }
+            set
+        }
+        // The CA before takes the place of the former one. Without a new CA, there is no former one any more.
+        Operation::Change(change) if matches!(**change, Change::ChangeOrganisation(_)) => {
+            let is_new = set.get("ca").is_some_and(|ca| !ca.is_null() && *ca != now["ca"]);
+            set["former_ca"] = if is_new { now["ca"].clone() } else { Value::Null };
+            set
+        }
+        Operation::Contract(change) => match &**change {
+            // The entry of a new contract is what is proposed.
+            ContractChange::Approve(pending) if now["proposal"] == pending.proposal.to_string() => {
+                now.get("proposed").cloned().unwrap_or_default()
+            }
+            _ => set,
+        },
+        _ => set,
+    }
+}
+
+/// A line for each part of `then` that differs, and for each place in a schema.
+fn differences(now: &Value, then: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    for part in PARTS.into_iter().filter(|part| then.get(part).is_some()) {
+        let (now, then) = (&now[part], &then[part]);
+        if part == "schema" {
+            let mut places = Vec::new();
+            compare_places("", Some(now), Some(then), &mut places);
+            let more = places.len().saturating_sub(MAX_SCHEMA_LINES);
+            lines.extend(places.into_iter().take(MAX_SCHEMA_LINES));
+            lines.extend((more > 0).then(|| format!("  schema: {more} more changes")));
+            continue;
+        }
+        let (now, then) = (words(part, now), words(part, then));
+        if now != then {
+            lines.push(format!("  {part}: now {now}; afterwards {then}"));
+        }
+    }
+    lines
+}
+
+/// Walks down two schemas as far as both have the same objects.
+fn compare_places(at: &str, now: Option<&Value>, then: Option<&Value>, found: &mut Vec<String>) {
+    match (now, then) {
+        _ if now == then => {}
+        (Some(Value::Object(old)), Some(Value::Object(new))) => {
+            for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+                compare_places(&format!("{at}/{name}"), old.get(name), new.get(name), found);
+            }
+        }
+        _ => {
+            let text = |value: Option<&Value>| value.map_or("nothing".into(), |value| one_line(&value.to_string()));
+            found.push(format!("  schema at {}: now {}; afterwards {}", one_line(at), text(now), text(then)));
+        }
+    }
+}
+
+fn words(part: &str, value: &Value) -> String {
+    match (part, value) {
+        ("standing", Value::Null) => "active".into(),
+        ("policy", Value::Null) => "none, so only its author signs a record".into(),
+        ("invokers", Value::Null) => "none, so who calls it needs the role contractinvoker".into(),
+        ("ca" | "former_ca", Value::String(pem)) => fingerprint(pem),
+        ("module", module) => format!("SHA-256 {}", module["hash"].as_str().unwrap_or_default()),
+        (_, Value::Null) => "none".into(),
+        (_, Value::String(text)) => one_line(text),
+        (_, value) => one_line(&value.to_string()),
+    }
+}
+
+/// As `openssl x509 -fingerprint -sha256` prints it.
+fn fingerprint(pem: &str) -> String {
+    let digest = X509::from_pem(pem.as_bytes()).and_then(|certificate| certificate.digest(MessageDigest::sha256()));
+    let bytes = digest.map(|digest| digest.iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":"));
+    bytes.map_or("no certificate".into(), |bytes| format!("SHA-256 {bytes}"))
+}
+
+/// How many members an organisation loses with its removal.
+async fn members(node: &NodeClient, organisation: &Name) -> Result<String, ClientError> {
+    let mut counts = Vec::new();
+    for (list, what) in [("users", "user"), ("nodes", "node")] {
+        let all = node.entries(list).await?.into_iter();
+        let own = all.filter(|one| one["organisation"] == organisation.as_str() && one["standing"] != "revoked");
+        counts.push(counted(own.count() as u64, what));
+    }
+    Ok(counts.join(" and "))
+}
+
+#[cfg(test)]
+mod tests {
+    use minidlt_protocol::{
+        governance::{ChangeOrganisation, SetRecordType},
+        transaction::Content,
+    };
+
+    use super::*;
+
+    #[test]
+    fn policy_that_a_new_schema_removes_is_named() {
+        let policy = json!({"organisation": "Custodian", "role": "submitter"});
+        let schema = |least: u64| json!({"type": "object", "properties": {"amount": {"minimum": least}}});
+        let now = json!({"schema": schema(0), "policy": policy, "revision": 3, "standing": "suspended"});
+        let set = |schema: Value, policy: &Value| {
+            let policy = serde_json::from_value(policy.clone()).unwrap();
+            let schema = Content::from_json(&schema);
+            let name = "settlement".parse().unwrap();
+            let set = Change::SetRecordType(SetRecordType { name, revision: Some(3), schema, policy, standing: None });
+            let operation = Operation::Change(set.into());
+            differences(&now, &set_by(&operation, &now))
+        };
+        let resumed = "  standing: now suspended; afterwards active";
+        let expected = [
+            resumed,
+            "  policy: now {\"organisation\":\"Custodian\",\"role\":\"submitter\"}; afterwards none, so only its author \
+             signs a record",
+            "  schema at /properties/amount/minimum: now 0; afterwards 5",
+        ];
+        assert_eq!(set(schema(5), &Value::Null), expected);
+        assert_eq!(set(schema(0), &policy), [resumed]);
+        assert_eq!(
+            set(json!({"type": "object"}), &policy)[1..],
+            ["  schema at /properties: now {\"amount\":{\"minimum\":0}}; afterwards nothing"]
+        );
+    }
+
+    #[test]
+    fn former_ca_that_a_change_drops_is_named() {
+        let now = json!({"ca": "B", "former_ca": "A", "revision": 1});
+        let change = |ca: Option<&str>| {
+            let ca = ca.map(str::to_owned);
+            let change = ChangeOrganisation { organisation: "Org01".parse().unwrap(), revision: 1, ca };
+            let operation = Operation::Change(Change::ChangeOrganisation(change).into());
+            set_by(&operation, &now)["former_ca"].clone()
+        };
+        assert_eq!([change(None), change(Some("C"))], [Value::Null, json!("B")]);
+        assert_eq!(
+            differences(&now, &json!({"former_ca": null})),
+            ["  former_ca: now no certificate; afterwards none"]
+        );
+    }
+
+    #[test]
+    fn parts_that_a_change_leaves_out_are_not_compared() {
+        let now = json!({"roles": ["submitter"], "gateways": [], "address": "a:1"});
+        assert_eq!(differences(&now, &json!({"roles": ["submitter"], "revision": 7})), Vec::<String>::new());
+        let then = json!({"roles": ["admin", "submitter"], "standing": "revoked"});
+        assert_eq!(
+            differences(&now, &then),
+            [
+                "  standing: now active; afterwards revoked",
+                "  roles: now [\"submitter\"]; afterwards [\"admin\",\"submitter\"]"
+            ]
+        );
+    }
+}

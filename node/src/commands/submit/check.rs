@@ -1,0 +1,140 @@
+//! Checks the records and their holders before anything is signed.
+
+use std::{collections::BTreeSet, io::Write as _};
+
+use minidlt_client::{
+    ClientError, NodeClient, Session,
+    api::{attachments::AttachmentFile, record_types::record_type},
+    counted,
+    submission::{Requirements, Survey, input::Input, signed_before, warn_if_submitted},
+};
+use minidlt_import::{Records, kinds_of_schema};
+use minidlt_protocol::{
+    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
+    private::Attachment,
+    record_type::Schema,
+    registry::EntryKey,
+    types::Name,
+};
+
+use super::flags::Submit;
+use crate::{
+    failure::Failure,
+    flags::input::{check, look},
+    say,
+};
+
+/// Most organisations that are named if one is unknown.
+const SHOWN_ORGANISATIONS: usize = 10;
+
+impl Submit {
+    /// Checks a file before anything of it is signed. JSON lines from a pipe are not checked, because each is signed as
+    /// it arrives. Returns `None` if only a check was asked for.
+    pub async fn look(
+        &self,
+        input: Input,
+        session: &Session,
+        attached: &[AttachmentFile],
+    ) -> Result<Option<(Records, Option<Survey>)>, Failure> {
+        let opened = match input {
+            Input::File(opened) => opened,
+            Input::Stream(_) if self.check => {
+                return Err(ClientError::Usage(
+                    "--check looks at a file; JSON lines from a pipe are signed as they come".into(),
+                )
+                .into());
+            }
+            Input::Stream(_) if !attached.is_empty() => {
+                return Err(ClientError::Usage("--attach takes a record from a file, not from a pipe".into()).into());
+            }
+            Input::Stream(records) => return Ok(Some((records, None))),
+        };
+        let schema = self.schema(session).await?;
+        let content = schema.as_ref().and_then(|schema| schema.content().to_json().ok());
+        let kinds = content.map(|schema| kinds_of_schema(&schema)).unwrap_or_default();
+        let looked = look(&opened, &self.reading.options(kinds)?)?;
+        let is_small = self.records_per_transaction == 1 && self.private_to.is_empty();
+        let bytes = if is_small { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
+        let attachments: Vec<Attachment> = attached.iter().map(|one| one.attachment.clone()).collect();
+        let openings = (!self.hash.is_empty()).then(|| self.openings());
+        // These sign all records anew.
+        let signs_anew = self.out.is_some() || self.propose;
+        let signed =
+            if signs_anew { None } else { signed_before(&self.file, &session.user.network, openings.as_deref()) };
+        let wanted = Requirements {
+            schema: schema.as_ref(),
+            hashed: &self.hash.concat(),
+            bytes,
+            is_private: !self.private_to.is_empty(),
+            attachments: &attachments,
+            signed: signed.as_ref(),
+        };
+        let seen = check(&opened, &looked, &wanted)?;
+        if !attached.is_empty() && seen.count != 1 {
+            let what =
+                format!("--attach: {} holds {} records; attachments belong to a single one", opened.name(), seen.count);
+            return Err(ClientError::Usage(what).into());
+        }
+        if !self.check {
+            return Ok(Some((opened.records(&looked).map_err(ClientError::from)?, (!opened.is_copy).then_some(seen))));
+        }
+        if !self.private_to.is_empty() {
+            match session.first_alive().await {
+                Ok((node, _)) => check_holders(&node, &self.holders(&session.user.identity)).await?,
+                Err(error) => say::warn(format_args!("the organisations were not looked up: {error}")),
+            }
+        }
+        let mut out = say::out();
+        seen.first.iter().try_for_each(|record| writeln!(out, "{record}"))?;
+        writeln!(out, "{} can be submitted; nothing was", counted(seen.count, "record"))?;
+        warn_if_submitted(&self.submitted(seen, &session.user, attached), &say::notices());
+        Ok(None)
+    }
+
+    /// The schema of the type of all records. With `--out`, no node is needed otherwise, so the command goes on without
+    /// the schema if no node answers.
+    async fn schema(&self, session: &Session) -> Result<Option<Schema>, ClientError> {
+        let Some(name) = &self.record_type else { return Ok(None) };
+        let found = match session.first_alive().await {
+            Ok((node, _)) => match record_type(&node, name).await {
+                // Nodes would refuse each record.
+                Ok(None) => {
+                    Err(ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) })
+                }
+                Ok(Some((found, _))) => {
+                    if !found.standing.is_active() {
+                        say::warn(format_args!("record type {name} is {}: no record of it is taken", found.standing));
+                    }
+                    Ok(Some(found.schema))
+                }
+                Err(error) => Err(error),
+            },
+            Err(error) => Err(error),
+        };
+        match found {
+            Err(error) if self.out.is_some() => {
+                say::warn(format_args!(
+                    "the records are not held against type {name}, which could not be asked for: {error}"
+                ));
+                Ok(None)
+            }
+            found => found,
+        }
+    }
+}
+
+/// Checks that the organisations exist which are to hold private records.
+pub async fn check_holders(node: &NodeClient, holders: &[Name]) -> Result<(), ClientError> {
+    if holders.is_empty() {
+        return Ok(());
+    }
+    let known = node.entries("organisations").await?;
+    let known: BTreeSet<&str> = known.iter().filter_map(|one| one["name"].as_str()).collect();
+    match holders.iter().find(|holder| !known.contains(holder.as_str())) {
+        None => Ok(()),
+        Some(unknown) => {
+            let shown = known.into_iter().take(SHOWN_ORGANISATIONS).collect::<Vec<_>>().join(", ");
+            Err(ClientError::Usage(format!("--private-to: there is no organisation {unknown}; there are {shown}")))
+        }
+    }
+}

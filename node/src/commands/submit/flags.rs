@@ -1,0 +1,200 @@
+//! The flags of `minidlt submit`, and what follows from them.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use minidlt_client::{
+    ClientError, HidingError,
+    api::attachments::AttachmentFile,
+    signer::{Private, Signer},
+    submission::{Checkpoint, Header, Hider, Source, Submission, Survey},
+    time::parse_duration,
+};
+use minidlt_config::user::UserSettings;
+use minidlt_import::Records;
+use minidlt_protocol::{
+    limits::MAX_LIFETIME_MILLIS,
+    types::{Hash, Identity, Name},
+};
+use openssl::sha::sha256;
+
+use crate::{
+    flags::{
+        connect::ConnectNode,
+        input::InputFlags,
+        names,
+        values::{lifetime, record_count},
+    },
+    say,
+};
+
+/// Sign and submit the records of a file: a table, a workbook or JSON
+#[derive(Debug, clap::Args)]
+pub struct Submit {
+    #[command(flatten)]
+    pub connect: ConnectNode,
+    /// Read the records from this file, or - for standard input
+    pub file: PathBuf,
+    /// Check the file, show its first records as they would be on the ledger, and submit nothing
+    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out", "propose"])]
+    pub check: bool,
+    /// Wait until all records are committed; exit with 0 only if they were
+    #[arg(long)]
+    pub wait: bool,
+    /// Show each block that is committed meanwhile; this waits like --wait
+    #[arg(long)]
+    pub blocks: bool,
+    /// Fetch and check each transaction's receipt, and write it to this directory as ID.json; this waits like --wait
+    #[arg(long, value_name = "DIR")]
+    pub receipts: Option<PathBuf>,
+    /// Put this many records into each transaction; they share its signature and its result
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count)]
+    pub records_per_transaction: usize,
+    /// Submit records of this type, which they must match
+    #[arg(long = "type", value_name = "NAME")]
+    pub record_type: Option<Name>,
+    /// Write the records, as one transaction, to FILE, to be endorsed and sent, and submit nothing
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["wait", "blocks", "receipts"])]
+    pub out: Option<PathBuf>,
+    /// Let the records wait at the nodes, as one transaction, until all who must sign them have signed: see minidlt proposals
+    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"])]
+    pub propose: bool,
+    /// Replace these fields by salted hashes before they leave this machine
+    #[arg(long, value_name = "FIELD,…", value_parser = names::exact)]
+    pub hash: Vec<names::Names>,
+    /// Keep the salts and values behind the hashes in this file [default: FILE.openings.jsonl]
+    #[arg(long, value_name = "FILE", requires = "hash")]
+    pub openings: Option<PathBuf>,
+    /// Let only these organisations see the records, and your own; the others see that there is one, by whom and for
+    /// whom
+    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', conflicts_with_all = ["records_per_transaction", "propose"])]
+    pub private_to: Vec<Name>,
+    /// Attach this file to the private record; the input must hold one record
+    #[arg(long, value_name = "FILE,…", requires = "private_to", conflicts_with = "out")]
+    pub attach: Vec<PathBuf>,
+    /// Have private records destroyed after this time, such as 90d or 12h
+    #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for)]
+    pub keep_for: Option<Duration>,
+    /// Let a transaction expire (be dumped) if it is not committed within this time, such as 30s or 1h, at most 24h, which
+    /// --propose has by default
+    #[arg(
+        long,
+        value_name = "TIME",
+        default_value = "1h",
+        default_value_if("propose", "true", "24h"),
+        value_parser = lifetime
+    )]
+    pub lifetime: Duration,
+    #[command(flatten)]
+    pub reading: InputFlags,
+}
+
+/// Without a unit, somebody who means days would lose his records after seconds.
+fn keep_for(text: &str) -> Result<Duration, String> {
+    if text.ends_with(|last: char| last.is_ascii_digit()) {
+        return Err(format!("{text} of what? Say {text}d for days, or {text}h for hours"));
+    }
+    let time = parse_duration(text)?;
+    if time.is_zero() { Err("expected more than nothing".into()) } else { Ok(time) }
+}
+
+impl Submit {
+    pub fn waits(&self) -> bool {
+        self.wait || self.blocks || self.receipts.is_some()
+    }
+
+    /// Identifies this submission among others of the same file.
+    pub fn submitted(&self, seen: Survey, user: &UserSettings, attached: &[AttachmentFile]) -> Submission<'_> {
+        let of =
+            |digest: &Hash| Hash::from_bytes(sha256(format!("{} {} {digest}", user.network, user.identity).as_bytes()));
+        let record_type = self.record_type.as_ref().map(ToString::to_string).unwrap_or_default();
+        let mut options = format!("{record_type} {} {}", self.records_per_transaction, self.hash.concat().join(","));
+        if !self.private_to.is_empty() {
+            let holders = self.holders(&user.identity).iter().map(ToString::to_string).collect::<Vec<_>>();
+            options.push_str(&format!(" private to {} for {:?}", holders.join(","), self.keep_for));
+        }
+        for AttachmentFile { attachment, .. } in attached {
+            options.push_str(&format!(" with {} {}", attachment.sha256, attachment.name));
+        }
+        let header = Header { contents: of(&seen.digest), options, records: seen.count, finished: None };
+        Submission {
+            file: &self.file,
+            header,
+            records: seen.digests,
+            network: user.network,
+            author: user.identity.clone(),
+            openings: (!self.hash.is_empty()).then(|| self.openings()),
+        }
+    }
+
+    pub fn signer(&self, user: &UserSettings) -> Result<Signer, ClientError> {
+        // A private record that is committed after its term would be of no use.
+        let lifetime = self.keep_for.map_or(self.lifetime, |time| time.min(self.lifetime));
+        let millis = u64::try_from(lifetime.as_millis()).unwrap_or(MAX_LIFETIME_MILLIS);
+        if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) }
+    }
+
+    pub fn source(
+        &self,
+        records: Records,
+        signer: Signer,
+        author: &Identity,
+        checkpoint: &mut Checkpoint,
+        attached: &[AttachmentFile],
+    ) -> Result<Source, ClientError> {
+        let (hider, holders) = (self.hider()?, self.holders(author));
+        let attachments = attached.iter().map(|one| one.attachment.clone()).collect();
+        let private = Private { holders, keep_for: self.keep_for, attachments };
+        Ok(Source {
+            records,
+            journal: checkpoint.journal.take(),
+            left: std::mem::take(&mut checkpoint.left),
+            hider,
+            signer,
+            records_per_transaction: self.records_per_transaction,
+            record_type: self.record_type.clone(),
+            private: (!private.holders.is_empty()).then_some(private),
+            file: self.file.display().to_string(),
+        })
+    }
+
+    /// The organisations that hold private records, in order. Empty if the records are not private.
+    pub fn holders(&self, user: &Identity) -> Vec<Name> {
+        let own = (!self.private_to.is_empty()).then(|| user.organisation.clone());
+        self.private_to.iter().cloned().chain(own).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// The file with what opens hidden fields.
+    pub fn openings(&self) -> PathBuf {
+        self.openings.clone().unwrap_or_else(|| default_openings(&self.file))
+    }
+
+    fn hider(&self) -> Result<Option<Hider>, HidingError> {
+        if self.hash.is_empty() {
+            return Ok(None);
+        }
+        let path = self.openings();
+        say::note(format_args!("salts and values behind the hashes go to {}; keep it safe and secret", path.display()));
+        Hider::new(self.hash.concat(), &path).map(Some)
+    }
+}
+
+fn default_openings(file: &Path) -> PathBuf {
+    let mut name = if file == Path::new("-") { "stdin".into() } else { file.as_os_str().to_owned() };
+    name.push(".openings.jsonl");
+    name.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn openings_file_is_beside_the_input_file() {
+        assert_eq!(default_openings(Path::new("a/trades.csv")), Path::new("a/trades.csv.openings.jsonl"));
+        assert_eq!(default_openings(Path::new("-")), Path::new("stdin.openings.jsonl"));
+    }
+}

@@ -1,0 +1,231 @@
+//! `minidlt submit`: signs records and submits them.
+
+mod check;
+pub mod flags;
+pub mod outcome;
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{
+    ClientError, NodeClient,
+    api::{attachments::AttachmentFile, entries::find},
+    block_on,
+    changes::write_new_draft,
+    counted,
+    proofs::receipts::ReceiptCounts,
+    submission::{Checkpoint, Options, Outcome, Source, check_old_networks, input, settle, submit_all},
+};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::{
+    draft::Draft,
+    private::Attachment,
+    registry::{EntryKey, Policy, SignerRole},
+    types::Hash,
+};
+use serde::Deserialize as _;
+use thiserror::Error;
+
+use self::{
+    check::check_holders,
+    flags::Submit,
+    outcome::{IDS_KEPT, Incomplete, conclude, fetch_receipts, print},
+};
+use crate::{
+    change::{author::next_step, commit::propose},
+    failure::Failure,
+    output::to_device,
+    progress::Meter,
+    say,
+};
+
+#[derive(Debug, Error)]
+#[error("--receipts {}: this directory cannot be made: {reason}", path.display())]
+struct NoDirectory {
+    path: PathBuf,
+    reason: io::Error,
+}
+
+impl Submit {
+    pub fn run(self) -> Result<(), Failure> {
+        block_on(self.submit())
+    }
+
+    async fn submit(self) -> Result<(), Failure> {
+        let mut session = self.connect.session()?;
+        // Errors in the input are reported before a node is asked. This also comes before signals are caught, because a
+        // pipe may take long, and Ctrl-C must still end it.
+        let input = input::open(&self.file, self.reading.format)?;
+        let attached = AttachmentFile::read_all(&self.attach)?;
+        let Some((records, mut seen)) = self.look(input, &session, &attached).await? else { return Ok(()) };
+        let excused = seen.as_mut().map(|seen| std::mem::take(&mut seen.excused)).unwrap_or_default();
+        let (signer, network, author) =
+            (self.signer(&session.user)?, session.user.network, session.user.identity.clone());
+        if let Some(out) = &self.out {
+            let source = self.source(records, signer, &author, &mut Checkpoint::default(), &[])?;
+            return write_out(source, &network, out, &session.nodes).await;
+        }
+        if self.propose {
+            let (node, _) = session.first_to_sign_for().await?;
+            let source = self.source(records, signer, &author, &mut Checkpoint::default(), &[])?;
+            let (_, draft) = one_transaction(source, &network, "--propose").await?;
+            return propose(&session.nodes, &node, &draft).await;
+        }
+        self.make_receipts_directory()?;
+        if seen.is_some() {
+            check_old_networks(&self.file, &session.user.genesis)?;
+        }
+        let submitted = seen.map(|seen| self.submitted(seen, &session.user, &attached));
+        let mut checkpoint =
+            submitted.map(|submitted| Checkpoint::open(submitted, say::notices())).transpose()?.unwrap_or_default();
+        let is_first = checkpoint.left.transactions.is_empty();
+        let mut interrupts = Interrupts::listen()?;
+        let nothing = |signal| conclude(Outcome::default(), Some(signal), self.waits(), ReceiptCounts::default());
+        let holders = self.holders(&author);
+        if !holders.is_empty() {
+            tokio::select! {
+                found = session.only_of(&holders) => found?,
+                signal = interrupts.next() => return nothing(signal),
+            }
+        }
+        let (alive, status) = tokio::select! {
+            found = session.first_to_sign_for() => found?,
+            signal = interrupts.next() => return nothing(signal),
+        };
+        tokio::select! {
+            checked = check_holders(&alive, &holders) => checked?,
+            signal = interrupts.next() => return nothing(signal),
+        }
+        let mut nodes = session.nodes.clone();
+        nodes.sort_by_key(|node| node.url() != alive.url());
+        let genesis = session.user.genesis.clone();
+        let before = tokio::select! {
+            before = settle(&mut checkpoint, &nodes, &author, signer.public_key()) => before.map_err(|error| match error {
+                // The network may tell later.
+                ClientError::Usage(_) => Failure::failed(error),
+                error => error.into(),
+            })?,
+            signal = interrupts.next() => return nothing(signal),
+        };
+        // What an earlier run signed is sent as it is, or is on the ledger. The rest is signed anew, and must be right.
+        let stays: BTreeSet<Hash> =
+            checkpoint.left.transactions.values().flat_map(|earlier| earlier.records.iter().copied()).collect();
+        if let Some((_, what)) = excused.iter().find(|(digest, _)| !stays.contains(digest)) {
+            let what = format!("{what}; nothing was sent now");
+            return Err(ClientError::Content { path: self.file.clone(), what }.into());
+        }
+        checkpoint.begin()?;
+        let source = self.source(records, signer, &author, &mut checkpoint, &attached)?;
+        let keep_ids = if self.receipts.is_some() { usize::MAX } else { IDS_KEPT };
+        let options = Options { wait: self.waits(), blocks: self.blocks, keep_ids, attachments: &attached };
+        let mut progress = Meter::new("records");
+        let source = source.start();
+        let submitting = submit_all(nodes.clone(), status.height, source, options, interrupts.next(), &mut progress);
+        let mut outcome = before.and(submitting.await, keep_ids);
+
+        let mut fetched = None;
+        if let Some(directory) = &self.receipts {
+            fetched = Some(fetch_receipts(&nodes, &mut outcome, &genesis, directory, &mut interrupts).await);
+        }
+        // A failure is reported even if the result cannot be printed.
+        let printed = self.print(&outcome, fetched, &attached);
+        if outcome.tally.rejected > 0 {
+            session.user.signing_key()?.1.iter().for_each(say::warn);
+            self.name_propose(&alive).await;
+        }
+        let begins_anew = is_first && outcome.is_all_refused();
+        let tally = outcome.tally;
+        if let Err(failure) = conclude(outcome, interrupts.last(), options.wait, fetched.unwrap_or_default()) {
+            if begins_anew {
+                checkpoint.begin_anew()
+            } else {
+                checkpoint.tell()
+            }
+            return Err(failure);
+        }
+        // Who sees this fail gives the command again, which must not submit all once more.
+        if let Err(reason) = printed
+            && reason.kind() != io::ErrorKind::BrokenPipe
+        {
+            checkpoint.tell();
+            return Err(Failure::failed(Incomplete::Unprinted { reason, tally }));
+        }
+        checkpoint.finish();
+        Ok(())
+    }
+
+    fn make_receipts_directory(&self) -> Result<(), Failure> {
+        let Some(path) = &self.receipts else { return Ok(()) };
+        fs::create_dir_all(path).map_err(|reason| Failure::usage(NoDirectory { path: path.clone(), reason }))
+    }
+
+    fn print(&self, outcome: &Outcome, fetched: Option<ReceiptCounts>, attached: &[AttachmentFile]) -> io::Result<()> {
+        if !outcome.ids.is_empty() {
+            let sent = attached.iter().map(|one| &one.attachment);
+            sent.for_each(|Attachment { name, bytes, .. }| say::note(format_args!("attachment {name}, {bytes} bytes")));
+        }
+        if let (Some(fetched), Some(directory)) = (fetched, &self.receipts) {
+            writeln!(say::out(), "{} receipts in {}", fetched.good, directory.display())?;
+        }
+        print(outcome)
+    }
+
+    /// Says how people sign, if the records' type asks for them. A private record cannot be proposed.
+    async fn name_propose(&self, node: &NodeClient) {
+        let Some(name) = self.record_type.as_ref().filter(|_| self.private_to.is_empty()) else { return };
+        let Ok(Some(found)) = find(node, &EntryKey::RecordType(name.clone())).await else { return };
+        if Policy::deserialize(&found["policy"]).is_ok_and(|policy| asks_people(&policy)) {
+            say::note(format_args!(
+                "people have to sign records of type {name}: with --propose, the records wait at the nodes until all have \
+                 signed"
+            ));
+        }
+    }
+}
+
+/// Signs the records as one transaction. Returns their number, too.
+async fn one_transaction(source: Source, network: &Hash, flag: &str) -> Result<(usize, Draft), Failure> {
+    let mut signed = source.start();
+    let first = signed.recv().await.transpose()?;
+    let first = first.ok_or_else(|| ClientError::Usage("there is no record".into()))?;
+    if signed.recv().await.transpose()?.is_some() {
+        let what = format!("{flag} takes what one transaction holds; see --records-per-transaction");
+        return Err(ClientError::Usage(what).into());
+    }
+    Ok((first.records, Draft::of(first.bytes, network).map_err(Failure::usage)?))
+}
+
+fn asks_people(policy: &Policy) -> bool {
+    match policy {
+        Policy::Majority { majority: role } | Policy::Named { role, .. } | Policy::Leaf { role, .. } => {
+            matches!(role, SignerRole::User(_))
+        }
+        composed => composed.parts().iter().any(asks_people),
+    }
+}
+
+async fn write_out(source: Source, network: &Hash, out: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
+    let (count, draft) = one_transaction(source, network, "--out").await?;
+    write_new_draft(&draft, out, nodes, to_device).await?;
+    writeln!(say::out(), "{} to be kept; have {} {}", counted(count, "record"), out.display(), next_step(&draft))?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn policy_asks_people_unless_only_nodes_sign() {
+        let part = |role: &str| serde_json::json!({"organisation_in": "/buyer", "role": role});
+        let asks = |roles: [&str; 2]| {
+            let all = roles.map(part);
+            asks_people(&serde_json::from_value(serde_json::json!({ "all": all })).unwrap())
+        };
+        assert!(asks(["peer", "submitter"]) && !asks(["peer", "peer"]));
+    }
+}

@@ -1,0 +1,31 @@
+//! The flags of commands that export to a file.
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use minidlt_client::export::{Format, What};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+pub fn what() -> impl TypedValueParser<Value = What> {
+    one_of(["blocks", "transactions", "records"].map(PossibleValue::new))
+}
+
+pub fn format() -> impl TypedValueParser<Value = Format> {
+    let formats = [
+        ("jsonl", "A line of JSON for each"),
+        ("csv", "CSV for programs, with every text as it is"),
+        (
+            "spreadsheet",
+            "CSV for spreadsheets, which would run some texts as formulas: these get an apostrophe before them",
+        ),
+        ("xlsx", "A workbook for spreadsheets, in which text stays text, and numbers and times are such"),
+    ];
+    one_of(formats.map(|(name, help)| PossibleValue::new(name).help(help)))
+}
+
+/// Parses the name that a variant of `T` has in JSON.
+fn one_of<T, const N: usize>(names: [PossibleValue; N]) -> impl TypedValueParser<Value = T>
+where
+    T: DeserializeOwned + Clone + Send + Sync + 'static,
+{
+    PossibleValuesParser::new(names).try_map(|name| serde_json::from_value(Value::String(name)))
+}

@@ -1,0 +1,145 @@
+//! Reads a file of records, and checks all of it before anything is signed. Flags say how to read it, if the file does not
+//! show this clearly.
+
+use std::{collections::BTreeMap, path::Path};
+
+use minidlt_client::{
+    ClientError,
+    submission::{
+        Requirements, Survey,
+        input::{self, Input, InputFile},
+        look_through,
+    },
+};
+use minidlt_import::{Decimal, Format, Kind, Looked, Options, RecordError, Records, text};
+use minidlt_protocol::limits::MAX_TRANSACTION_BYTES;
+
+use super::names::{Names, trimmed};
+use crate::say;
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "How the file is read")]
+pub struct InputFlags {
+    /// Read this format: json (one record, an array of them, or one after another), jsonl, csv (also with semicolons,
+    /// tabs or bars), xlsx or ods [default: by the end of the file's name]
+    #[arg(long)]
+    pub format: Option<Format>,
+    /// Decode the text from this encoding, such as windows-1252 [default: UTF-8 or UTF-16, or detected]
+    #[arg(long, value_name = "NAME", value_parser = encoding)]
+    encoding: Option<Encoding>,
+    /// Split the cells of a table at this character, or at tab [default: detected]
+    #[arg(long, value_name = "CHARACTER", value_parser = separator)]
+    separator: Option<u8>,
+    /// Read this sign in a table as the decimal separator: point or comma [default: detected]
+    #[arg(long, value_name = "SIGN")]
+    decimal: Option<Decimal>,
+    /// Read these lines of a table, from its heading (with --names, its first record) to its last row, such as 3-562 or 3-
+    #[arg(long, value_name = "FIRST-LAST", value_parser = rows)]
+    rows: Option<Rows>,
+    /// Give the columns of a table these names, in place of a heading; a comma in a name is written \,
+    #[arg(long, value_name = "NAME,…", value_parser = trimmed)]
+    names: Vec<Names>,
+    /// Read this sheet of a workbook [default: the only visible one that is not empty]
+    #[arg(long, value_name = "NAME")]
+    sheet: Option<String>,
+    /// Read these columns of a table as text, whatever they look like
+    #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
+    text: Vec<Names>,
+    /// Read these columns of a table as numbers, also if they are written as 1,234.50 or 007
+    #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
+    number: Vec<Names>,
+}
+
+type Encoding = &'static text::Encoding;
+type Rows = (u64, Option<u64>);
+
+impl InputFlags {
+    /// The options, with the types that a schema gives to fields.
+    pub fn options(&self, schema: BTreeMap<String, Kind>) -> Result<Options, ClientError> {
+        let (text, number) = (self.text.concat(), self.number.concat());
+        if let Some(both) = text.iter().find(|name| number.contains(name)) {
+            return Err(ClientError::Usage(format!("column {both:?} is named by --text and by --number; say which")));
+        }
+        let of = |names: &[String], kind| names.iter().map(move |name| (name.clone(), kind)).collect::<Vec<_>>();
+        Ok(Options {
+            encoding: self.encoding,
+            separator: self.separator,
+            decimal: self.decimal,
+            rows: self.rows,
+            names: self.names.concat(),
+            sheet: self.sheet.clone(),
+            kinds: of(&text, Kind::Text).into_iter().chain(of(&number, Kind::Number)).collect(),
+            schema,
+        })
+    }
+}
+
+/// Finds out how a file is read.
+pub fn look(file: &InputFile, options: &Options) -> Result<Looked, ClientError> {
+    file.look(options, &say::notices()).map_err(list_faults)
+}
+
+/// Checks all records of a file.
+pub fn check(file: &InputFile, looked: &Looked, wanted: &Requirements) -> Result<Survey, ClientError> {
+    let seen = look_through(file.records(looked)?, file.name(), wanted).map_err(list_faults)?;
+    if seen.count == 0 {
+        say::warn(format_args!("{}: there is no record in it", file.name()));
+    }
+    Ok(seen)
+}
+
+/// The records of a file that shows by itself how it is read. A pipe of JSON lines is not checked.
+pub fn checked(path: &Path) -> Result<Records, ClientError> {
+    let file = match input::open(path, None)? {
+        Input::File(file) => file,
+        Input::Stream(records) => return Ok(records),
+    };
+    let looked = look(&file, &Options::default())?;
+    check(&file, &looked, &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() })?;
+    Ok(file.records(&looked)?)
+}
+
+/// Reports each refused record, before the line that says how many there are.
+fn list_faults(error: RecordError) -> ClientError {
+    if let RecordError::Several { file, faults } = &error {
+        faults.listed.iter().for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
+        if faults.more > 0 {
+            say::note(format_args!("… and {} more", faults.more));
+        }
+    }
+    error.into()
+}
+
+fn encoding(name: &str) -> Result<Encoding, String> {
+    text::encoding(name).ok_or_else(|| "not known; use one such as utf-8, utf-16le or windows-1252".into())
+}
+
+fn separator(text: &str) -> Result<u8, String> {
+    match text.as_bytes() {
+        b"tab" | b"\\t" => Ok(b'\t'),
+        [sign] if sign.is_ascii_punctuation() && *sign != b'"' || *sign == b'\t' => Ok(*sign),
+        _ => Err("expected one character such as ';', or tab".into()),
+    }
+}
+
+fn rows(text: &str) -> Result<Rows, String> {
+    let expected = || "expected two lines such as 3-562, or 3- for all from there on".to_owned();
+    let (first, last) = text.split_once('-').unwrap_or((text, ""));
+    let line = |text: &str| text.parse::<u64>().ok().filter(|line| *line > 0).ok_or_else(expected);
+    let (first, last) = (line(first)?, if last.is_empty() { None } else { Some(line(last)?) });
+    if last.is_none_or(|last| last >= first) { Ok((first, last)) } else { Err(expected()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reading_flags_are_checked() {
+        assert_eq!((separator("tab"), separator(";"), separator("|")), (Ok(b'\t'), Ok(b';'), Ok(b'|')));
+        assert!(separator("\"").is_err() && separator("::").is_err() && separator("a").is_err());
+        assert_eq!((rows("3-562"), rows("3-"), rows("3")), (Ok((3, Some(562))), Ok((3, None)), Ok((3, None))));
+        assert!(rows("0-3").is_err() && rows("3-2").is_err() && rows("-3").is_err());
+        assert!(encoding("latin1").is_ok() && encoding("klingon").is_err());
+    }
+}

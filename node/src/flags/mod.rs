@@ -1,0 +1,11 @@
+//! Flags that several commands have, and how their values are read.
+
+pub mod connect;
+pub mod export;
+pub mod input;
+pub mod keys;
+pub mod names;
+pub mod policy;
+pub mod proof;
+pub mod settings;
+pub mod values;

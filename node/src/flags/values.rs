@@ -1,0 +1,87 @@
+//! Parses the values that the flags of several commands take.
+
+use std::time::Duration;
+
+use clap::ValueEnum;
+use minidlt_client::time::parse_duration;
+use minidlt_protocol::{
+    limits::{MAX_LIFETIME_MILLIS, MAX_RECORDS},
+    registry::{NodeRole, Role, SignerRole},
+    types::RulesVersion,
+    vote::ConsensusMode,
+};
+
+/// Parses the lifetime of a transaction.
+pub fn lifetime(text: &str) -> Result<Duration, String> {
+    let most = Duration::from_millis(MAX_LIFETIME_MILLIS);
+    let lifetime = parse_duration(text)?;
+    let fits = !lifetime.is_zero() && lifetime <= most;
+    fits.then_some(lifetime).ok_or_else(|| "expected more than nothing and at most 24h".into())
+}
+
+pub fn record_count(text: &str) -> Result<usize, String> {
+    let count = text.parse().ok().filter(|count| (1..=MAX_RECORDS).contains(count));
+    count.ok_or_else(|| format!("expected a number from 1 to {MAX_RECORDS}"))
+}
+
+/// Parses a user's role.
+pub fn user_role(text: &str) -> Result<Role, String> {
+    match text.parse().map_err(|error: minidlt_protocol::registry::UnknownRole| error.to_string())? {
+        SignerRole::User(role) => Ok(role),
+        SignerRole::Node(_) => Err(format!("{text} is a node's role, not a user's")),
+    }
+}
+
+/// Parses a node's role.
+pub fn node_role(text: &str) -> Result<NodeRole, String> {
+    match text.parse().map_err(|error: minidlt_protocol::registry::UnknownRole| error.to_string())? {
+        SignerRole::Node(role) => Ok(role),
+        SignerRole::User(_) => Err(format!("{text} is a user's role, not a node's, which are peer and orderer")),
+    }
+}
+
+/// The most blocks that a node sends at once.
+pub const PAGE: usize = 100;
+
+/// Parses the number of blocks to show.
+pub fn count(text: &str) -> Result<usize, String> {
+    let count = text.parse().ok().filter(|count| *count > 0);
+    count.ok_or_else(|| "expected a number above 0".into())
+}
+
+/// Parses a version of the rules that this program knows.
+pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
+    let (first, latest) = (RulesVersion::FIRST, RulesVersion::LATEST);
+    let version = text.parse().ok().map(RulesVersion::new).filter(|version| (first..=latest).contains(version));
+    version.ok_or_else(|| format!("this program knows the versions from {first} to {latest}"))
+}
+
+/// The consensus mode, as an argument.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Consensus {
+    Bft,
+    FullConsent,
+}
+
+impl From<Consensus> for ConsensusMode {
+    fn from(consensus: Consensus) -> Self {
+        match consensus {
+            Consensus::Bft => Self::Bft,
+            Consensus::FullConsent => Self::FullConsent,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn roles_of_users_and_nodes_are_not_mixed() {
+        assert_eq!(user_role("auditor"), Ok(Role::Auditor));
+        assert_eq!(node_role("orderer"), Ok(NodeRole::Orderer));
+        assert_eq!(user_role("peer").unwrap_err(), "peer is a node's role, not a user's");
+        assert!(node_role("admin").unwrap_err().ends_with("which are peer and orderer"));
+        assert!(user_role("chief").unwrap_err().starts_with("\"chief\" is not a role; roles are admin, "));
+    }
+}

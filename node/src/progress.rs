@@ -1,0 +1,78 @@
+//! The progress of a long command: a bar on a terminal, otherwise a line from time to time.
+
+use std::{
+    io::{IsTerminal as _, Write as _},
+    time::{Duration, Instant},
+};
+
+use indicatif::{ProgressBar, ProgressStyle};
+use minidlt_client::{Progress, answers::CommittedIds};
+
+use crate::{
+    lines::ids_line,
+    say::{self, one_line},
+};
+
+/// Time between two lines if there is no terminal.
+const LINE_EVERY: Duration = Duration::from_secs(5);
+
+pub enum Meter {
+    Bar(ProgressBar),
+    Lines { last: Instant, unit: &'static str },
+}
+
+impl Meter {
+    /// Progress goes to standard error, so that standard output has only results.
+    #[expect(clippy::disallowed_methods, reason = "nothing is written")]
+    pub fn new(unit: &'static str) -> Self {
+        if !std::io::stderr().is_terminal() {
+            return Self::Lines { last: Instant::now(), unit };
+        }
+        let bar = ProgressBar::new(0);
+        let template = format!("{{bar:30}} {{pos}}/{{len}} {unit} ({{per_sec}}) {{msg}}");
+        if let Ok(style) = ProgressStyle::with_template(&template) {
+            bar.set_style(style);
+        }
+        Self::Bar(bar)
+    }
+}
+
+impl Progress for Meter {
+    fn update(&mut self, done: u64, known: u64, message: &str) {
+        match self {
+            Self::Bar(bar) => {
+                bar.set_length(known);
+                bar.set_position(done);
+                bar.set_message(one_line(message));
+            }
+            Self::Lines { last, unit } if last.elapsed() >= LINE_EVERY => {
+                *last = Instant::now();
+                say::note(format_args!("{done}/{known} {unit} {message}"));
+            }
+            Self::Lines { .. } => {}
+        }
+    }
+
+    /// Prints without damaging the bar. An error is ignored: the reader of the results may stop early.
+    fn block(&self, block: &CommittedIds) {
+        let print = || drop(writeln!(say::out(), "{}", ids_line(block)));
+        match self {
+            Self::Bar(bar) => bar.suspend(print),
+            Self::Lines { .. } => print(),
+        }
+    }
+
+    /// Prints a note without damaging the bar.
+    fn note(&self, text: &str) {
+        match self {
+            Self::Bar(bar) => bar.suspend(|| say::note(text)),
+            Self::Lines { .. } => say::note(text),
+        }
+    }
+
+    fn finish(&self) {
+        if let Self::Bar(bar) = self {
+            bar.finish_and_clear();
+        }
+    }
+}

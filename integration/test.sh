@@ -268,7 +268,7 @@ long_workbooks() {
 
 long_speed() {
     TEST_SPEED_TARGETS=1 tests --test speed -- --nocapture --test-threads 1
-    TEST_SPEED_TARGETS=1 tests --test network -- fair:: --nocapture --test-threads 1
+    TEST_SPEED_TARGETS=1 tests --test network -- fairness:: --nocapture --test-threads 1
 }
 
 long() {

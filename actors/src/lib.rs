@@ -7,14 +7,14 @@
 #![forbid(unsafe_code)]
 
 pub use minidlt_api::{self as admin, readiness};
-pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, shares, tls};
+pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, tls};
 pub use minidlt_storage::{fatal, fork, index, panics, restore, vault, vote_log};
 
-mod checking;
+mod check_queue;
 pub mod consensus;
 pub mod custody;
 pub mod endorsement;
-mod fair;
+mod fair_queue;
 pub mod frame;
 pub mod listen;
 pub mod listener;

@@ -76,18 +76,18 @@ impl Progress {
 }
 
 /// A stream that records in a `Progress` when its bytes move.
-pub struct Watched<S> {
+pub struct ProgressStream<S> {
     stream: S,
     progress: Arc<Progress>,
 }
 
-impl<S> Watched<S> {
+impl<S> ProgressStream<S> {
     pub fn new(stream: S, progress: Arc<Progress>) -> Self {
         Self { stream, progress }
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for ProgressStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -102,7 +102,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for ProgressStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let taken = ready!(Pin::new(&mut self.stream).poll_write(context, bytes))?;
         if taken > 0 {
@@ -138,7 +138,7 @@ mod tests {
     async fn progress_keeps_slow_connections_and_ends_silent_ones() {
         let (near, mut far) = tokio::io::duplex(16);
         let progress = Progress::new();
-        let mut near = Watched::new(near, progress.clone());
+        let mut near = ProgressStream::new(near, progress.clone());
         let trickle = actix_rt::spawn(async move {
             for byte in 0..8 {
                 far.write_u8(byte).await.unwrap();
@@ -160,7 +160,7 @@ mod tests {
     async fn progress_is_separate_for_each_direction() {
         let (near, mut far) = tokio::io::duplex(16);
         let progress = Progress::new();
-        let mut near = Watched::new(near, progress.clone());
+        let mut near = ProgressStream::new(near, progress.clone());
         let talking = actix_rt::spawn(async move {
             while far.read_u8().await.is_ok() {
                 sleep(LIMIT / 4).await;

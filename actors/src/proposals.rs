@@ -24,7 +24,7 @@ use minidlt_protocol::{
     endorsement::lacks_only_peers,
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     message::{Content, Recipient as To},
-    proposals::{Known, MAX_PROPOSALS, NotKept, ProposalMessage, divide},
+    proposals::{MAX_PROPOSALS, NotKept, ProposalDigest, ProposalMessage, divide},
     transaction::{Refusal, TransactionBytes, id_of, open},
     types::{Hash, Identity, RulesVersion, Timestamp},
 };
@@ -45,7 +45,7 @@ use minidlt_storage::{fatal, ledger::reader::Reader};
 use tokio::sync::watch;
 
 use crate::{
-    checking::{Amount, Checking, Whose},
+    check_queue::{Amount, CheckQueue, Owner},
     verifier::contained,
 };
 
@@ -69,7 +69,7 @@ pub struct Proposals {
     network: Hash,
     links: Links,
     metrics: Arc<Metrics>,
-    checking: Checking,
+    checking: CheckQueue,
     connected: BTreeMap<Identity, Exchange>,
     /// The last change that the other nodes were told of.
     told: u64,
@@ -90,22 +90,22 @@ struct Exchange {
     is_giving: bool,
 }
 
-type Taken = Vec<Result<SharedTransaction, NotKept>>;
+type Admissions = Vec<Result<SharedTransaction, NotKept>>;
 
 impl Proposals {
     pub fn new(network: Hash, links: Links, metrics: Arc<Metrics>) -> Self {
-        let checking = Checking::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted);
+        let checking = CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted);
         let (connected, complete) = (BTreeMap::new(), BTreeSet::new());
         Self { network, links, metrics, checking, connected, told: 0, complete }
     }
 
     /// Checks proposals, and keeps them.
-    fn take(&mut self, whose: Whose, proposals: &[TransactionBytes]) -> ResponseActFuture<Self, Taken> {
+    fn take(&mut self, owner: Owner, proposals: &[TransactionBytes]) -> ResponseActFuture<Self, Admissions> {
         let divided: Vec<_> = proposals.iter().map(|proposal| contained(|| divide(proposal))).collect();
         let transactions: Vec<TransactionBytes> = divided.iter().flatten().map(|(bytes, _)| bytes.clone()).collect();
-        let (checked, amount) = (self.checking.check(&whose, &transactions, None), Amount::of(&transactions));
+        let (checked, amount) = (self.checking.check(&owner, &transactions, None), Amount::of(&transactions));
         let (store, registry) = (self.links.store.clone(), self.links.members.registry());
-        let is_of_user = matches!(whose, Whose::User(_));
+        let is_of_user = matches!(owner, Owner::User(_));
         let taken = async move {
             let mut checked = checked.await.into_iter();
             let keep = move || {
@@ -124,7 +124,7 @@ impl Proposals {
             spawn_blocking(keep).await.unwrap_or_else(|error| fatal::stop(error))
         };
         Box::pin(taken.into_actor(self).map(move |taken, actor, _| {
-            actor.checking.ended(&whose, amount);
+            actor.checking.ended(&owner, amount);
             taken
         }))
     }
@@ -167,7 +167,7 @@ impl Proposals {
         }
     }
 
-    fn tell_all(&self, known: &[Known], ctx: &mut Context<Self>) {
+    fn tell_all(&self, known: &[ProposalDigest], ctx: &mut Context<Self>) {
         if !known.is_empty() {
             self.connected.keys().for_each(|peer| self.send(peer, ProposalMessage::Have(known.to_vec()), ctx));
         }
@@ -256,7 +256,7 @@ impl Proposals {
         }));
     }
 
-    fn heard(&mut self, peer: &Identity, theirs: Vec<Known>, ctx: &mut Context<Self>) {
+    fn heard(&mut self, peer: &Identity, theirs: Vec<ProposalDigest>, ctx: &mut Context<Self>) {
         let lacking = self.links.store.now().lacking(&theirs);
         if let Some(exchange) = self.connected.get_mut(peer) {
             // What does not fit is in its next message again.
@@ -323,7 +323,7 @@ impl Proposals {
         }
         exchange.wanted.extend(asked);
         exchange.is_taking = true;
-        let taken = self.take(Whose::Peer(peer.clone()), &proposals);
+        let taken = self.take(Owner::Peer(peer.clone()), &proposals);
         ctx.spawn(taken.map(move |_taken, actor, ctx| {
             if let Some(exchange) = actor.connected.get_mut(&peer) {
                 exchange.is_taking = false;
@@ -337,8 +337,8 @@ impl Proposals {
     }
 }
 
-fn there<T>(answer: Result<T, MailboxError>, whose: &str) -> T {
-    answer.unwrap_or_else(|error| fatal::stop(format!("the {whose} is gone: {error}")))
+fn there<T>(answer: Result<T, MailboxError>, actor: &str) -> T {
+    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
 
 impl Actor for Proposals {
@@ -359,7 +359,7 @@ impl Handler<Propose> for Proposals {
             Ok(place) => place,
             Err(full) => return Box::pin(fut::ready(Err(full.into()))),
         };
-        let taken = self.take(Whose::User(caller), &[transaction]);
+        let taken = self.take(Owner::User(caller), &[transaction]);
         Box::pin(taken.map(|mut taken, _, _| {
             drop(place);
             taken.pop().unwrap_or_else(|| fatal::stop("there is no answer about a proposal"))

@@ -146,8 +146,8 @@ impl Reporter {
 }
 
 /// Unwraps the answer of an actor that must run as long as this one. If it is gone, the node stops.
-fn there<T>(answer: Result<T, MailboxError>, whose: &str) -> T {
-    answer.unwrap_or_else(|error| fatal::stop(format!("the {whose} is gone: {error}")))
+fn there<T>(answer: Result<T, MailboxError>, actor: &str) -> T {
+    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
 
 impl Actor for Reporter {

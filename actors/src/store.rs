@@ -3,7 +3,7 @@
 //! ```text
 //! Consensus ──Commit──▶ Store ──one synced WriteBatch──▶ RocksDB ◀──point reads── Reader, cloned freely
 //!     ▲                  │  └──▶ watch: the new head ──────────────────────────────▲   (API, Sync, Mempool)
-//!     └────Committed─────┘
+//!     └──CommittedBlock──┘
 //! ```
 //!
 //! Consensus learns of a commit by the reply to [`Commit`], because a reply cannot get lost. It informs the Mempool
@@ -13,10 +13,10 @@
 //! promises.
 
 use actix::{Actor, Context, Handler, MessageResult};
-use minidlt_services::messages::store::{Commit, Committed, Flush};
+use minidlt_services::messages::store::{Commit, CommittedBlock, Flush};
 use minidlt_storage::fatal;
 pub use minidlt_storage::{
-    contracts::{Brought, Compiler},
+    contracts::{Compiler, ModuleOrigin},
     ledger::*,
 };
 
@@ -51,7 +51,7 @@ impl Handler<Commit> for Store {
 
     fn handle(&mut self, Commit(block): Commit, _: &mut Self::Context) -> Self::Result {
         match self.writer.commit(&block) {
-            Ok(head) => MessageResult(Committed { head, block, registry: self.writer.registry() }),
+            Ok(head) => MessageResult(CommittedBlock { head, block, registry: self.writer.registry() }),
             Err(error) => fatal::stop(format_args!("block {} cannot be committed: {error}", block.header.height)),
         }
     }

@@ -18,7 +18,7 @@ use minidlt_protocol::{
 use minidlt_services::{
     clock,
     members::Members,
-    messages::verifier::{Open, Opened, Rules, VerifyTransactions},
+    messages::verifier::{CheckedContent, Open, Rules, VerifyTransactions},
     tls::check_ca,
 };
 use minidlt_storage::{
@@ -63,8 +63,8 @@ impl Verifier {
         SyncArbiter::start(threads, move || self.clone())
     }
 
-    fn open_contained(&self, open: &Open) -> Result<Opened, MessageError> {
-        panics::contain(|| self.open(open, clock::now())).unwrap_or(Ok(Opened::Panic))
+    fn open_contained(&self, open: &Open) -> Result<CheckedContent, MessageError> {
+        panics::contain(|| self.open(open, clock::now())).unwrap_or(Ok(CheckedContent::Panic))
     }
 
     /// After a panic each transaction is checked by itself, so that only the one which causes it is refused.
@@ -78,27 +78,29 @@ impl Verifier {
         })
     }
 
-    fn open(&self, Open { frame, connected }: &Open, now: Timestamp) -> Result<Opened, MessageError> {
+    fn open(&self, Open { frame, connected }: &Open, now: Timestamp) -> Result<CheckedContent, MessageError> {
         let (network, height) = (&self.network, self.members.head().height.next());
         let peers = self.members.peers();
         let (sent, content) = Message::open(frame, network, (&peers, height), &self.me, connected, now)?;
         self.members.clocks().heard(connected, sent, now);
         Ok(match content {
-            Content::Pool(pool) => Opened::Pool(pool),
+            Content::Pool(pool) => CheckedContent::Pool(pool),
             Content::Endorsement(endorsement) => {
                 let bad = |reason| MessageError::Endorsement { sender: connected.clone(), reason };
-                Opened::Endorsement(endorsement.check().map_err(bad)?)
+                CheckedContent::Endorsement(endorsement.check().map_err(bad)?)
             }
             Content::Consensus(consensus) => {
-                let Some(validators) = self.members.validators_at(consensus.height()) else { return Ok(Opened::Ahead) };
+                let Some(validators) = self.members.validators_at(consensus.height()) else {
+                    return Ok(CheckedContent::Ahead);
+                };
                 let held = consensus.verify(network, &validators);
                 let bad = |reason| MessageError::Content { sender: connected.clone(), reason };
-                Opened::Consensus(held.map_err(bad)?)
+                CheckedContent::Consensus(held.map_err(bad)?)
             }
-            Content::Sync(sync) => Opened::Sync(sync),
-            Content::Private(private) => Opened::Private(private),
-            Content::Proposals(proposals) => Opened::Proposals(proposals),
-            Content::Text(text) => Opened::Text(text),
+            Content::Sync(sync) => CheckedContent::Sync(sync),
+            Content::Private(private) => CheckedContent::Private(private),
+            Content::Proposals(proposals) => CheckedContent::Proposals(proposals),
+            Content::Text(text) => CheckedContent::Text(text),
         })
     }
 
@@ -172,7 +174,7 @@ impl Actor for Verifier {
 }
 
 impl Handler<Open> for Verifier {
-    type Result = Result<Opened, MessageError>;
+    type Result = Result<CheckedContent, MessageError>;
 
     fn handle(&mut self, open: Open, _: &mut Self::Context) -> Self::Result {
         self.open_contained(&open)
@@ -196,7 +198,7 @@ impl Actor for NearVerifier {
 }
 
 impl Handler<Open> for NearVerifier {
-    type Result = Result<Opened, MessageError>;
+    type Result = Result<CheckedContent, MessageError>;
 
     fn handle(&mut self, open: Open, _: &mut Self::Context) -> Self::Result {
         self.0.open_contained(&open)

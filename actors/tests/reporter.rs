@@ -14,12 +14,12 @@ use minidlt_actors::{
         consensus::StartVoting,
         evidence::Report,
         mempool::{HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Submit},
-        network::{FromPeer, Outgoing},
-        store::{Commit, Committed},
+        network::{FromPeer, OutgoingFrame},
+        store::{Commit, CommittedBlock},
     },
     metrics::{Metrics, Reason},
     reporter::{self, Reporter},
-    signer::{Held, Keys, Signer},
+    signer::{HeldKeys, Keys, Signer},
     store::{Writer, reader::Reader},
     vote_log::VoteLog,
 };
@@ -45,18 +45,18 @@ const FIRST: u8 = 3;
 const SECOND: u8 = 0;
 
 /// Stands for the Mempool, the Store and the Listener.
-struct Desk {
+struct Mock {
     network: Hash,
     /// The reasons for which the next submissions are refused.
     refusals: VecDeque<Refusal>,
     submitted: mpsc::UnboundedSender<TransactionBytes>,
 }
 
-impl Actor for Desk {
+impl Actor for Mock {
     type Context = Context<Self>;
 }
 
-impl Handler<Submit> for Desk {
+impl Handler<Submit> for Mock {
     type Result = MessageResult<Submit>;
     fn handle(&mut self, Submit { transactions, .. }: Submit, _: &mut Self::Context) -> Self::Result {
         let answer = |bytes: TransactionBytes| {
@@ -68,40 +68,40 @@ impl Handler<Submit> for Desk {
     }
 }
 
-impl Handler<SelectTransactions> for Desk {
+impl Handler<SelectTransactions> for Mock {
     type Result = MessageResult<SelectTransactions>;
     fn handle(&mut self, _: SelectTransactions, _: &mut Self::Context) -> Self::Result {
         MessageResult(Vec::new())
     }
 }
 
-impl Handler<ReassembleBlock> for Desk {
+impl Handler<ReassembleBlock> for Mock {
     type Result = ResponseFuture<Option<Vec<SharedTransaction>>>;
     fn handle(&mut self, _: ReassembleBlock, _: &mut Self::Context) -> Self::Result {
         Box::pin(std::future::pending())
     }
 }
 
-impl Handler<PinTransactions> for Desk {
+impl Handler<PinTransactions> for Mock {
     type Result = ();
     fn handle(&mut self, _: PinTransactions, _: &mut Self::Context) {}
 }
 
-impl Handler<Commit> for Desk {
-    type Result = ResponseFuture<Committed>;
+impl Handler<Commit> for Mock {
+    type Result = ResponseFuture<CommittedBlock>;
     fn handle(&mut self, _: Commit, _: &mut Self::Context) -> Self::Result {
         Box::pin(std::future::pending())
     }
 }
 
-impl Handler<HeightEnded> for Desk {
+impl Handler<HeightEnded> for Mock {
     type Result = ();
     fn handle(&mut self, _: HeightEnded, _: &mut Self::Context) {}
 }
 
-impl Handler<Outgoing> for Desk {
+impl Handler<OutgoingFrame> for Mock {
     type Result = ();
-    fn handle(&mut self, _: Outgoing, _: &mut Self::Context) {}
+    fn handle(&mut self, _: OutgoingFrame, _: &mut Self::Context) {}
 }
 
 struct Node {
@@ -109,9 +109,9 @@ struct Node {
     network: Network,
     writer: Writer,
     reader: Reader,
-    desk: Addr<Desk>,
+    mock: Addr<Mock>,
     signer: Addr<Signer>,
-    held: Held,
+    held: HeldKeys,
     reporter: Addr<Reporter>,
     submitted: mpsc::UnboundedReceiver<TransactionBytes>,
     _directory: TempDir,
@@ -123,8 +123,8 @@ impl Node {
         drop(VoteLog::begin_at(directory.path(), Height::GENESIS).unwrap());
         let (writer, reader) = network.open(&directory.path().join("ledger")).unwrap();
         let (sender, submitted) = mpsc::unbounded_channel();
-        let desk = Desk { network: network.id, refusals: refusals.into(), submitted: sender }.start();
-        let outgoing = desk.clone().recipient();
+        let mock = Mock { network: network.id, refusals: refusals.into(), submitted: sender }.start();
+        let outgoing = mock.clone().recipient();
         let files = KeyFiles::new(directory.path().join("node.key"));
         let keys = Keys::new(identity(me), node_key(me), files, Members::of(&reader));
         let held = keys.held();
@@ -134,11 +134,11 @@ impl Node {
         let signer = Signer::start_in_arbiter(&Arbiter::new().handle(), |_| signer);
         let links = reporter::Links {
             signer: signer.clone().recipient(),
-            mempool: desk.clone().recipient(),
+            mempool: mock.clone().recipient(),
             reader: reader.clone(),
         };
         let reporter = Reporter::new(identity(me), links).start();
-        Self { me, network, writer, reader, desk, signer, held, reporter, submitted, _directory: directory }
+        Self { me, network, writer, reader, mock, signer, held, reporter, submitted, _directory: directory }
     }
 
     async fn report(&self, evidence: Evidence) {
@@ -173,13 +173,13 @@ impl Node {
 
     /// Starts Consensus at the first height, with this node's Signer and Reporter.
     fn consensus(&self, metrics: Arc<Metrics>) -> Addr<Consensus> {
-        let desk = &self.desk;
+        let mock = &self.mock;
         let links = consensus::Links {
-            pick: desk.clone().recipient(),
-            assemble: desk.clone().recipient(),
-            hold: desk.clone().recipient(),
-            mempool: desk.clone().recipient(),
-            store: desk.clone().recipient(),
+            pick: mock.clone().recipient(),
+            assemble: mock.clone().recipient(),
+            hold: mock.clone().recipient(),
+            mempool: mock.clone().recipient(),
+            store: mock.clone().recipient(),
             reporter: self.reporter.clone().recipient(),
             reader: self.reader.clone(),
             members: Members::of(&self.reader),

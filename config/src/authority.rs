@@ -148,7 +148,7 @@ impl Authority {
     /// replaced its CA by a bad one, the former CA still works, and nobody is locked out. If CAs of two organisations
     /// conflict, the first one is used.
     pub fn of_those_that_hold<'a>(organisations: impl IntoIterator<Item = &'a Organisation>) -> (Self, Vec<BadCa>) {
-        let (mut taken, mut cas, mut bad) = (Taken::default(), BTreeMap::new(), Vec::new());
+        let (mut taken, mut cas, mut bad) = (CaOwners::default(), BTreeMap::new(), Vec::new());
         for organisation in organisations {
             if let Some(read) = Cas::read(organisation, &mut taken, &mut bad) {
                 cas.insert(organisation.name.clone(), read);
@@ -159,7 +159,7 @@ impl Authority {
 
     /// Whether the CAs in use for this organisation are exactly those that it has now.
     pub fn has(&self, organisation: &Organisation) -> bool {
-        let found = Cas::read(organisation, &mut Taken::default(), &mut Vec::new());
+        let found = Cas::read(organisation, &mut CaOwners::default(), &mut Vec::new());
         self.cas.get(&organisation.name).zip(found).is_some_and(|(cas, found)| cas.same_as(&found))
     }
 
@@ -277,12 +277,12 @@ fn only(subject: &X509NameRef, kind: Nid) -> Option<Name> {
 
 /// The keys and subjects of all CAs read so far, with their owners.
 #[derive(Default)]
-struct Taken {
+struct CaOwners {
     keys: BTreeMap<Vec<u8>, (Name, Which)>,
     subjects: BTreeMap<Vec<u8>, (Name, Which)>,
 }
 
-impl Taken {
+impl CaOwners {
     /// Reads a CA. Its key must be new, and its subject must not be that of another organisation's CA.
     fn read(&mut self, organisation: &Name, which: Which, pem: &str) -> Result<Ca, BadCa> {
         let wrong = |fault| BadCa { organisation: organisation.clone(), which, fault };
@@ -308,7 +308,7 @@ struct Cas {
 
 impl Cas {
     /// Returns `None` if no CA is usable. Adds errors to `bad`.
-    fn read(organisation: &Organisation, taken: &mut Taken, bad: &mut Vec<BadCa>) -> Option<Self> {
+    fn read(organisation: &Organisation, taken: &mut CaOwners, bad: &mut Vec<BadCa>) -> Option<Self> {
         let Organisation { name, ca, former_ca, .. } = organisation;
         let mut read = |which, pem| taken.read(name, which, pem).map_err(|fault| bad.push(fault)).ok();
         let current = read(Which::Current, ca);

@@ -152,7 +152,7 @@ pub struct Local {
 
 /// An organisation that joins a network, as the flags of `init --join` describe it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Joining {
+pub struct Newcomer {
     /// The name of the network. `nodes` is the number of nodes in its genesis.
     pub network: Name,
     pub nodes: usize,
@@ -164,10 +164,10 @@ pub struct Joining {
 
 impl Network {
     /// Makes the files for a new organisation: one node and one admin.
-    pub fn joining(joining: Joining) -> Result<Self, ConfigError> {
+    pub fn joining(joining: Newcomer) -> Result<Self, ConfigError> {
         let flag = |name: &str, problem| ConfigError::key(name, Origin::Flag(format!("--{name}")), problem);
         let name = |text: String| text.parse::<Name>().map_err(|error| flag("organisation", Problem::Name(error)));
-        let Joining { network, nodes, organisation, host, base_port } = joining;
+        let Newcomer { network, nodes, organisation, host, base_port } = joining;
         let node = RawNode {
             name: Some(name(format!("node{nodes}"))?),
             organisation: organisation.clone(),

@@ -53,10 +53,10 @@ pub use client::Client;
 pub use cluster::{Cluster, Mode, free_base_port};
 pub use foreground::Foreground;
 pub use http::{Answer, curl};
-pub use line::{Heard, Line, Route};
+pub use line::{Delivery, Line, Route};
 pub use load::{Load, Plan};
 pub use memory::{Fate, Memory, Place};
-pub use net::{Done, Link, Links, Net, Passage, WayIn, alone};
+pub use net::{Link, Links, Net, PacketCounts, Passage, WayIn, alone};
 pub use process::{
     PATIENCE, binary, command, ended, not_run, output_within, processes_of, program, program_at, root, run, signal,
     target, until,

@@ -82,7 +82,7 @@ impl Route {
 }
 
 /// A message from a node.
-pub struct Heard {
+pub struct Delivery {
     pub from: usize,
     /// The encoded message, as received.
     pub message: Vec<u8>,
@@ -107,7 +107,7 @@ pub struct Line {
 impl Line {
     /// Opens a session, if the node can be reached. Its messages go to `heard`, even after a later session has replaced
     /// this one.
-    pub fn open(route: &Arc<Route>, heard: &Sender<Heard>) -> io::Result<Self> {
+    pub fn open(route: &Arc<Route>, heard: &Sender<Delivery>) -> io::Result<Self> {
         let mut stream = try_tls(route.port, &route.credentials)?;
         let alive = route.voice.alive(&stream, &route.network);
         stream.write_all(&alive)?;
@@ -117,7 +117,7 @@ impl Line {
         // The test does not need the reason for the end. It calls `is_over`.
         let thread = thread::spawn(move || {
             let _ended = hold(&mut stream, &to_be_said, |message| {
-                content_of(&message).is_none_or(|content| heard.send(Heard { from, message, content }).is_ok())
+                content_of(&message).is_none_or(|content| heard.send(Delivery { from, message, content }).is_ok())
             });
         });
         Ok(Self { route: route.clone(), first: alive[4..].to_vec(), words, thread })

@@ -51,12 +51,12 @@ impl Default for Plan {
 
 /// A running load.
 pub struct Load {
-    shared: Arc<Shared>,
+    shared: Arc<Counters>,
     clients: Vec<JoinHandle<Memory>>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct Counters {
     stop: AtomicBool,
     made: AtomicU64,
     known: AtomicU64,
@@ -65,7 +65,7 @@ struct Shared {
 impl Load {
     /// Starts to submit transactions as the user `trader`.
     pub fn start(cluster: &Cluster, plan: Plan) -> Self {
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(Counters::default());
         let clients = (0..plan.clients).map(|k| Submitter::new(cluster, plan, k, shared.clone()));
         Self { clients: clients.map(|client| thread::spawn(move || client.run())).collect(), shared }
     }
@@ -109,7 +109,7 @@ struct Submitter {
     plan: Plan,
     /// Number of this client. It is part of the nonce, so that the transactions of all clients differ.
     number: usize,
-    shared: Arc<Shared>,
+    shared: Arc<Counters>,
     gateways: Vec<Gateway>,
     next_gateway: usize,
     unsure: VecDeque<Unsure>,
@@ -117,7 +117,7 @@ struct Submitter {
 }
 
 impl Submitter {
-    fn new(cluster: &Cluster, plan: Plan, number: usize, shared: Arc<Shared>) -> Self {
+    fn new(cluster: &Cluster, plan: Plan, number: usize, shared: Arc<Counters>) -> Self {
         let gateway = |node| Gateway { client: Client::new(cluster, node, USER), leave_alone_until: Instant::now() };
         let through = if plan.through.is_empty() { (0..cluster.size()).collect() } else { plan.through.to_vec() };
         Self {

@@ -150,22 +150,22 @@ pub fn try_tls(port: u16, credentials: &Credentials) -> io::Result<Stream> {
 
 /// Returns the first message of a TLS handshake.
 pub fn client_hello() -> Vec<u8> {
-    let unanswered = Unanswered(Vec::new());
+    let unanswered = SilentStream(Vec::new());
     let mut stream = SslStream::new(client(None, SslVersion::TLS1_3), unanswered).expect("a stream");
     assert!(stream.connect().is_err(), "it waits for an answer");
     stream.get_ref().0.clone()
 }
 
 /// A stream that keeps written bytes and never has an answer.
-struct Unanswered(Vec<u8>);
+struct SilentStream(Vec<u8>);
 
-impl Read for Unanswered {
+impl Read for SilentStream {
     fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
         Err(io::ErrorKind::WouldBlock.into())
     }
 }
 
-impl Write for Unanswered {
+impl Write for SilentStream {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.write(bytes)
     }

@@ -61,12 +61,12 @@ fn result(said: &str) -> &str {
 }
 
 /// A running `minidlt contract events`. Dropping it ends the process.
-struct Watching {
+struct Watcher {
     child: Child,
     lines: Receiver<String>,
 }
 
-impl Watching {
+impl Watcher {
     fn start(cluster: &Cluster, node: usize, words: &[&str]) -> Self {
         let mut command = program(&[]);
         command.args(["contract", "events", "keeper", "--node", &cluster.api(node)]).args(words);
@@ -91,7 +91,7 @@ impl Watching {
     }
 }
 
-impl Drop for Watching {
+impl Drop for Watcher {
     fn drop(&mut self) {
         // The process may have ended by itself. In both cases it is gone afterwards.
         let _gone_already = self.child.kill();
@@ -333,8 +333,8 @@ fn updated_and_disabled(cluster: &Cluster) -> u64 {
 /// Events are the same at every node: past and new ones, all or only those of one name.
 fn watched(cluster: &Cluster, first: u64, migrated: u64) {
     cluster.wait_agreed();
-    let watching: Vec<_> = (0..NODES).map(|node| Watching::start(cluster, node, &["--from", "0"])).collect();
-    let quiet = Watching::start(cluster, 0, &["--event", "quiet", "--from", "1"]);
+    let watching: Vec<_> = (0..NODES).map(|node| Watcher::start(cluster, node, &["--from", "0"])).collect();
+    let quiet = Watcher::start(cluster, 0, &["--event", "quiet", "--from", "1"]);
     for watching in &watching {
         assert_eq!(watching.event(), (first, "kept".into(), r#"{"a":1,"b":2}"#.into()));
         assert_eq!(watching.event().2, "[2]");
@@ -342,7 +342,7 @@ fn watched(cluster: &Cluster, first: u64, migrated: u64) {
         assert_eq!(watching.event().1, "quiet");
     }
     assert_eq!(quiet.event().1, "quiet");
-    let json = Watching::start(cluster, 2, &["--json", "--from", "1"]);
+    let json = Watcher::start(cluster, 2, &["--json", "--from", "1"]);
     let frame: Value = serde_json::from_str(&json.next()).expect("JSON");
     assert_eq!((&frame["height"], &frame["events"][0]["name"]), (&json!(first), &json!("kept")));
 
@@ -366,7 +366,7 @@ fn back_after_a_restart(cluster: &mut Cluster) {
     let through = ["--node", &cluster.api(3)];
     let said = done(cluster, "trader", &[&["contract", "query", "keeper", "last"], &through[..]].concat());
     assert_eq!(said, "\"meanwhile\"\n");
-    let watching = Watching::start(cluster, 3, &["--from", &height.to_string()]);
+    let watching = Watcher::start(cluster, 3, &["--from", &height.to_string()]);
     assert_eq!(watching.event(), (height, "kept".into(), "\"meanwhile\"".into()));
     let history = |node| cluster.get(node, "/v1/contracts/keeper/state/last/history");
     assert_eq!(history(3), history(0));

@@ -22,9 +22,9 @@ use minidlt_integration::{
     run,
 };
 use minidlt_protocol::{
-    contract::{self, Call, CallResult, Compiled, Context, Effort, Engine, ModuleBytes, Overlay, Returned},
+    contract::{self, Call, CallOutput, CallResult, CompiledModule, Context, Effort, Engine, ModuleBytes, Overlay},
     crypto::SecretKey,
-    state::{Committed, Entry, RecordReader, StateError, StateReader, Table, Writes},
+    state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table, Writes},
     transaction::{Body, Content, Operation, SignedTransaction, TransactionBytes, id_of},
     types::{Hash, Height, Name, Timestamp},
 };
@@ -47,7 +47,7 @@ fn name(text: &str) -> Name {
 
 /// A state that holds only records. The contract's own state is in the writes of the block.
 #[derive(Default, Clone)]
-struct Records(BTreeMap<Hash, Committed>);
+struct Records(BTreeMap<Hash, CommittedTransaction>);
 
 impl StateReader for Records {
     fn get(&self, _: Table, _: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
@@ -60,19 +60,19 @@ impl StateReader for Records {
 }
 
 impl RecordReader for Records {
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Ok(self.0.get(id).cloned())
     }
 }
 
 /// A compiled contract.
-struct Loaded {
+struct CompiledContract {
     name: Name,
     engine: Engine,
-    compiled: Arc<Compiled>,
+    compiled: Arc<CompiledModule>,
 }
 
-impl Loaded {
+impl CompiledContract {
     fn new(contract: &str, module: &[u8], effort: Effort) -> Self {
         let engine = Engine::new(effort);
         let hash = ModuleBytes::from(module.to_vec()).hash();
@@ -95,8 +95,8 @@ impl Loaded {
 /// optimisation (`fast`, `plain`).
 struct Both {
     native: Ledger,
-    fast: Loaded,
-    plain: Loaded,
+    fast: CompiledContract,
+    plain: CompiledContract,
     state: Writes,
     records: Arc<Records>,
     /// Fuel and time of each successful invocation, by function.
@@ -109,8 +109,8 @@ impl Both {
         println!("{contract}: {} bytes", module.len());
         Self {
             native,
-            fast: Loaded::new(contract, &module, Effort::Speed),
-            plain: Loaded::new(contract, &module, Effort::None),
+            fast: CompiledContract::new(contract, &module, Effort::Speed),
+            plain: CompiledContract::new(contract, &module, Effort::None),
             state: Writes::new(),
             records: Arc::default(),
             taken: BTreeMap::new(),
@@ -144,7 +144,7 @@ impl Both {
         );
         self.state = ended.overlay.block;
         match (&native, &ended.outcome) {
-            (Ok(native), Ok(Returned { result, events, .. })) => {
+            (Ok(native), Ok(CallOutput { result, events, .. })) => {
                 assert_eq!(native.result, *result, "{function} {arguments}");
                 let of_native = native.events.iter().map(|event| (event.name.as_str(), event.data.as_str()));
                 let of_engine = events.iter().map(|event| (event.name.as_str(), event.data.as_str()));
@@ -177,7 +177,8 @@ impl Both {
         let native = contents.iter().map(as_text).collect();
         self.native.record_as(TransactionId(*id.as_bytes()), author, None, native);
         let created = Timestamp::from_millis(self.native.time());
-        let committed = Committed { height: Height::new(self.native.height()), position: 0, created, transaction };
+        let committed =
+            CommittedTransaction { height: Height::new(self.native.height()), position: 0, created, transaction };
         Arc::make_mut(&mut self.records).0.insert(id, committed);
     }
 
@@ -375,7 +376,7 @@ fn contract_settles_each_sample_trade_in_microseconds() {
 
 #[test]
 fn contract_in_c_stores_and_returns_notices() {
-    let board = Loaded::new("board", &module("board"), Effort::None);
+    let board = CompiledContract::new("board", &module("board"), Effort::None);
     let context = |input: &str, may_write| Context {
         input: input.into(),
         caller: r#"{"identity":"ada@Org01"}"#.into(),

@@ -17,12 +17,12 @@ const RUNNING: &str = "running; Ctrl-C stops all nodes";
 const TRADES: u64 = 560;
 
 /// The user's working directory, and a range of free ports.
-struct Desk {
+struct Workspace {
     directory: TempDir,
     base_port: u16,
 }
 
-impl Desk {
+impl Workspace {
     fn new(nodes: usize) -> Self {
         Self { directory: tempfile::tempdir().expect("a temporary directory"), base_port: free_base_port(nodes) }
     }
@@ -59,7 +59,7 @@ impl Desk {
     }
 }
 
-impl Drop for Desk {
+impl Drop for Workspace {
     fn drop(&mut self) {
         if std::thread::panicking() {
             // No node may be left running after a failure. The command reports what it could not stop.
@@ -79,9 +79,9 @@ fn block(line: &str) -> Option<(u64, u64)> {
 
 #[test]
 fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
-    let desk = Desk::new(4);
-    let network = desk.network();
-    let mut demo = Foreground::start(desk.demo(&[]));
+    let workspace = Workspace::new(4);
+    let network = workspace.network();
+    let mut demo = Foreground::start(workspace.demo(&[]));
     demo.wait_for(RUNNING, PATIENCE);
 
     assert!(demo.saw("4 nodes are ready"), "{:?}", demo.seen);
@@ -100,7 +100,7 @@ fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
     assert_eq!(shown, TRADES, "every trade is in a block that is shown");
     assert!(demo.saw("receipt verified offline: transaction "), "{:?}", demo.seen);
     let [receipt, genesis] = ["receipt.json", "genesis.yaml"].map(|file| network.join(file).display().to_string());
-    let proven = run(&mut desk.minidlt(&["verify-receipt", &receipt, "--genesis", &genesis]));
+    let proven = run(&mut workspace.minidlt(&["verify-receipt", &receipt, "--genesis", &genesis]));
     assert!(proven.starts_with("ok: transaction "), "{proven}");
 
     let nodes = processes_of(&network);
@@ -113,94 +113,94 @@ fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
     assert_eq!(demo.seen.last().map(String::as_str), Some("stopped: 3 nodes"), "{:?}", demo.seen);
     assert_eq!(processes_of(&network), Vec::<String>::new(), "no process is left");
 
-    detached_nodes_run_on_until_they_are_stopped(&desk);
+    detached_nodes_run_on_until_they_are_stopped(&workspace);
 }
 
 /// Runs the demo again on the existing network.
-fn detached_nodes_run_on_until_they_are_stopped(desk: &Desk) {
-    let other_size = desk.refused(&mut desk.demo(&["3"]), 2);
+fn detached_nodes_run_on_until_they_are_stopped(workspace: &Workspace) {
+    let other_size = workspace.refused(&mut workspace.demo(&["3"]), 2);
     assert!(other_size.contains("holds a network of 4 nodes, not 3"), "{other_size}");
 
     // Without its vote log, node 3 votes again only after some more blocks. Nobody submits transactions here, so the
     // command must not wait for it.
-    fs::remove_dir_all(desk.network().join("node3/data")).expect("its data");
-    let detached = output_within(&mut desk.demo(&["--no-data", "--detach"]), PATIENCE);
+    fs::remove_dir_all(workspace.network().join("node3/data")).expect("its data");
+    let detached = output_within(&mut workspace.demo(&["--no-data", "--detach"]), PATIENCE);
     let [said, errors] = [detached.stdout, detached.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     assert!(errors.contains("node3 is not ready: "), "{errors}");
     let (_, stop) = said.trim_end().rsplit_once("left running; stop with: minidlt ").expect("how to stop them");
-    let nodes = processes_of(&desk.network());
+    let nodes = processes_of(&workspace.network());
     assert!(nodes.len() == 4 && nodes.iter().all(|line| line.contains(" start ")), "the nodes alone: {nodes:?}");
-    let again = desk.refused(&mut desk.demo(&[]), 1);
+    let again = workspace.refused(&mut workspace.demo(&[]), 1);
     assert!(again.contains("runs already (node0 node1 node2 node3); stop it with: minidlt demo stop"), "{again}");
 
     let words: Vec<&str> = stop.split(' ').collect();
     for expected in ["stopped: 4 nodes\n", "nothing to stop: "] {
-        let stopped = output_within(&mut desk.minidlt(&words), PATIENCE);
+        let stopped = output_within(&mut workspace.minidlt(&words), PATIENCE);
         let errors = String::from_utf8_lossy(&stopped.stderr);
         assert!(stopped.status.success() && errors.starts_with(expected), "{expected}: {errors}");
-        assert_eq!(processes_of(&desk.network()), Vec::<String>::new(), "no process is left");
+        assert_eq!(processes_of(&workspace.network()), Vec::<String>::new(), "no process is left");
     }
 }
 
 #[test]
 fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
-    let desk = Desk::new(1);
+    let workspace = Workspace::new(1);
     let users = "[{name: chief, organisation: A, roles: [admin]}, {name: clerk, organisation: A, roles: [submitter]}]";
-    let nodes = format!("[{{organisation: A, port: {}}}]", desk.base_port);
+    let nodes = format!("[{{organisation: A, port: {}}}]", workspace.base_port);
     let file = format!("organisations: [A]\nnodes: {nodes}\nusers: {users}\n");
-    fs::write(desk.directory.path().join("network.yaml"), file).expect("written");
-    run(&mut desk.minidlt(&["init", "--network", "network.yaml", "--dir", "minidlt-demo"]));
-    let said = run(&mut desk.demo(&["--detach"]));
+    fs::write(workspace.directory.path().join("network.yaml"), file).expect("written");
+    run(&mut workspace.minidlt(&["init", "--network", "network.yaml", "--dir", "minidlt-demo"]));
+    let said = run(&mut workspace.demo(&["--detach"]));
     assert!(said.contains(" of clerk@A in block "), "{said}");
     let hint = |begin: &str| said.lines().find_map(|line| line.strip_prefix(begin)).expect("a hint");
     let curl = run(Command::new("sh").args(["-c", &format!("{} --fail", hint("try:  "))]));
     assert!(curl.contains("node0"), "{curl}");
-    run(&mut desk.minidlt(&hint("or:   minidlt ").split(' ').collect::<Vec<_>>()));
-    assert!(said.contains(&desk.network().join("users/clerk/tls.p12").display().to_string()), "{said}");
-    run(&mut desk.minidlt(&["demo", "stop"]));
+    run(&mut workspace.minidlt(&hint("or:   minidlt ").split(' ').collect::<Vec<_>>()));
+    assert!(said.contains(&workspace.network().join("users/clerk/tls.p12").display().to_string()), "{said}");
+    run(&mut workspace.minidlt(&["demo", "stop"]));
 
-    fs::remove_dir_all(desk.network().join("users/clerk")).expect("removed");
-    let without = output_within(&mut desk.demo(&["--detach"]), PATIENCE);
-    run(&mut desk.minidlt(&["demo", "stop"]));
+    fs::remove_dir_all(workspace.network().join("users/clerk")).expect("removed");
+    let without = output_within(&mut workspace.demo(&["--detach"]), PATIENCE);
+    run(&mut workspace.minidlt(&["demo", "stop"]));
     let errors = String::from_utf8_lossy(&without.stderr);
     assert!(!without.status.success() && errors.contains("has no user with the role submitter"), "{errors}");
 }
 
 #[test]
 fn demo_refuses_a_second_start_of_the_same_network() {
-    let desk = Desk::new(1);
-    let mut both = [(); 2].map(|()| Foreground::start(desk.demo(&["1", "--no-data", "--detach"])));
+    let workspace = Workspace::new(1);
+    let mut both = [(); 2].map(|()| Foreground::start(workspace.demo(&["1", "--no-data", "--detach"])));
     let codes = both.each_mut().map(|demo| demo.end().expect("it ends by itself"));
     let [one, other] = both.each_ref().map(|demo| &demo.seen);
     assert!(codes == [0, 1] || codes == [1, 0], "{codes:?}:\n{one:?}\n{other:?}");
-    assert_eq!(processes_of(&desk.network()).len(), 1, "{one:?}\n{other:?}");
-    run(&mut desk.minidlt(&["demo", "stop"]));
+    assert_eq!(processes_of(&workspace.network()).len(), 1, "{one:?}\n{other:?}");
+    run(&mut workspace.minidlt(&["demo", "stop"]));
 
     // The lock that a run holds while it checks the network and starts its nodes.
-    let directory = File::open(desk.network()).expect("the network");
+    let directory = File::open(workspace.network()).expect("the network");
     directory.lock().expect("nobody else has it");
-    let refused = desk.refused(&mut desk.demo(&[]), 1);
+    let refused = workspace.refused(&mut workspace.demo(&[]), 1);
     assert!(refused.contains("is being started already, by another minidlt demo"), "{refused}");
 }
 
 #[test]
 fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
-    let desk = Desk::new(2);
-    let network = desk.network();
-    run(&mut desk.minidlt(&[
+    let workspace = Workspace::new(2);
+    let network = workspace.network();
+    run(&mut workspace.minidlt(&[
         "init",
         "--nodes",
         "2",
         "--dir",
         "minidlt-demo",
         "--base-port",
-        &desk.base_port.to_string(),
+        &workspace.base_port.to_string(),
     ]));
     let log = network.join("node1/data/signer-0.log");
     let held = File::open(&log).expect("the signer's log");
     held.lock().expect("nobody else has it");
 
-    let mut demo = Foreground::start(desk.demo(&[]));
+    let mut demo = Foreground::start(workspace.demo(&[]));
     assert_eq!(demo.end(), Some(1), "{:?}", demo.seen);
     let [.., why, stopped] = &demo.seen[..] else { panic!("{:?}", demo.seen) };
     assert!(why.starts_with("minidlt: node1 ended: data_dir: "), "{why}");
@@ -212,7 +212,7 @@ fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
 
 #[test]
 fn demo_refuses_bad_arguments_before_it_creates_files() {
-    let desk = Desk::new(2);
+    let workspace = Workspace::new(2);
     let misused: [&[&str]; 10] = [
         &["0"],
         &["101"],
@@ -226,26 +226,26 @@ fn demo_refuses_bad_arguments_before_it_creates_files() {
         &["stop", "--detach"],
     ];
     for arguments in misused {
-        desk.refused(desk.minidlt(&["demo"]).args(arguments), 2);
+        workspace.refused(workspace.minidlt(&["demo"]).args(arguments), 2);
     }
-    let port = desk.base_port + 11;
+    let port = workspace.base_port + 11;
     let _held = TcpListener::bind(("127.0.0.1", port)).expect("the port is free");
-    let refused = desk.refused(&mut desk.demo(&["2"]), 1);
+    let refused = workspace.refused(&mut workspace.demo(&["2"]), 1);
     assert!(refused.contains(&format!("node1 cannot listen at 127.0.0.1:{port}: ")), "{refused}");
-    assert!(desk.is_empty(), "nothing is made");
+    assert!(workspace.is_empty(), "nothing is made");
 }
 
 #[test]
 fn demo_checks_the_whole_file_before_it_creates_files() {
-    let desk = Desk::new(1);
-    let write = |name: &str, text: &str| fs::write(desk.directory.path().join(name), text).expect("a file");
+    let workspace = Workspace::new(1);
+    let write = |name: &str, text: &str| fs::write(workspace.directory.path().join(name), text).expect("a file");
     write("trades.csv", "isin,price\nUS0378331005,27.18\nUS0378331005\nUS0378331005,27.18,100\n");
     write("trades.jsonl", "{\"price\": 27.18}\n{\"price\": 27.18\n");
     for (name, places) in [("trades.csv", &["line 3", "line 4"][..]), ("trades.jsonl", &["line 2"])] {
-        let refused = output_within(&mut desk.demo(&["1", "--data", name]), PATIENCE);
+        let refused = output_within(&mut workspace.demo(&["1", "--data", name]), PATIENCE);
         let errors = String::from_utf8_lossy(&refused.stderr);
         assert_eq!(refused.status.code(), Some(2), "{errors}");
         assert!(places.iter().all(|place| errors.contains(&format!("{name}: {place}: "))), "{errors}");
-        assert!(!desk.network().exists(), "nothing is made");
+        assert!(!workspace.network().exists(), "nothing is made");
     }
 }

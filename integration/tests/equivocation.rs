@@ -16,7 +16,7 @@ use std::{
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_integration::{
-    Author, Cluster, Heard, Line, Load, Mode, Plan, Route, Samples, binary, counted, run, until,
+    Author, Cluster, Delivery, Line, Load, Mode, Plan, Route, Samples, binary, counted, run, until,
 };
 use minidlt_protocol::{
     consensus::ConsensusMessage,
@@ -46,7 +46,7 @@ fn lie_to(cluster: &Cluster, to: usize, lying: Arc<AtomicBool>) -> JoinHandle<()
     thread::spawn(move || {
         drop(hand_on);
         let mut last = Height::GENESIS;
-        for Heard { content, .. } in heard {
+        for Delivery { content, .. } in heard {
             let Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(SignedVote {
                 vote, ..
             }))) = content

@@ -12,7 +12,7 @@ use minidlt_integration::{
     Random,
     fuzz::{
         TARGETS, Target,
-        memory::{Counting, bounded},
+        memory::{CountingAllocator, bounded},
         mutate,
     },
     root,
@@ -25,7 +25,7 @@ use minidlt_protocol::{
 use serde_json::json;
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Mutations for each target, unless `TEST_FUZZ_MUTATIONS` is set.
 const MUTATIONS: usize = 3_000;

@@ -234,7 +234,7 @@ fn manual_steps_let_a_fifth_organisation_join() {
     let own = free_base_port(1);
     // The page uses `network/` and the default ports. Only the ports are different here.
     let ports = [("3401", cluster.base_port), ("3441", own), ("3442", own + 1), ("3443", own + 2)];
-    let _node = Started(cluster.directory.path().join("org05/node4.pid"));
+    let _node = PidFile(cluster.directory.path().join("org05/node4.pid"));
     let printed = type_in(&cluster, &marked("node/docs/govern/joining.md", JOINS, &ports));
     assert!(printed.contains("node node4@Org05 enrolled in block "), "{printed}");
     assert!(printed.contains("node node4@Org05 changed in block "), "{printed}");
@@ -251,9 +251,9 @@ fn manual_steps_let_a_fifth_organisation_join() {
 }
 
 /// The pid file of a node that the script starts. Dropping it kills the node.
-struct Started(PathBuf);
+struct PidFile(PathBuf);
 
-impl Drop for Started {
+impl Drop for PidFile {
     fn drop(&mut self) {
         if let Some(process) = fs::read_to_string(&self.0).ok().and_then(|pid| pid.trim().parse::<u32>().ok()) {
             // The node may have ended already.

@@ -13,13 +13,13 @@ use std::{
 };
 
 use log::warn;
-use minidlt_actors::{readiness::Unready, wiring::Running};
+use minidlt_actors::{readiness::Unready, wiring::RunningNode};
 use sd_notify::NotifyState;
 
 /// Returns once the node is ready, and has reported this. Until then it reports why the node is not ready, which
 /// `systemctl status` shows. For the manager, a node that has started counts as ready: it may wait for services that
 /// start after it.
-pub async fn tell_when_ready(node: &Running) {
+pub async fn tell_when_ready(node: &RunningNode) {
     let tell_why = |unready: &Unready| {
         let why = unready.to_string();
         let started = unready.has_started().then_some(NotifyState::Ready);

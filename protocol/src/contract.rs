@@ -4,6 +4,6 @@ pub use minidlt_core::limits::contracts::*;
 pub use minidlt_engine::*;
 pub use minidlt_rules::{
     contract::*,
-    result::{Event, Returned},
+    result::{CallOutput, Event},
 };
 pub use minidlt_wasm::*;

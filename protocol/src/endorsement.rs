@@ -162,7 +162,7 @@ impl BadEndorsement {
 
 /// What a node answered instead of an endorsement. Shown to the submitter.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Said {
+pub struct PeerRefusal {
     #[serde(flatten)]
     pub peer: Identity,
     #[serde(flatten)]
@@ -341,7 +341,12 @@ impl Collection {
 
     /// Lists the nodes that did not endorse, with their reasons. For organisations whose peer is still missing, also
     /// those that could not be asked. A node that may still answer is listed only if `time_is_over`.
-    pub fn said(&self, registry: &Registry, can_be_asked: impl Fn(&Identity) -> bool, time_is_over: bool) -> Vec<Said> {
+    pub fn said(
+        &self,
+        registry: &Registry,
+        can_be_asked: impl Fn(&Identity) -> bool,
+        time_is_over: bool,
+    ) -> Vec<PeerRefusal> {
         let asked = self.asked.iter().filter_map(|(peer, asked)| {
             let reason = match asked {
                 PeerState::Endorsed => return None,
@@ -350,13 +355,13 @@ impl Collection {
                 PeerState::Lost => Reason::new("lost", "the connection with it ended"),
                 PeerState::Behind(reason) | PeerState::Refused(reason) => reason.clone(),
             };
-            Some(Said { peer: peer.clone(), reason })
+            Some(PeerRefusal { peer: peer.clone(), reason })
         });
         let wanted = peers_wanted(&self.transaction, registry);
         let wanted = wanted.iter().flat_map(|organisation| peers_of(registry, organisation));
         let not_asked = wanted.filter(|peer| !self.asked.contains_key(peer) && !can_be_asked(peer));
         let not_asked =
-            not_asked.map(|peer| Said { peer, reason: Reason::new("not-connected", "it is not connected") });
+            not_asked.map(|peer| PeerRefusal { peer, reason: Reason::new("not-connected", "it is not connected") });
         asked.chain(not_asked).collect()
     }
 }

@@ -48,8 +48,8 @@ struct Own {
 }
 
 impl Own {
-    fn used(&self) -> Used {
-        Used { transactions: self.by_arrival.len(), bytes: self.bytes }
+    fn used(&self) -> Usage {
+        Usage { transactions: self.by_arrival.len(), bytes: self.bytes }
     }
 
     /// The transactions that a block created at `created` may contain, oldest first, and since when the author waits for
@@ -62,7 +62,7 @@ impl Own {
 
 /// The room that some transactions take.
 #[derive(Clone, Copy, Default)]
-struct Used {
+struct Usage {
     transactions: usize,
     bytes: usize,
 }
@@ -83,7 +83,7 @@ pub struct Mempool {
     /// The ids, by the time of expiry and the order of arrival.
     by_expiry: BTreeMap<(Timestamp, u64), Hash>,
     by_author: BTreeMap<Identity, Own>,
-    by_organisation: BTreeMap<Name, Used>,
+    by_organisation: BTreeMap<Name, Usage>,
     bytes: usize,
     /// Counts arrivals and commits, to tell who has waited longest.
     arrivals: u64,

@@ -36,7 +36,7 @@ const USER_SHARE: usize = 16;
 #[serde(rename_all = "snake_case")]
 pub enum ProposalMessage {
     /// The sender has these.
-    Have(Vec<Known>),
+    Have(Vec<ProposalDigest>),
     /// Requests these.
     Get(Vec<Hash>),
     /// The answer, with as many as fit into a message.
@@ -46,7 +46,7 @@ pub enum ProposalMessage {
 /// What a node has of a proposal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Known {
+pub struct ProposalDigest {
     pub id: Hash,
     /// A hash of who has endorsed it. `None` if it was withdrawn; only nodes of its author's organisation can say so.
     pub endorsers: Option<Hash>,
@@ -72,7 +72,7 @@ pub enum NotKept {
 /// What is left of a proposal that was withdrawn, until it expires. So no node that has not heard of it brings it back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Withdrawn {
+pub struct Withdrawal {
     pub author: Identity,
     pub expires: Timestamp,
 }
@@ -81,7 +81,7 @@ pub struct Withdrawn {
 enum Entry {
     /// With the hash of its endorsers.
     Waiting(SharedTransaction, Hash),
-    Withdrawn(Withdrawn),
+    Withdrawn(Withdrawal),
 }
 
 impl Entry {
@@ -141,14 +141,14 @@ impl Proposals {
     }
 
     /// What to tell other nodes after the change with this number.
-    pub fn known_since(&self, change: u64) -> Vec<Known> {
+    pub fn known_since(&self, change: u64) -> Vec<ProposalDigest> {
         let changed = self.entries.iter().filter(|(_, (at, _))| *at > change);
-        changed.map(|(id, (_, entry))| Known { id: *id, endorsers: entry.endorsers() }).collect()
+        changed.map(|(id, (_, entry))| ProposalDigest { id: *id, endorsers: entry.endorsers() }).collect()
     }
 
     /// Which of another node's proposals may bring something new.
-    pub fn lacking(&self, theirs: &[Known]) -> Vec<Hash> {
-        let is_new = |one: &&Known| match (one.endorsers, self.entries.get(&one.id)) {
+    pub fn lacking(&self, theirs: &[ProposalDigest]) -> Vec<Hash> {
+        let is_new = |one: &&ProposalDigest| match (one.endorsers, self.entries.get(&one.id)) {
             (None, _) => false,
             (Some(_), None) => true,
             (Some(endorsers), Some((_, entry))) => entry.endorsers().is_some_and(|own| own != endorsers),
@@ -157,7 +157,7 @@ impl Proposals {
     }
 
     /// What `node` says was withdrawn and may say so.
-    pub fn withdrawn_by(&self, node: &Identity, theirs: &[Known]) -> Vec<Hash> {
+    pub fn withdrawn_by(&self, node: &Identity, theirs: &[ProposalDigest]) -> Vec<Hash> {
         let is_own = |id: &Hash| self.get(id).is_some_and(|one| one.author.organisation == node.organisation);
         theirs.iter().filter(|one| one.endorsers.is_none() && is_own(&one.id)).map(|one| one.id).collect()
     }
@@ -188,7 +188,7 @@ impl Proposals {
         self.set(transaction.id, Entry::Waiting(transaction, endorsers));
     }
 
-    pub fn withdraw(&mut self, id: Hash, withdrawn: Withdrawn) {
+    pub fn withdraw(&mut self, id: Hash, withdrawn: Withdrawal) {
         self.set(id, Entry::Withdrawn(withdrawn));
     }
 

@@ -28,7 +28,7 @@ use minidlt_rules::{
     transaction::{Effect, Transaction, private_record},
 };
 
-pub use minidlt_engine::{Committed, RecordReader};
+pub use minidlt_engine::{CommittedTransaction, RecordReader};
 pub use minidlt_rules::result::{ExecutionResult, ResultLeaf};
 pub use minidlt_state::*;
 
@@ -43,12 +43,12 @@ pub struct Execution {
     /// The changed entries of the registry, each with the position of the transaction that changed it.
     pub changed: Vec<(EntryKey, u64)>,
     /// The successful calls of contracts, in order.
-    pub called: Vec<Called>,
+    pub called: Vec<ContractCall>,
 }
 
 /// A successful call of a contract, by an invocation or a migration.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Called {
+pub struct ContractCall {
     /// The position of the transaction in its block.
     pub position: u64,
     pub contract: Name,
@@ -69,7 +69,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
     engine: &Engine,
 ) -> Result<Execution, StateError> {
     let count = transactions.clone().count() as u64;
-    let mut state = Unfinished {
+    let mut state = PendingState {
         reader,
         engine,
         head,
@@ -100,12 +100,12 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         Arc::make_mut(&mut state.registry).rules = header.rules;
         state.writes.insert(EntryKey::Rules.to_bytes(), Some(codec::encode(&header.rules)));
     }
-    let Unfinished { writes, registry, changed, called, .. } = state;
+    let PendingState { writes, registry, changed, called, .. } = state;
     Ok(Execution { outcomes, results_root: merkle::root(&leaves), writes, registry, changed, called })
 }
 
 /// The state during a block: the state before it, and what its transactions have written so far.
-struct Unfinished<'a, R> {
+struct PendingState<'a, R> {
     reader: &'a Arc<R>,
     engine: &'a Engine,
     head: &'a Head,
@@ -114,10 +114,10 @@ struct Unfinished<'a, R> {
     registry: Arc<Registry>,
     created: Timestamp,
     changed: Vec<(EntryKey, u64)>,
-    called: Vec<Called>,
+    called: Vec<ContractCall>,
 }
 
-impl<R: RecordReader + Send + Sync + 'static> Unfinished<'_, R> {
+impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
         match self.writes.get(key) {
             Some(written) => Ok(written.clone()),

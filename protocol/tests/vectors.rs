@@ -17,7 +17,8 @@ use minidlt_protocol::{
         TimerKind,
     },
     contract::{
-        self, Contract, ContractChange, ContractStatus, Deploy, Engine, Event, Invoke, Pending, Returned, Stop,
+        self, CallOutput, Contract, ContractChange, ContractStatus, Deploy, Engine, Event, Invoke, PendingProposal,
+        Stop,
     },
     crypto::{Domain, KeyKind, SecretKey, digest},
     draft::Draft,
@@ -30,7 +31,7 @@ use minidlt_protocol::{
     merkle,
     message::{Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient, SyncContent},
     private::{Attachment, CustodyChange, Disclosure, PrivateContent, PrivateRecord, Purge, Share, WithContent},
-    proposals::{Known, ProposalMessage},
+    proposals::{ProposalDigest, ProposalMessage},
     receipt::CertifiedHeader,
     record_type::{RecordType, Schema},
     registry::{MemberStatus, Policy, Role},
@@ -185,12 +186,12 @@ fn contracts(vectors: &mut Vectors, network: &Network) {
         let operation = Operation::Invoke(invoke.into());
         vectors.encoded(name, &Body { operation, ..network.body(TRADER.0, 1) });
     }
-    let pending = Pending { name: name("settlement"), proposal: Hash::from_bytes([0xa1; 32]) };
+    let pending = PendingProposal { name: name("settlement"), proposal: Hash::from_bytes([0xa1; 32]) };
     let operation = Operation::Contract(ContractChange::Approve(pending).into());
     vectors.encoded("body, approve", &Body { operation, ..network.body(ADMIN.0, 1) });
     let functions = [name("settle")].into();
     let module = contract::Module { hash: module.hash(), bytes: 4, work: 100, functions };
-    let proposed = contract::Proposed {
+    let proposed = contract::ProposedUpdate {
         version: name("1.1"),
         module: Some(module.clone()),
         policy: None,
@@ -266,7 +267,8 @@ fn private(vectors: &mut Vectors, network: &Network) {
     vectors.encoded("content, propose private", &Content::Endorsement(proposed));
     vectors.encoded("content, private get", &Content::Private(PrivateMessage::Get(vec![shared.id])));
     vectors.encoded("content, private got", &Content::Private(PrivateMessage::Got(vec![(shared.id, content.clone())])));
-    let known = [Some(merkle::leaf_hash(b"endorsers")), None].map(|endorsers| Known { id: shared.id, endorsers });
+    let known =
+        [Some(merkle::leaf_hash(b"endorsers")), None].map(|endorsers| ProposalDigest { id: shared.id, endorsers });
     vectors.encoded("content, proposals have", &Content::Proposals(ProposalMessage::Have(known.into())));
     vectors.encoded("content, proposals get", &Content::Proposals(ProposalMessage::Get(vec![shared.id])));
     let got = ProposalMessage::Got(vec![shared.bytes.clone()]);
@@ -307,7 +309,7 @@ fn blocks(vectors: &mut Vectors) {
     vectors.encoded("result leaf, failed", &failed);
     let event = Event { name: name("moved"), data: r#"{"from":"Org01"}"#.to_owned() };
     let returned =
-        ExecutionResult::Returned(Returned { result: r#"{"left":7}"#.to_owned(), events: vec![event], fuel: 12_345 });
+        ExecutionResult::Returned(CallOutput { result: r#"{"left":7}"#.to_owned(), events: vec![event], fuel: 12_345 });
     let returned = ResultLeaf { outcome: returned, ..failed };
     vectors.encoded("result leaf, returned", &returned);
     assert_eq!(

@@ -15,8 +15,8 @@ use minidlt_protocol::{
     private::{ContentId, private_record},
     types::{Hash, Identity},
 };
-use minidlt_services::pace::Pace;
-use minidlt_storage::vault::{AttachmentError, Incoming, PIECE_BYTES, Seen, StoredFile};
+use minidlt_services::throttle::Throttle;
+use minidlt_storage::vault::{AttachmentError, IncomingAttachment, PIECE_BYTES, StoredFile, Visibility};
 use tokio::{sync::OwnedSemaphorePermit, time::timeout};
 
 use super::{
@@ -70,9 +70,9 @@ async fn turn(state: &State, caller: &Identity) -> Result<[OwnedSemaphorePermit;
 }
 
 /// Writes a body while it arrives. Each part of it must come in time, not the whole.
-async fn receive(state: &State, mut incoming: Incoming, mut payload: web::Payload) -> Result<(), Problem> {
+async fn receive(state: &State, mut incoming: IncomingAttachment, mut payload: web::Payload) -> Result<(), Problem> {
     let time = state.api.limits.body_time;
-    let mut pace = Pace::default();
+    let mut throttle = Throttle::default();
     loop {
         let late = || {
             let (least, seconds) = (GATHERED_BYTES >> 10, time.as_secs());
@@ -88,7 +88,7 @@ async fn receive(state: &State, mut incoming: Incoming, mut payload: web::Payloa
             Some(more) => incoming = more,
             None => return Ok(()),
         }
-        pace.after(size).await;
+        throttle.after(size).await;
     }
 }
 
@@ -119,7 +119,7 @@ pub async fn get(
         let transaction = reading.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
         let unknown = || Problem::not_found(format!("the private record {id} has no attachment {wanted:?} here"));
         let private = private_record(&transaction.1).ok_or_else(unknown)?;
-        let Seen::Content(content) = access.shown(&reading).content(&id, &private)? else {
+        let Visibility::Content(content) = access.shown(&reading).content(&id, &private)? else {
             return Err(why_not_shown(&reading, &id, private)?);
         };
         let attached = content.attached().unwrap_or_default();
@@ -146,7 +146,7 @@ pub async fn get(
 fn pieces(
     (file, turn): (Arc<StoredFile>, Arc<[OwnedSemaphorePermit; 2]>),
 ) -> impl stream::Stream<Item = io::Result<Bytes>> {
-    stream::unfold((0, Pace::default()), move |(number, mut pace)| {
+    stream::unfold((0, Throttle::default()), move |(number, mut throttle)| {
         let (file, turn) = (file.clone(), turn.clone());
         async move {
             let _turn = turn;
@@ -155,9 +155,12 @@ fn pieces(
             }
             let damaged = || Problem::internal("the attachment is damaged, and is fetched again");
             let piece = blocking(move || file.piece(number)?.ok_or_else(damaged)).await;
-            pace.after(PIECE_BYTES).await;
+            throttle.after(PIECE_BYTES).await;
             // The response has begun, so the reader only sees that it breaks off.
-            Some((piece.map(Bytes::from).map_err(|problem| io::Error::other(problem.to_string())), (number + 1, pace)))
+            Some((
+                piece.map(Bytes::from).map_err(|problem| io::Error::other(problem.to_string())),
+                (number + 1, throttle),
+            ))
         }
     })
 }

@@ -7,7 +7,7 @@ use actix_web::{
 };
 use futures_util::StreamExt;
 use minidlt_protocol::types::{Identity, Name};
-use minidlt_services::shares::InUse;
+use minidlt_services::quota::QuotaUsage;
 use serde::de::DeserializeOwned;
 use tokio::sync::SemaphorePermit;
 
@@ -24,8 +24,8 @@ struct Room<'a> {
     state: &'a State,
     caller: &'a Identity,
     of_whole: SemaphorePermit<'a>,
-    of_share: InUse<Identity>,
-    of_organisation: InUse<Name>,
+    of_share: QuotaUsage<Identity>,
+    of_organisation: QuotaUsage<Name>,
 }
 
 /// Reads a body of at most `limit` bytes.
@@ -78,7 +78,7 @@ impl<'a> Room<'a> {
     fn none(state: &'a State, caller: &'a Identity) -> Result<Self, Problem> {
         let Bound { callers, organisations } = &state.bodies;
         let of_whole = callers.whole.try_acquire_many(0).map_err(|_| full())?;
-        let of_share = callers.shares.take(caller, 0).ok_or_else(full)?;
+        let of_share = callers.quotas.take(caller, 0).ok_or_else(full)?;
         let of_organisation = organisations.take(&caller.organisation, 0).ok_or_else(full)?;
         Ok(Self { state, caller, of_whole, of_share, of_organisation })
     }
@@ -86,7 +86,7 @@ impl<'a> Room<'a> {
     async fn grow(&mut self, kibibytes: usize, waits: bool) -> Result<(), Problem> {
         let State { bodies: Bound { callers: bodies, .. }, api, .. } = self.state;
         if !self.of_share.grow(kibibytes) {
-            let share = bodies.shares.share();
+            let share = bodies.quotas.quota();
             return Err(Problem::caller_share_full(self.caller, format_args!("{share} KiB of bodies")));
         }
         let permits = u32::try_from(kibibytes).map_err(|_| full())?;

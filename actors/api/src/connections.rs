@@ -17,31 +17,31 @@ use minidlt_protocol::types::{Identity, Name};
 use minidlt_services::{
     log_limit::LogLimit,
     metrics,
-    shares::{Bound, Shares, Source, share_of},
+    quota::{Budget, Quotas, Source, quota_of},
 };
 use socket2::SockRef;
 
 use super::State;
 
 pub struct Connections {
-    sources: Arc<Shares<Source>>,
+    sources: Arc<Quotas<Source>>,
     /// The same member may connect from many addresses.
-    members: Arc<Shares<Identity>>,
-    organisations: Arc<Shares<Name>>,
+    members: Arc<Quotas<Identity>>,
+    organisations: Arc<Quotas<Name>>,
     /// All who show no certificate have one share together, and each source a quarter of it.
-    strangers: Bound<Source>,
+    strangers: Budget<Source>,
     log: Mutex<LogLimit>,
 }
 
 impl Connections {
     /// `most` is the number of connections that are served at the same time.
     pub fn new(most: usize, host: &Name) -> Self {
-        let share = share_of(most);
+        let share = quota_of(most);
         Self {
-            sources: Shares::new(share),
-            members: Shares::new(share),
-            organisations: Shares::leaving_room(most, host.clone()),
-            strangers: Bound::new(share),
+            sources: Quotas::new(share),
+            members: Quotas::new(share),
+            organisations: Quotas::leaving_room(most, host.clone()),
+            strangers: Budget::new(share),
             log: Mutex::default(),
         }
     }
@@ -99,7 +99,7 @@ impl State {
         metrics::count(&self.api.metrics.requests_refused, "source-share-full");
         let Connections { sources, log, .. } = &self.connections;
         if let Some(more) = log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
-            let (source, share) = (Source::from(from), sources.share());
+            let (source, share) = (Source::from(from), sources.quota());
             log::warn!("API: no connection with {source}: it has {share}, the most that one source may have{more}");
         }
     }

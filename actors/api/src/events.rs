@@ -248,7 +248,7 @@ fn place(state: &State, caller: &Identity) -> Result<Reservation, Problem> {
         Full::Organisation => {
             Problem::too_many_subscribers(organisation_full(&caller.organisation, "streams of events"))
         }
-        Full::Caller => Problem::caller_has_its_streams(caller, subscribers.callers.shares.share()),
+        Full::Caller => Problem::caller_has_its_streams(caller, subscribers.callers.quotas.quota()),
     })
 }
 

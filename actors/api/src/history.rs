@@ -8,7 +8,7 @@ use minidlt_protocol::{
     transaction::{id_of, open, readable},
     types::{Hash, Height, Identity, Timestamp},
 };
-use minidlt_storage::ledger::{Changed, reader::ReadError};
+use minidlt_storage::ledger::{ChangePosition, reader::ReadError};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ pub async fn respond(
     in_turn(&state.pages, &caller.identity, move || page(&reading, &key, after, limit)).await
 }
 
-fn page(state: &State, key: &str, after: Option<Changed>, limit: usize) -> Result<String, Problem> {
+fn page(state: &State, key: &str, after: Option<ChangePosition>, limit: usize) -> Result<String, Problem> {
     // One more than needed. It shows whether there is a next page, and whether the last change on this page is the last
     // one in its block.
     let places = state.api.ledger.history(key.as_bytes(), after, limit + 1)?;
@@ -87,7 +87,7 @@ fn page(state: &State, key: &str, after: Option<Changed>, limit: usize) -> Resul
         let head = state.api.ledger.head().height;
         return Err(Problem::not_found(format!("nothing was ever under {key} as of block {head}")));
     }
-    let change = |(at, &place): (usize, &Changed)| {
+    let change = |(at, &place): (usize, &ChangePosition)| {
         let is_last = places.get(at + 1).is_none_or(|next| next.height != place.height);
         let has_value = of_contract && is_last;
         let value = has_value.then(|| state.api.ledger.value_at(key.as_bytes(), place.height)).transpose()?;
@@ -98,7 +98,7 @@ fn page(state: &State, key: &str, after: Option<Changed>, limit: usize) -> Resul
     Ok(json!({ "key": key, "changes": changes, "next": next }).to_string())
 }
 
-fn entry(state: &State, place: Changed, value: Option<value::Value>) -> Result<Entry, String> {
+fn entry(state: &State, place: ChangePosition, value: Option<value::Value>) -> Result<Entry, String> {
     let unread = |error: ReadError| error.to_string();
     let outline = state.api.ledger.outline(place.height).map_err(unread)?.ok_or("its block is missing")?;
     let bytes = state.api.ledger.transaction_at(place).map_err(unread)?.ok_or("there is no such transaction")?;
@@ -115,13 +115,13 @@ fn entry(state: &State, place: Changed, value: Option<value::Value>) -> Result<E
     })
 }
 
-fn broken(key: &str, Changed { height, position }: Changed, reason: &str) -> Problem {
+fn broken(key: &str, ChangePosition { height, position }: ChangePosition, reason: &str) -> Problem {
     log::error!("history of {key}: transaction {position} of block {height}: {reason}");
     Problem::internal(format!("the history of {key} does not read"))
 }
 
 /// The place of the last change on the page before, written `HEIGHT.POSITION`.
-struct Cursor(Changed);
+struct Cursor(ChangePosition);
 
 impl std::fmt::Display for Cursor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -134,7 +134,7 @@ impl FromStr for Cursor {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let parts = text.split_once('.').and_then(|(height, position)| {
-            Some(Changed { height: Height::new(height.parse().ok()?), position: position.parse().ok()? })
+            Some(ChangePosition { height: Height::new(height.parse().ok()?), position: position.parse().ok()? })
         });
         let wrong = || Problem::bad_request(format!("after={text:.40}: give the 'next' of the page before"));
         parts.map(Self).ok_or_else(wrong)
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn history_cursor_round_trips_through_text() {
-        let place = Changed { height: Height::new(7), position: 12 };
+        let place = ChangePosition { height: Height::new(7), position: 12 };
         assert_eq!(Cursor(place).to_string(), "7.12");
         assert_eq!("7.12".parse::<Cursor>().map(|Cursor(found)| found).ok(), Some(place));
         for bad in ["", "7", "7.", ".1", "7.1.2", "-1.0", "7,1", "99999999999999999999.0"] {

@@ -15,8 +15,8 @@ use minidlt_protocol::{
     vote::Certificate,
 };
 use minidlt_storage::ledger::{
-    Changed, Outline,
-    reader::{Located, ReadError, Reader},
+    ChangePosition, Outline,
+    reader::{Inclusion, ReadError, Reader},
 };
 use tokio::sync::watch;
 
@@ -24,10 +24,10 @@ pub trait Ledger: Send + Sync + 'static {
     fn head(&self) -> Head;
     /// Changes with each commit, after the block is on disk.
     fn heads(&self) -> watch::Receiver<Head>;
-    fn locate(&self, id: &Hash) -> Result<Option<Located>, ReadError>;
+    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError>;
     /// The execution results of committed transactions, in the order of `ids`.
     fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError>;
-    fn transaction(&self, id: &Hash) -> Result<Option<(Located, TransactionBytes)>, ReadError>;
+    fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError>;
     /// A block from height 1 on.
     fn block(&self, height: Height) -> Result<Option<Block>, ReadError>;
     /// A block as it was committed, if it is one of the latest and still in memory.
@@ -37,7 +37,7 @@ pub trait Ledger: Send + Sync + 'static {
     /// A block without its transactions.
     fn outline(&self, height: Height) -> Result<Option<Outline>, ReadError>;
     /// One transaction of a block.
-    fn transaction_at(&self, place: Changed) -> Result<Option<TransactionBytes>, ReadError>;
+    fn transaction_at(&self, place: ChangePosition) -> Result<Option<TransactionBytes>, ReadError>;
     fn certificate(&self, height: Height) -> Result<Option<Certificate>, ReadError>;
     fn height_of(&self, hash: &Hash) -> Result<Option<Height>, ReadError>;
     fn receipt(&self, id: &Hash) -> Result<Option<Receipt>, ReadError>;
@@ -52,7 +52,12 @@ pub trait Ledger: Send + Sync + 'static {
     /// The membership proof of all members, `me` first. `None` before the first block.
     fn membership_proof(&self, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError>;
     /// The transactions that changed the value of a key of the state, the oldest first: at most `limit`, after `after`.
-    fn history(&self, key: &[u8], after: Option<Changed>, limit: usize) -> Result<Vec<Changed>, ReadError>;
+    fn history(
+        &self,
+        key: &[u8],
+        after: Option<ChangePosition>,
+        limit: usize,
+    ) -> Result<Vec<ChangePosition>, ReadError>;
     /// The value of a key after a block.
     fn value_at(&self, key: &[u8], height: Height) -> Result<Option<Vec<u8>>, ReadError>;
     /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value after a block. The
@@ -74,7 +79,7 @@ impl Ledger for Reader {
         self.heads()
     }
 
-    fn locate(&self, id: &Hash) -> Result<Option<Located>, ReadError> {
+    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
         self.locate(id)
     }
 
@@ -82,7 +87,7 @@ impl Ledger for Reader {
         self.outcomes(ids)
     }
 
-    fn transaction(&self, id: &Hash) -> Result<Option<(Located, TransactionBytes)>, ReadError> {
+    fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
         self.transaction(id)
     }
 
@@ -98,7 +103,7 @@ impl Ledger for Reader {
         self.outline(height)
     }
 
-    fn transaction_at(&self, place: Changed) -> Result<Option<TransactionBytes>, ReadError> {
+    fn transaction_at(&self, place: ChangePosition) -> Result<Option<TransactionBytes>, ReadError> {
         self.transaction_at(place)
     }
 
@@ -134,7 +139,12 @@ impl Ledger for Reader {
         self.state_proof(key)
     }
 
-    fn history(&self, key: &[u8], after: Option<Changed>, limit: usize) -> Result<Vec<Changed>, ReadError> {
+    fn history(
+        &self,
+        key: &[u8],
+        after: Option<ChangePosition>,
+        limit: usize,
+    ) -> Result<Vec<ChangePosition>, ReadError> {
         self.history(key, after, limit)
     }
 

@@ -102,7 +102,7 @@ use minidlt_services::{
         sync::{GetSyncStatus, Progress},
     },
     metrics::Metrics,
-    shares::{Shares, share_of},
+    quota::{Quotas, quota_of},
     tls::Live,
 };
 use minidlt_storage::{index::Index, ledger::reader::ReadError, panics, proposals::ProposalStore, vault::Vault};
@@ -226,7 +226,7 @@ struct State {
     verifying: Arc<Semaphore>,
     backing_up: Arc<Semaphore>,
     preparing: Arc<Semaphore>,
-    preparing_callers: Arc<Shares<Identity>>,
+    preparing_callers: Arc<Quotas<Identity>>,
     frames: Frames,
     activity: Activity,
     /// The genesis as JSON, once somebody has asked for it.
@@ -247,7 +247,7 @@ impl State {
             connections: Connections::new(api.limits.workers * api.limits.connections_per_worker, host),
             requests: Bound::new(requests, host),
             // A share is large enough for any single body.
-            bodies: Bound::with_share(bodies, share_of(bodies).max(body_bytes.div_ceil(1024)), host),
+            bodies: Bound::with_quota(bodies, quota_of(bodies).max(body_bytes.div_ceil(1024)), host),
             answers: Bound::new(answers_bytes / 1024, host),
             waiters: Bound::new(waiters, host),
             subscribers: Bound::new(subscribers, host),
@@ -260,7 +260,7 @@ impl State {
             verifying: Arc::new(Semaphore::new(1)),
             backing_up: Arc::new(Semaphore::new(1)),
             preparing: Arc::new(Semaphore::new(PREPARATIONS)),
-            preparing_callers: Shares::new(PREPARATIONS_PER_CALLER),
+            preparing_callers: Quotas::new(PREPARATIONS_PER_CALLER),
             frames: Frames::default(),
             activity: Activity::read(&api.activity),
             genesis_text: OnceLock::new(),

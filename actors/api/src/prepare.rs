@@ -17,7 +17,7 @@ use minidlt_protocol::{
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Identity, Timestamp},
 };
-use minidlt_services::{shares::InUse, tls::check_ca};
+use minidlt_services::{quota::QuotaUsage, tls::check_ca};
 use serde_json::{Map, Value, json};
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -54,14 +54,14 @@ pub async fn post(
 /// The right to prepare a transaction. It moves to the thread that does the work.
 struct Turn {
     _turn: OwnedSemaphorePermit,
-    _of_share: InUse<Identity>,
+    _of_share: QuotaUsage<Identity>,
 }
 
 impl Turn {
     /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot fill the queue.
     async fn wait(state: &State, caller: &Identity) -> Result<Self, Problem> {
         let callers = &state.preparing_callers;
-        let full = || Problem::caller_share_full(caller, format_args!("{} preparations", callers.share()));
+        let full = || Problem::caller_share_full(caller, format_args!("{} preparations", callers.quota()));
         let of_share = callers.take(caller, 1).ok_or_else(full)?;
         match tokio::time::timeout(PREPARATION_WAIT, state.preparing.clone().acquire_owned()).await {
             Ok(Ok(turn)) => Ok(Self { _turn: turn, _of_share: of_share }),

@@ -14,7 +14,7 @@ use minidlt_protocol::{
     types::{Hash, Name, Timestamp},
 };
 use minidlt_services::messages::mempool::NotAdmitted;
-use minidlt_storage::vault::{New, Seen};
+use minidlt_storage::vault::{New, Visibility};
 use serde::Serialize;
 
 use super::{
@@ -201,7 +201,7 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
         let transaction = state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
         let private = private_record(&transaction.1)
             .ok_or_else(|| Problem::not_found(format!("transaction {id} holds no private record")))?;
-        let Seen::Content(content) = access.shown(&state).content(&id, &private)? else {
+        let Visibility::Content(content) = access.shown(&state).content(&id, &private)? else {
             return Err(why_not_shown(&state, &id, private)?);
         };
         access.log(&state, &id);

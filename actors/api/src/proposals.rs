@@ -14,7 +14,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Timestamp},
 };
 use minidlt_services::messages::{
-    mempool::{FindPending, Waiting},
+    mempool::{FindPending, PoolStatus},
     proposals::{Propose, Withdraw},
 };
 use serde::{Deserialize, Serialize};
@@ -128,7 +128,7 @@ pub async fn withdraw(
             "only a node of {organisation} can withdraw it for all: ask that; without one, it waits until it expires"
         )));
     }
-    if let Waiting::Pending(_) = state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
+    if let PoolStatus::Pending(_) = state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
         return Err(Problem::busy("everybody has signed it, and it is submitted: it can be withdrawn no more"));
     }
     // It leaves the mempool only after it is on the ledger.

@@ -6,7 +6,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Timestamp},
     view::TransactionView,
 };
-use minidlt_storage::vault::{Seen, Shown, VaultError};
+use minidlt_storage::vault::{MemberView, VaultError, Visibility};
 
 use super::{State, problem::Problem};
 
@@ -40,8 +40,8 @@ impl State {
 }
 
 impl Access {
-    pub fn shown<'a>(&self, state: &'a State) -> Shown<'a> {
-        Shown { vault: &state.api.vault, now: self.now }
+    pub fn shown<'a>(&self, state: &'a State) -> MemberView<'a> {
+        MemberView { vault: &state.api.vault, now: self.now }
     }
 
     /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.
@@ -49,13 +49,13 @@ impl Access {
         for view in views {
             let Operation::Private(private) = &view.body.operation else { continue };
             match self.shown(state).content(&view.id, private)? {
-                Seen::Nothing => {}
-                Seen::Content(content) if content.size() <= room => {
+                Visibility::Nothing => {}
+                Visibility::Content(content) if content.size() <= room => {
                     room -= content.size();
                     self.log(state, &view.id);
                     view.show(*content);
                 }
-                Seen::Content(_) | Seen::NotHere => view.content = Some(None),
+                Visibility::Content(_) | Visibility::NotHere => view.content = Some(None),
             }
         }
         Ok(())

@@ -10,7 +10,7 @@ use minidlt_services::{
     messages::{
         consensus::{ConsensusStatus, GetConsensusStatus},
         network::{GetPeers, Peer, PeerChanged, PeerState},
-        sync::{GetSyncStatus, Progress, SyncStatus, Voting, VotingState},
+        sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
 };
 use thiserror::Error;
@@ -139,7 +139,7 @@ impl Readiness {
 }
 
 /// A validator that does not vote counts as missing. Before an operator stops the next node, this one must vote again.
-fn votes(Voting { state, reason, .. }: Voting) -> Result<(), Unready> {
+fn votes(VotingStatus { state, reason, .. }: VotingStatus) -> Result<(), Unready> {
     match state {
         VotingState::Voting => Ok(()),
         _ => Err(Unready::NotVoting { state, reason: reason.unwrap_or_default() }),

@@ -21,20 +21,20 @@ use actix_web::{
     web::Bytes,
 };
 use minidlt_protocol::types::{Identity, Name};
-use minidlt_services::shares::{self, InUse, Shares, share_of};
+use minidlt_services::quota::{self, QuotaUsage, Quotas, quota_of};
 
 use super::{State, auth::Caller, form::Form, limits::SMALL_ANSWER_BYTES, problem::Problem};
 
 /// A limit on the total use of something, on each caller's share, and on that of each organisation.
 pub struct Bound {
-    pub callers: shares::Bound<Identity>,
-    pub organisations: Arc<Shares<Name>>,
+    pub callers: quota::Budget<Identity>,
+    pub organisations: Arc<Quotas<Name>>,
 }
 
 /// The used part of a [`Bound`]. It is released when this is dropped.
 pub struct Reservation {
-    _of_caller: shares::Reservation<Identity>,
-    _of_organisation: InUse<Name>,
+    _of_caller: quota::Reservation<Identity>,
+    _of_organisation: QuotaUsage<Name>,
 }
 
 /// Which of the limits is reached.
@@ -47,18 +47,18 @@ pub enum Full {
 impl Bound {
     /// `host` is the node's own organisation, which need not leave room to others.
     pub fn new(most: usize, host: &Name) -> Self {
-        Self::with_share(most, share_of(most), host)
+        Self::with_quota(most, quota_of(most), host)
     }
 
-    pub fn with_share(most: usize, share: usize, host: &Name) -> Self {
-        let organisations = Shares::leaving_room(most, host.clone());
-        Self { callers: shares::Bound::with_share(most, share), organisations }
+    pub fn with_quota(most: usize, share: usize, host: &Name) -> Self {
+        let organisations = Quotas::leaving_room(most, host.clone());
+        Self { callers: quota::Budget::with_quota(most, share), organisations }
     }
 
     pub fn take(&self, caller: &Identity, amount: usize) -> Result<Reservation, Full> {
         let of_caller = self.callers.take(caller, amount).map_err(|full| match full {
-            shares::Full::Whole => Full::Whole,
-            shares::Full::Share => Full::Caller,
+            quota::Full::Whole => Full::Whole,
+            quota::Full::Quota => Full::Caller,
         })?;
         let of_organisation = self.organisations.take(&caller.organisation, amount).ok_or(Full::Organisation)?;
         Ok(Reservation { _of_caller: of_caller, _of_organisation: of_organisation })
@@ -77,7 +77,7 @@ pub fn take(
     bound.take(caller, amount).map_err(|reached| match reached {
         Full::Whole => Problem::too_many_requests(full()),
         Full::Organisation => Problem::too_many_requests(organisation_full(&caller.organisation, unit)),
-        Full::Caller => Problem::caller_share_full(caller, format_args!("{} {unit}", bound.callers.shares.share())),
+        Full::Caller => Problem::caller_share_full(caller, format_args!("{} {unit}", bound.callers.quotas.quota())),
     })
 }
 
@@ -135,7 +135,7 @@ fn room_for(state: &State, caller: &Identity, size: BodySize) -> Result<Option<R
     if bytes <= SMALL_ANSWER_BYTES {
         return Ok(None);
     }
-    let share = state.answers.callers.shares.share();
+    let share = state.answers.callers.quotas.quota();
     let kibibytes = usize::try_from(bytes.div_ceil(1024)).unwrap_or(share).min(share);
     let full = || "answers that their callers have not read yet take all the room".to_owned();
     take(&state.answers, caller, kibibytes, full, "KiB of answers not read yet").map(Some)

@@ -19,12 +19,12 @@ use minidlt_protocol::{
 use minidlt_services::{
     messages::{
         endorsement::{Collect, NotTaken},
-        mempool::{FindPending, NotAdmitted, Submit, Waiting},
+        mempool::{FindPending, NotAdmitted, PoolStatus, Submit},
         sync::Progress,
     },
     metrics,
 };
-use minidlt_storage::ledger::reader::Located;
+use minidlt_storage::ledger::reader::Inclusion;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -196,7 +196,7 @@ impl Submitted {
         &self,
         state: &web::Data<State>,
         time: Option<Duration>,
-    ) -> Result<BTreeMap<Hash, Located>, Problem> {
+    ) -> Result<BTreeMap<Hash, Inclusion>, Problem> {
         let ids: Vec<Hash> = match time {
             Some(_) => self.outcomes.iter().flatten().copied().collect(),
             None => self.committed.clone(),
@@ -294,18 +294,18 @@ async fn one(state: &web::Data<State>, submitted: Submitted, time: Option<Durati
     // It can have expired or been rejected only if the caller has waited.
     if time.is_some() {
         match state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
-            Waiting::Expired { expires, cause } => {
+            PoolStatus::Expired { expires, cause } => {
                 return Ok(HttpResponse::Ok().json(transactions::dumped(&id, expires, &cause)));
             }
-            Waiting::Rejected(reason) => return Ok(HttpResponse::Ok().json(transactions::rejected(&id, &reason))),
-            Waiting::Pending(_) | Waiting::Unknown => {}
+            PoolStatus::Rejected(reason) => return Ok(HttpResponse::Ok().json(transactions::rejected(&id, &reason))),
+            PoolStatus::Pending(_) | PoolStatus::Unknown => {}
         }
     }
     let place = (header::LOCATION, format!("/v1/transactions/{id}"));
     Ok(HttpResponse::Accepted().insert_header(place).json(status(&id, &places)))
 }
 
-fn status(id: &Hash, places: &BTreeMap<Hash, Located>) -> Value {
+fn status(id: &Hash, places: &BTreeMap<Hash, Inclusion>) -> Value {
     match places.get(id) {
         Some(located) => transactions::committed(id, located),
         None => json!({ "id": id, "status": "pending" }),

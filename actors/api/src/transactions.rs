@@ -11,9 +11,9 @@ use minidlt_protocol::{
 };
 use minidlt_services::messages::{
     consensus::GetConsensusStatus,
-    mempool::{Cause, FindPending, Waiting},
+    mempool::{Cause, FindPending, PoolStatus},
 };
-use minidlt_storage::ledger::reader::Located;
+use minidlt_storage::ledger::reader::Inclusion;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -27,7 +27,7 @@ use super::{
 };
 
 /// The status of a committed transaction, as JSON.
-pub fn committed(id: &Hash, Located { height, position, outcome }: &Located) -> Value {
+pub fn committed(id: &Hash, Inclusion { height, position, outcome }: &Inclusion) -> Value {
     json!({ "id": id, "status": "committed", "height": height, "position": position, "result": outcome })
 }
 
@@ -88,7 +88,7 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
         return Ok(answer);
     }
     match state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
-        Waiting::Pending(transaction) => {
+        PoolStatus::Pending(transaction) => {
             let consensus = state.ask("consensus", &state.api.consensus, GetConsensusStatus).await?;
             let status = json!({ "id": id, "status": "pending", "missing": consensus.missing });
             let network = state.network;
@@ -97,10 +97,10 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
             })
             .await
         }
-        Waiting::Expired { expires, cause } => Ok(HttpResponse::Ok().json(dumped(&id, expires, &cause))),
-        Waiting::Rejected(reason) => Ok(HttpResponse::Ok().json(rejected(&id, &reason))),
+        PoolStatus::Expired { expires, cause } => Ok(HttpResponse::Ok().json(dumped(&id, expires, &cause))),
+        PoolStatus::Rejected(reason) => Ok(HttpResponse::Ok().json(rejected(&id, &reason))),
         // It may have been committed between the two lookups.
-        Waiting::Unknown => match on_ledger(&state, id, &caller.identity).await? {
+        PoolStatus::Unknown => match on_ledger(&state, id, &caller.identity).await? {
             Some(answer) => Ok(answer),
             None => Err(Problem::unknown_transaction(&id)),
         },

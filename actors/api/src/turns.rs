@@ -10,7 +10,7 @@ use std::{
 
 use actix_web::HttpResponse;
 use minidlt_protocol::types::Identity;
-use minidlt_services::shares::share_of;
+use minidlt_services::quota::quota_of;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{blocking, problem::Problem};
@@ -24,7 +24,7 @@ pub struct Turns {
 
 impl Turns {
     pub fn new(whole: usize) -> Self {
-        Self { whole: Arc::new(Semaphore::new(whole)), share: share_of(whole), callers: Mutex::default() }
+        Self { whole: Arc::new(Semaphore::new(whole)), share: quota_of(whole), callers: Mutex::default() }
     }
 
     /// The turns of a caller. All its requests and streams share them.

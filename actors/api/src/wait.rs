@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use actix_web::web;
 use minidlt_protocol::types::Hash;
-use minidlt_storage::ledger::reader::Located;
+use minidlt_storage::ledger::reader::Inclusion;
 use serde::Deserialize;
 use tokio::time::Instant;
 
@@ -57,7 +57,7 @@ fn duration(text: &str) -> Option<Duration> {
     text.strip_suffix('s').unwrap_or(text).parse().ok().map(Duration::from_secs)
 }
 
-type Places = BTreeMap<Hash, Located>;
+type Places = BTreeMap<Hash, Inclusion>;
 
 /// Waits up to `time` until all transactions are committed. Returns the places of those that are.
 pub async fn committed(state: &web::Data<State>, ids: Vec<Hash>, time: Duration) -> Result<Places, Problem> {

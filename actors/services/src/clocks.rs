@@ -30,12 +30,12 @@ pub const TOLERATED_MILLIS: u64 = 2_000;
 pub struct Clocks {
     /// The zero of the monotonic clock.
     origin: Instant,
-    measured: Arc<Mutex<BTreeMap<Identity, Measured>>>,
+    measured: Arc<Mutex<BTreeMap<Identity, PeerClock>>>,
 }
 
 /// The clock of a node: its time minus the monotonic time, in milliseconds.
 #[derive(Clone, Copy)]
-struct Measured {
+struct PeerClock {
     began: Instant,
     heard: Instant,
     /// The largest value in this window.
@@ -67,7 +67,7 @@ impl Clocks {
     fn heard_at(&self, peer: &Identity, stamped: Timestamp, now: Timestamp, at: Instant) {
         let (theirs, own) = (self.against_monotonic(stamped, at), self.against_monotonic(now, at));
         let mut all = self.measured.lock().unwrap_or_else(PoisonError::into_inner);
-        let begin = |known| Measured { began: at, heard: at, most: theirs, known };
+        let begin = |known| PeerClock { began: at, heard: at, most: theirs, known };
         let Some(measured) = all.get_mut(peer) else {
             all.insert(peer.clone(), begin(None));
             return;
@@ -116,7 +116,7 @@ impl Clocks {
     ) -> Option<Middle> {
         let (own, count) = (self.against_monotonic(now, at), validators.len());
         let all = self.measured.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_fresh = |one: &&Measured| at.saturating_duration_since(one.heard) < FORGOTTEN_AFTER;
+        let is_fresh = |one: &&PeerClock| at.saturating_duration_since(one.heard) < FORGOTTEN_AFTER;
         // A message never seems newer than it is, so a newer one counts at once.
         let others = validators.filter_map(|one| {
             let one = all.get(one).filter(is_fresh)?;

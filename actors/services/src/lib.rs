@@ -5,9 +5,9 @@
 //! | [`messages`] | the typed messages between actors |
 //! | [`members`] | tells who is enrolled: by the node's own ledger, and by newer membership proofs |
 //! | [`tls`] | holds the certificate and the trusted CAs of this moment, and takes up renewed ones |
-//! | [`shares`] | keeps one user, node or source from using more than its share |
+//! | [`quota`] | keeps one user, node or source from using more than its quota |
 //! | [`metrics`] | counts, for `/metrics` |
-//! | [`pace`] | spreads large transfers over time |
+//! | [`throttle`] | spreads large transfers over time |
 //! | [`log_limit`] | bounds what others can make a node log |
 //! | [`clock`], [`clocks`] | read the clock, nowhere else; measure how far other nodes' clocks are off |
 //! | [`programs`] | tells which versions of the rules other nodes' programs know |
@@ -23,8 +23,8 @@ mod member_overlay;
 pub mod members;
 pub mod messages;
 pub mod metrics;
-pub mod pace;
 pub mod panic_hook;
 pub mod programs;
-pub mod shares;
+pub mod quota;
+pub mod throttle;
 pub mod tls;

@@ -60,7 +60,7 @@ pub struct Trouble {
 
 /// How long a trouble has lasted. It is shown only if that is an hour or more.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Lasting(Duration);
+pub struct TroubleAge(Duration);
 
 impl Trouble {
     pub fn new(lines: u32) -> Self {
@@ -68,13 +68,13 @@ impl Trouble {
     }
 
     /// Notices the trouble again. Returns `Some` if its reason should be logged now. Then call [`Self::logged`].
-    pub fn notice(&mut self, reason: &'static str, now: Instant) -> Option<Lasting> {
+    pub fn notice(&mut self, reason: &'static str, now: Instant) -> Option<TroubleAge> {
         if self.is_over(now) {
             *self = Self::new(self.lines);
         }
         let (began, last) = self.lasts.get_or_insert((now, now));
         *last = now;
-        let lasting = Lasting(now.duration_since(*began));
+        let lasting = TroubleAge(now.duration_since(*began));
         let is_due = |(lines, last): &(u32, Instant)| *lines < self.lines || now.duration_since(*last) >= SAY_AGAIN;
         self.logged.get(reason).is_none_or(is_due).then_some(lasting)
     }
@@ -89,7 +89,7 @@ impl Trouble {
     }
 }
 
-impl fmt::Display for Lasting {
+impl fmt::Display for TroubleAge {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.as_secs() / 3_600 {
             0 => Ok(()),
@@ -105,13 +105,13 @@ pub struct OneLine<T>(pub T);
 
 impl<T: fmt::Display> fmt::Display for OneLine<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(Escaping(f), "{}", self.0)
+        write!(Escaper(f), "{}", self.0)
     }
 }
 
-struct Escaping<'a, 'b>(&'a mut fmt::Formatter<'b>);
+struct Escaper<'a, 'b>(&'a mut fmt::Formatter<'b>);
 
-impl fmt::Write for Escaping<'_, '_> {
+impl fmt::Write for Escaper<'_, '_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         text.chars().try_for_each(|character| match character {
             _ if is_harmless(character) => self.0.write_char(character),
@@ -145,7 +145,7 @@ mod tests {
         }
         assert_eq!(lines, ["closed", "unreachable", "unreachable (for 1 h now)", "unreachable (for 2 h now)"]);
         let later = began + Duration::from_secs(3 * 3_600) + QUIET;
-        assert_eq!(trouble.notice("unreachable", later), Some(Lasting(Duration::ZERO)), "another trouble");
+        assert_eq!(trouble.notice("unreachable", later), Some(TroubleAge(Duration::ZERO)), "another trouble");
     }
 
     #[test]

@@ -37,7 +37,7 @@ use thiserror::Error;
 
 pub use self::{
     live::{Certificates, Current, Live},
-    renewal::{LOOK_EVERY, Looked, Renewal},
+    renewal::{LOOK_EVERY, Renewal, RenewalOutcome},
     rules::known_to_both,
 };
 
@@ -147,11 +147,11 @@ fn named(certificate: &X509Ref) -> String {
 }
 
 /// The subject of the certificate that a connection refused.
-type Refused = Mutex<Option<String>>;
+type RefusedSubject = Mutex<Option<String>>;
 
 /// The place where OpenSSL keeps it for each connection.
-fn refused() -> Result<Index<Ssl, Refused>, ErrorStack> {
-    static INDEX: OnceLock<Index<Ssl, Refused>> = OnceLock::new();
+fn refused() -> Result<Index<Ssl, RefusedSubject>, ErrorStack> {
+    static INDEX: OnceLock<Index<Ssl, RefusedSubject>> = OnceLock::new();
     match INDEX.get() {
         Some(index) => Ok(*index),
         None => Ssl::new_ex_index().map(|index| *INDEX.get_or_init(|| index)),
@@ -161,7 +161,7 @@ fn refused() -> Result<Index<Ssl, Refused>, ErrorStack> {
 /// Makes a connection that remembers the subject of a certificate that it refuses.
 pub fn connection(context: &SslContextRef) -> Result<Ssl, ErrorStack> {
     let mut ssl = Ssl::new(context)?;
-    ssl.set_ex_data(refused()?, Refused::default());
+    ssl.set_ex_data(refused()?, RefusedSubject::default());
     Ok(ssl)
 }
 

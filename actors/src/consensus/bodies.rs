@@ -17,7 +17,7 @@ const MAX_OFFERED: usize = 16;
 
 /// The proposal that makes a block wanted.
 #[derive(Debug, Clone)]
-pub struct Wanted {
+pub struct ProposalOrigin {
     pub round: Round,
     pub proposer: Identity,
 }
@@ -34,7 +34,7 @@ pub struct Body {
 pub struct Bodies {
     offered: BTreeMap<Hash, BTreeMap<Identity, CompactBlock>>,
     complete: BTreeMap<Hash, Body>,
-    wanted: BTreeMap<Hash, Wanted>,
+    wanted: BTreeMap<Hash, ProposalOrigin>,
     proposed: Option<Hash>,
 }
 
@@ -47,7 +47,7 @@ impl Bodies {
     /// The core wants this block, which this validator proposes now.
     pub fn want(&mut self, hash: Hash, round: Round, proposer: Identity) {
         self.proposed = Some(hash);
-        self.wanted.insert(hash, Wanted { round, proposer });
+        self.wanted.insert(hash, ProposalOrigin { round, proposer });
     }
 
     /// Takes a peer's offer. Returns `false` if the peer may not offer this block, or if there is no room.
@@ -75,7 +75,7 @@ impl Bodies {
     }
 
     /// The proposal that makes this block wanted, if any.
-    pub fn wanted(&self, hash: &Hash) -> Option<&Wanted> {
+    pub fn wanted(&self, hash: &Hash) -> Option<&ProposalOrigin> {
         self.wanted.get(hash)
     }
 
@@ -123,7 +123,7 @@ impl Bodies {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::early::tests::{block, who},
+        super::next_height::tests::{block, who},
         *,
     };
 

@@ -15,21 +15,21 @@
 //!
 //! | output of the core | what happens | module |
 //! |---|---|---|
-//! | `Log` | The entry is appended to the vote log. | `signing` |
-//! | `Broadcast`, `SendBody` | The Signer syncs the log, then signs the message and sends it. | `signing` |
-//! | `NeedBlock` | The Mempool picks transactions. The block is logged. `Built` follows. | `proposing` |
-//! | `NeedBody` | The Mempool assembles the block. It is checked and logged. `Body` follows. | `finding` |
-//! | `Decided` | The Store commits the block. The next height follows. | `committing` |
+//! | `Log` | The entry is appended to the vote log. | `signer_link` |
+//! | `Broadcast`, `SendBody` | The Signer syncs the log, then signs the message and sends it. | `signer_link` |
+//! | `NeedBlock` | The Mempool picks transactions. The block is logged. `Built` follows. | `proposer` |
+//! | `NeedBody` | The Mempool assembles the block. It is checked and logged. `Body` follows. | `validation` |
+//! | `Decided` | The Store commits the block. The next height follows. | `commit` |
 
-pub mod accused;
+pub mod accusation;
 mod bodies;
-mod committing;
-mod early;
-mod finding;
+mod commit;
+mod next_height;
 mod pause;
-mod proposing;
+mod proposer;
 mod rules;
-mod signing;
+mod signer_link;
+mod validation;
 mod watch;
 
 use std::{
@@ -56,12 +56,12 @@ use minidlt_services::{
     members::Members,
     messages::{
         consensus::{
-            Behind, ConsensusStatus, Fetched, GetConsensusStatus, Halt, NotTaken, Rebroadcast, StartVoting, Work,
+            Behind, ConsensusStatus, FetchedBlock, GetConsensusStatus, Halt, NotTaken, Rebroadcast, StartVoting, Work,
         },
         evidence::Report,
         mempool::{HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Stall},
         network::{Class, FromPeer},
-        signer::{Held, SignMessage},
+        signer::{HeldKeys, SignMessage},
         store::Commit,
     },
     metrics::{Metrics, count},
@@ -69,14 +69,14 @@ use minidlt_services::{
 use minidlt_storage::{fatal, ledger::reader::Reader};
 use tokio::sync::{oneshot, watch::Receiver};
 
-pub use self::signing::SignerLinks;
+pub use self::signer_link::SignerLinks;
 use self::{
     bodies::{Bodies, Body},
-    early::Early,
+    next_height::Early,
     pause::Pause,
-    proposing::EmptyBlock,
+    proposer::EmptyBlock,
     rules::Attempts,
-    signing::{Log, LogRecord, SignerClient},
+    signer_link::{Log, LogRecord, SignerClient},
     watch::{PATIENCE, Watch},
 };
 
@@ -98,13 +98,13 @@ pub struct Links {
     pub absences: Receiver<Absences>,
 }
 
-/// Takes the answer to `Fetched`.
+/// Takes the answer to `FetchedBlock`.
 type FetchedReply = oneshot::Sender<Result<(), NotTaken>>;
 
 pub struct Consensus {
     me: Identity,
     /// The signing keys that this node has. If the ledger names another one for it, it cannot vote.
-    keys: Held,
+    keys: HeldKeys,
     /// As of the head.
     registry: Arc<Registry>,
     timeouts: Timeouts,
@@ -154,7 +154,7 @@ pub struct Follow(pub Recipient<Behind>);
 
 impl Consensus {
     pub fn new(
-        (me, keys): (Identity, Held),
+        (me, keys): (Identity, HeldKeys),
         timeouts: Timeouts,
         links: Links,
         signer: SignerLinks,
@@ -205,7 +205,7 @@ impl Consensus {
         let Some((height, records)) = self.interrupted.take_if(|(height, _)| *height <= coming) else { return };
         if height == coming {
             let network = self.links.reader.network();
-            self.log = signing::restore(records, &network, &self.registry, &mut self.bodies);
+            self.log = signer_link::restore(records, &network, &self.registry, &mut self.bodies);
             self.hold(self.bodies.transactions());
         }
     }
@@ -508,7 +508,7 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
     type Result = ();
 
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<CheckedConsensus>, ctx: &mut Self::Context) {
-        let height = early::height_of(&content);
+        let height = next_height::height_of(&content);
         let signed = matches!(content, CheckedConsensus::Message(_));
         if let CheckedConsensus::Message(message) = &content {
             self.attendance.heard(&peer, message.get());
@@ -532,10 +532,10 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
     }
 }
 
-impl Handler<Fetched> for Consensus {
+impl Handler<FetchedBlock> for Consensus {
     type Result = ResponseActFuture<Self, Result<(), NotTaken>>;
 
-    fn handle(&mut self, Fetched(block): Fetched, ctx: &mut Self::Context) -> Self::Result {
+    fn handle(&mut self, FetchedBlock(block): FetchedBlock, ctx: &mut Self::Context) -> Self::Result {
         let (reply, answer) = oneshot::channel();
         if self.committing {
             self.waiting = Some((block, reply));

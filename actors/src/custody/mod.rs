@@ -8,10 +8,10 @@
 //!
 //! A node that endorses a private record has its content before the record is on the ledger (`endorsement`). The other
 //! nodes of its organisation get it here, and so does a node that has lost its disk. Each content is checked against the
-//! root on the ledger. Attachments come piece by piece ([`fetching`]).
+//! root on the ledger. Attachments come piece by piece ([`fetch`]).
 
-mod desk;
-mod fetching;
+mod fetch;
+mod worker;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,14 +36,14 @@ use minidlt_services::{
         signer::SignMessage,
     },
     metrics::{Metrics, count},
-    pace::Pace,
+    throttle::Throttle,
 };
 use minidlt_storage::{fatal, ledger::reader::Reader, vault::Vault};
 use tokio::sync::watch;
 
 use self::{
-    desk::{Asks, Desk, Kept, Searched, Trouble},
-    fetching::Fetching,
+    fetch::Fetches,
+    worker::{Asks, ContentCounts, SearchProgress, Trouble, Worker},
 };
 
 /// The time until another node is asked.
@@ -76,7 +76,7 @@ pub struct Custody {
     is_timed: bool,
     /// The nodes with a message of each kind that is being worked on. Another one is ignored: its sender asks again.
     under_way: BTreeSet<(Identity, MessageKind)>,
-    fetching: Fetching,
+    fetching: Fetches,
     /// The next question for pieces of each node, while the one before is being answered.
     pieces_asked: BTreeMap<Identity, (ContentId, u64)>,
     refusals: LogLimit,
@@ -103,26 +103,26 @@ impl Custody {
             rounds: 0,
             is_timed: false,
             under_way: BTreeSet::new(),
-            fetching: Fetching::default(),
+            fetching: Fetches::default(),
             pieces_asked: BTreeMap::new(),
             refusals: LogLimit::default(),
         }
     }
 
-    fn desk(&self) -> Desk {
+    fn worker(&self) -> Worker {
         let Links { reader, vault, members, .. } = &self.links;
         let (reader, vault, members) = (reader.clone(), vault.clone(), members.clone());
-        Desk { reader, vault, members, organisation: self.me.organisation.clone() }
+        Worker { reader, vault, members, organisation: self.me.organisation.clone() }
     }
 
     /// Runs work that reads much on a blocking thread.
     fn blocking<T, W>(&self, work: W) -> impl Future<Output = T> + use<T, W>
     where
         T: Send + 'static,
-        W: FnOnce(&Desk) -> Result<T, Trouble> + Send + 'static,
+        W: FnOnce(&Worker) -> Result<T, Trouble> + Send + 'static,
     {
-        let desk = self.desk();
-        let done = spawn_blocking(move || work(&desk));
+        let worker = self.worker();
+        let done = spawn_blocking(move || work(&worker));
         async move {
             match done.await {
                 Ok(done) => done.unwrap_or_else(|error| fatal::stop(error)),
@@ -134,8 +134,8 @@ impl Custody {
     /// Searches the ledger from a height on, up to the head, and then each new block.
     fn search(&mut self, from: Height, written: Height, mut heads: watch::Receiver<Head>, ctx: &mut Context<Self>) {
         let head = heads.borrow_and_update().clone();
-        let searched = self.blocking(move |desk| desk.search(from, written, &head)).into_actor(self);
-        let next = searched.then(move |Searched { reached, written, is_at_head, found }, actor, ctx| {
+        let searched = self.blocking(move |worker| worker.search(from, written, &head)).into_actor(self);
+        let next = searched.then(move |SearchProgress { reached, written, is_at_head, found }, actor, ctx| {
             if found {
                 actor.ask(ctx);
             }
@@ -159,7 +159,7 @@ impl Custody {
             return;
         }
         let (connected, rounds, after, me) = (self.connected.clone(), self.rounds, self.asked, self.me.clone());
-        let asked = self.blocking(move |desk| desk.whom_to_ask(&me, &connected, after, rounds)).into_actor(self);
+        let asked = self.blocking(move |worker| worker.whom_to_ask(&me, &connected, after, rounds)).into_actor(self);
         ctx.spawn(asked.map(|Asks { lacking, last, is_all, contents, attachments }, actor, ctx| {
             actor.is_asking = false;
             actor.metrics.private_lacking.set(lacking as i64);
@@ -201,7 +201,7 @@ impl Custody {
     /// Gives a node the contents that it may have.
     fn give(&self, peer: Identity, ids: Vec<Hash>, ctx: &mut Context<Self>) {
         let organisation = peer.organisation.clone();
-        let found = self.blocking(move |desk| desk.find_for(&organisation, &ids)).into_actor(self);
+        let found = self.blocking(move |worker| worker.find_for(&organisation, &ids)).into_actor(self);
         ctx.spawn(found.map(move |found, actor, ctx| {
             actor.under_way.remove(&(peer.clone(), MessageKind::Get));
             if !found.is_empty() {
@@ -213,10 +213,10 @@ impl Custody {
     /// Gives a node pieces of an attachment that it may have.
     fn give_pieces(&self, peer: Identity, id: ContentId, from: u64, ctx: &mut Context<Self>) {
         let organisation = peer.organisation.clone();
-        let found = self.blocking(move |desk| desk.pieces_for(&organisation, &id, from));
+        let found = self.blocking(move |worker| worker.pieces_for(&organisation, &id, from));
         let (signer, receiver) = (self.links.signer.clone(), peer.clone());
         let sent = async move {
-            let mut pace = Pace::default();
+            let mut throttle = Throttle::default();
             for (number, bytes) in found.await {
                 let size = bytes.len();
                 let bytes = bytes.into();
@@ -224,7 +224,7 @@ impl Custody {
                 let (recipient, content) = (To::One(receiver.clone()), Content::Private(piece));
                 // The Signer ends only when the node does.
                 let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
-                pace.after(size).await;
+                throttle.after(size).await;
             }
         };
         ctx.spawn(sent.into_actor(self).map(move |(), actor, ctx| match actor.pieces_asked.remove(&peer) {
@@ -235,8 +235,8 @@ impl Custody {
 
     /// Keeps contents that a node sent.
     fn take(&self, peer: Identity, got: Vec<(Hash, PrivateContent)>, ctx: &mut Context<Self>) {
-        let kept = self.blocking(move |desk| desk.keep(got)).into_actor(self);
-        ctx.spawn(kept.map(move |Kept { good, bad }, actor, ctx| {
+        let kept = self.blocking(move |worker| worker.keep(got)).into_actor(self);
+        ctx.spawn(kept.map(move |ContentCounts { good, bad }, actor, ctx| {
             if bad > 0 {
                 count(&actor.metrics.messages_refused, "private-content");
                 if let Some(more) = actor.refusals.allow() {
@@ -255,12 +255,12 @@ impl Actor for Custody {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        let reached = self.desk().begin().unwrap_or_else(|error| fatal::stop(error));
+        let reached = self.worker().begin().unwrap_or_else(|error| fatal::stop(error));
         self.search(reached, reached, self.links.reader.heads(), ctx);
         self.ask(ctx);
         ctx.run_interval(LOOK_EVERY, |actor, ctx| {
             // Whether a transaction that waits has expired is known after the next block.
-            let forgotten = actor.blocking(|desk| desk.forget(Timestamp::default())).into_actor(actor);
+            let forgotten = actor.blocking(|worker| worker.forget(Timestamp::default())).into_actor(actor);
             ctx.spawn(forgotten.map(|(), actor, ctx| {
                 if !actor.is_timed {
                     actor.ask(ctx);

@@ -2,22 +2,22 @@
 //! organisations. As a peer, it endorses transactions for other gateways.
 //!
 //! ```text
-//! Admin ── Collect ──▶ collecting ── Propose ──▶ peers     (this file and collecting.rs: the gateway)
+//! API ──── Collect ──▶ collecting ── Propose ──▶ peers     (this file and collector.rs: the gateway)
 //!   ▲                     │  ▲───── Answers ─────  ▲ │
 //!   └──── id, or refusals ┤                        │ ▼
-//!                         ▼             checked, own rules, signed      (endorsing.rs: the peer)
-//!                         │             with private contents on disk    (holding.rs)
+//!                         ▼             checked, own rules, signed      (endorser.rs: the peer)
+//!                         │             with private contents on disk    (holder.rs)
 //!                      Mempool
 //! ```
 //!
 //! The rules for collecting are in `minidlt_protocol::endorsement`. Messages to a node go in batches: while one is
 //! being signed, the next one gathers. So a single transaction leaves at once, and many leave in few messages.
 
-mod collecting;
-mod endorsing;
-mod holding;
+mod collector;
+mod endorser;
+mod holder;
 mod outbox;
-mod sharing;
+mod share_signature;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -47,9 +47,9 @@ use minidlt_services::{
 use minidlt_storage::fatal;
 use tokio::sync::Semaphore;
 
-use crate::checking::Checking;
-use collecting::{Collecting, TakenBack};
-pub use holding::{Keeper, find_record};
+use crate::check_queue::CheckQueue;
+use collector::{Collections, TakenBack};
+pub use holder::{Keeper, find_record};
 use outbox::Outbox;
 
 /// The other actors that Endorsement uses, and who is enrolled.
@@ -96,10 +96,10 @@ pub struct Endorsement {
     /// What the operator lets this node endorse.
     endorse: Endorse,
     metrics: Arc<Metrics>,
-    checking: Checking,
+    checking: CheckQueue,
     connected: BTreeSet<Identity>,
     outboxes: BTreeMap<Identity, Outbox>,
-    collecting: Collecting,
+    collecting: Collections,
     taken_back: TakenBack,
     /// Lets only one batch at a time go to the Signer, so that a vote waits behind one small batch at most.
     signing: Arc<Semaphore>,
@@ -113,13 +113,13 @@ impl Endorsement {
             me,
             network,
             endorse,
-            checking: Checking::new(links.verifiers.clone(), links.near.clone(), Rules::Endorsing),
+            checking: CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Endorsing),
             links,
             limits,
             metrics,
             connected: BTreeSet::new(),
             outboxes: BTreeMap::new(),
-            collecting: Collecting::default(),
+            collecting: Collections::default(),
             taken_back: TakenBack::default(),
             signing: Arc::new(Semaphore::new(1)),
             refusals: LogLimit::default(),
@@ -168,8 +168,8 @@ impl Endorsement {
 }
 
 /// Unwraps the answer of an actor that must run as long as this one. If it is gone, the node stops.
-fn there<T, E: std::fmt::Display>(answer: Result<T, E>, whose: &str) -> T {
-    answer.unwrap_or_else(|error| fatal::stop(format!("the {whose} is gone: {error}")))
+fn there<T, E: std::fmt::Display>(answer: Result<T, E>, actor: &str) -> T {
+    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
 
 impl Actor for Endorsement {

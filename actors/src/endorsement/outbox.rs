@@ -10,7 +10,7 @@ use minidlt_protocol::{
     types::{Hash, Identity},
 };
 
-use crate::fair::Fair;
+use crate::fair_queue::FairQueue;
 
 #[derive(Default)]
 pub struct Outbox {
@@ -28,14 +28,14 @@ pub struct Outbox {
 
 /// Proposed transactions that wait as `T` and are sent as `S`, with a queue for each user who submitted them here.
 struct Proposals<T, S> {
-    waiting: Fair<Identity, (Hash, T)>,
+    waiting: FairQueue<Identity, (Hash, T)>,
     /// A transaction that did not fit into the last batch.
     left_over: Option<(Hash, S)>,
 }
 
 impl<T, S> Default for Proposals<T, S> {
     fn default() -> Self {
-        Self { waiting: Fair::default(), left_over: None }
+        Self { waiting: FairQueue::default(), left_over: None }
     }
 }
 

@@ -8,13 +8,13 @@ use std::{io, net::SocketAddr, rc::Rc, sync::Arc, time::Duration};
 
 use actix::Message;
 use minidlt_protocol::types::Identity;
-use minidlt_services::shares::{Bound, Full, Reservation, Source};
+use minidlt_services::quota::{Budget, Full, Reservation, Source};
 use tokio::{net::TcpListener, sync::watch, time::sleep};
 
-use super::{addresses::Known, limits::Room, refusals::Refusals};
+use super::{addresses::AddressBook, limits::HandshakeCapacity, refusals::Refusals};
 use crate::session::{
     disconnect::{DisconnectReason, contained},
-    handshake::{Established, Handshaker},
+    handshake::{Connection, Handshaker},
 };
 
 /// The pause after the system could not accept a connection, mostly because there were no more file descriptors.
@@ -23,14 +23,14 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The result of the handshake of an incoming connection.
 #[derive(Message)]
 #[rtype(result = "()")]
-pub struct Accepted {
-    pub result: Result<Established, (SocketAddr, DisconnectReason)>,
+pub struct AcceptResult {
+    pub result: Result<Connection, (SocketAddr, DisconnectReason)>,
     /// Given back when the Listener has taken the connection over. Until then, it counts as half open.
-    pub place: Held,
+    pub place: HandshakeSlot,
 }
 
 /// A place for a handshake.
-pub enum Held {
+pub enum HandshakeSlot {
     Enrolled { _place: Reservation<Identity> },
     Stranger { _place: Reservation<Source> },
 }
@@ -38,28 +38,32 @@ pub enum Held {
 /// The places for handshakes.
 pub struct Places {
     /// Kept for the nodes at the source of a connection. The handshake shows who really connects.
-    enrolled: Bound<Identity>,
-    strangers: Bound<Source>,
-    known: watch::Receiver<Known>,
+    enrolled: Budget<Identity>,
+    strangers: Budget<Source>,
+    known: watch::Receiver<AddressBook>,
 }
 
 impl Places {
     /// Each enrolled node has `each` places.
-    pub fn new(Room { enrolled, strangers }: Room, each: usize, known: watch::Receiver<Known>) -> Self {
-        Self { enrolled: Bound::with_share(enrolled, each), strangers: Bound::new(strangers), known }
+    pub fn new(
+        HandshakeCapacity { enrolled, strangers }: HandshakeCapacity,
+        each: usize,
+        known: watch::Receiver<AddressBook>,
+    ) -> Self {
+        Self { enrolled: Budget::with_quota(enrolled, each), strangers: Budget::new(strangers), known }
     }
 
-    fn take(&self, source: Source) -> Result<Held, DisconnectReason> {
+    fn take(&self, source: Source) -> Result<HandshakeSlot, DisconnectReason> {
         let known = self.known.borrow();
         let kept = known.nodes_at(&source).iter().find_map(|node| self.enrolled.take(node, 1).ok());
         if let Some(_place) = kept {
-            return Ok(Held::Enrolled { _place });
+            return Ok(HandshakeSlot::Enrolled { _place });
         }
         let taken = self.strangers.take(&source, 1).map_err(|full| match full {
             Full::Whole => DisconnectReason::HandshakesFull(self.strangers.most),
-            Full::Share => DisconnectReason::SourceShareFull { with: source, share: self.strangers.shares.share() },
+            Full::Quota => DisconnectReason::SourceShareFull { with: source, share: self.strangers.quotas.quota() },
         });
-        taken.map(|_place| Held::Stranger { _place })
+        taken.map(|_place| HandshakeSlot::Stranger { _place })
     }
 }
 
@@ -69,7 +73,7 @@ pub async fn accept(
     handshaker: Arc<Handshaker>,
     places: Places,
     mut refusals: Refusals,
-    to: actix::Recipient<Accepted>,
+    to: actix::Recipient<AcceptResult>,
 ) {
     let to = Rc::new(to);
     loop {
@@ -94,7 +98,7 @@ pub async fn accept(
         let (handshaker, to) = (handshaker.clone(), to.clone());
         actix_rt::spawn(async move {
             let result = contained(handshaker.accept(tcp, address)).await.map_err(|why| (address, why));
-            if to.send(Accepted { result, place }).await.is_err() {
+            if to.send(AcceptResult { result, place }).await.is_err() {
                 log::debug!("{address} connected after the listener's end");
             }
         });

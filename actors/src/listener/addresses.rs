@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, io, net::SocketAddr, sync::Arc, time::Duration}
 
 use futures_util::{StreamExt, stream};
 use minidlt_protocol::types::Identity;
-use minidlt_services::shares::Source;
+use minidlt_services::quota::Source;
 use tokio::{net::lookup_host, sync::watch, time::sleep};
 
 /// The time until names are looked up again.
@@ -16,14 +16,14 @@ const LOOK_UPS: usize = 4;
 
 /// The addresses that are known so far.
 #[derive(Default)]
-pub struct Known {
+pub struct AddressBook {
     /// A node whose name was not looked up yet has no entry. If its name was never found, the entry is the reason.
     nodes: BTreeMap<Identity, Result<Vec<SocketAddr>, String>>,
     /// The nodes at each source. There may be several.
     sources: BTreeMap<Source, Vec<Identity>>,
 }
 
-impl Known {
+impl AddressBook {
     /// The enrolled nodes that may connect from this source.
     pub fn nodes_at(&self, source: &Source) -> &[Identity] {
         self.sources.get(source).map_or(&[], Vec::as_slice)
@@ -53,10 +53,10 @@ impl Known {
 
 /// Replaces all addresses. Returns the host names among them, for [`look_up`].
 pub fn follow<'a>(
-    learnt: &watch::Sender<Known>,
+    learnt: &watch::Sender<AddressBook>,
     addresses: impl Iterator<Item = (&'a Identity, &'a str)>,
 ) -> Vec<(Identity, String)> {
-    let (mut known, mut names) = (Known::default(), Vec::new());
+    let (mut known, mut names) = (AddressBook::default(), Vec::new());
     for (node, address) in addresses {
         match address.parse() {
             Ok(address) => known.learn(node, Ok(vec![address])),
@@ -76,7 +76,7 @@ pub fn follow<'a>(
 }
 
 /// Looks the names up again and again.
-pub async fn look_up(names: Vec<(Identity, String)>, known: Arc<watch::Sender<Known>>) {
+pub async fn look_up(names: Vec<(Identity, String)>, known: Arc<watch::Sender<AddressBook>>) {
     while !names.is_empty() {
         let look_ups = stream::iter(&names).for_each_concurrent(LOOK_UPS, |(node, name)| {
             let known = &known;
@@ -91,7 +91,7 @@ pub async fn look_up(names: Vec<(Identity, String)>, known: Arc<watch::Sender<Kn
 }
 
 /// Returns the addresses of a node. Waits until its name has been looked up.
-pub async fn of(node: &Identity, mut known: watch::Receiver<Known>) -> io::Result<Vec<SocketAddr>> {
+pub async fn of(node: &Identity, mut known: watch::Receiver<AddressBook>) -> io::Result<Vec<SocketAddr>> {
     // If the node is shutting down, nobody looks names up any more.
     let known = known.wait_for(|known| known.nodes.contains_key(node)).await;
     let known = known.map_err(|_| io::ErrorKind::AddrNotAvailable)?;
@@ -115,7 +115,7 @@ mod tests {
     #[actix_rt::test]
     async fn addresses_of_host_names_are_known_after_a_lookup() {
         let (nodes, addresses) = ([0, 1, 2].map(node), ["127.0.0.2:7", "localhost:8", "no such name"]);
-        let known = Arc::new(watch::Sender::new(Known::default()));
+        let known = Arc::new(watch::Sender::new(AddressBook::default()));
         let names = follow(&known, nodes.iter().zip(addresses));
         assert_eq!(names.len(), 2);
         let address = SocketAddr::from(([127, 0, 0, 2], 7));
@@ -134,8 +134,8 @@ mod tests {
     #[test]
     fn addresses_may_be_shared_and_change_with_a_move() {
         let [here, there] = [1, 2].map(|host| IpAddr::from(Ipv4Addr::new(192, 0, 2, host)));
-        let mut known = Known::default();
-        let at = |known: &Known, ip: IpAddr| known.nodes_at(&ip.into()).to_vec();
+        let mut known = AddressBook::default();
+        let at = |known: &AddressBook, ip: IpAddr| known.nodes_at(&ip.into()).to_vec();
         known.learn(&node(0), Ok(vec![(here, 1).into(), (here, 2).into()]));
         known.learn(&node(1), Ok(vec![(here, 3).into()]));
         assert_eq!(at(&known, here), [node(0), node(1)]);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Backoff;
 use crate::session::{
     HEARTBEAT_INTERVAL,
-    queue::{BOUNDS, Bounds},
+    queue::{BOUNDS, Capacities},
 };
 
 /// The longest time without any byte from a peer. TCP repeats lost data after 0.2, 0.6, 1.4 and 3.0 s. So a connection
@@ -52,7 +52,7 @@ pub struct Limits {
     pub half_open_enrolled: usize,
     /// This many refused messages end a session.
     pub most_refused: u32,
-    pub queues: Bounds,
+    pub queues: Capacities,
     /// Most bytes of large frames that wait for single peers, in the queues of all sessions. The nodes of one
     /// organisation may have a quarter of it. Without this, an organisation with many nodes that read slowly could use
     /// up the memory.
@@ -83,7 +83,7 @@ const LEAST_HANDSHAKES: usize = 16;
 
 /// Room for the handshakes of incoming connections.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Room {
+pub(super) struct HandshakeCapacity {
     pub enrolled: usize,
     pub strangers: usize,
 }
@@ -92,10 +92,10 @@ impl Limits {
     /// Returns how many handshakes of incoming connections there is room for. Each of the `others` has a place of its
     /// own, for its session or for dialling it, which no stranger can take. Enrolled nodes have at most half of the
     /// rest for themselves.
-    pub(super) fn handshakes(&self, others: usize) -> Room {
+    pub(super) fn handshakes(&self, others: usize) -> HandshakeCapacity {
         let left = self.connections.saturating_sub(others).max(LEAST_HANDSHAKES);
         let enrolled = others.saturating_mul(self.half_open_enrolled).min(left / 2);
-        Room { enrolled, strangers: self.half_open.min(left - enrolled).max(1) }
+        HandshakeCapacity { enrolled, strangers: self.half_open.min(left - enrolled).max(1) }
     }
 }
 
@@ -108,6 +108,6 @@ mod tests {
         let room = |(connections, others)| Limits { connections, ..Limits::default() }.handshakes(others);
         let cases = [(256, 3), (73, 3), (72, 3), (15, 3), (14, 3), (4, 3), (3, 3), (1, 3), (256, 100), (256, 300)];
         let expected = [(6, 64), (6, 64), (6, 63), (6, 10), (6, 10), (6, 10), (6, 10), (6, 10), (78, 64), (8, 8)];
-        assert_eq!(cases.map(room), expected.map(|(enrolled, strangers)| Room { enrolled, strangers }));
+        assert_eq!(cases.map(room), expected.map(|(enrolled, strangers)| HandshakeCapacity { enrolled, strangers }));
     }
 }

@@ -15,7 +15,7 @@ mod accept;
 mod addresses;
 mod backoff;
 mod limits;
-mod other;
+mod peer;
 mod refusals;
 
 use std::{
@@ -35,9 +35,9 @@ use minidlt_protocol::{
 use minidlt_services::{
     log_limit::OneLine,
     members::Members,
-    messages::network::{Begin, CloseAll, GetPeers, Outgoing, PeerChanged, Routes},
+    messages::network::{Begin, CloseAll, GetPeers, OutgoingFrame, PeerChanged, Routes},
     metrics::{Metrics, certificate_gauge, count},
-    shares::{Bound, Full},
+    quota::{Budget, Full},
     tls::Live,
 };
 use minidlt_storage::fatal;
@@ -46,14 +46,14 @@ use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
 use crate::session::{
     Rank, Session, SessionEnded, Surroundings,
     disconnect::{DisconnectReason, contained},
-    handshake::{Established, Handshaker},
+    handshake::{Connection, Handshaker},
     queue::Part,
 };
-use accept::{Accepted, Places};
-use addresses::Known;
+use accept::{AcceptResult, Places};
+use addresses::AddressBook;
 pub use backoff::Backoff;
 pub use limits::Limits;
-use other::Other;
+use peer::PeerEntry;
 use refusals::Refusals;
 
 /// Frames up to this size take no part of what may wait for all peers together.
@@ -76,7 +76,7 @@ enum Phase {
     Waiting(std::net::TcpListener),
     Running {
         handshaker: Arc<Handshaker>,
-        learnt: Arc<watch::Sender<Known>>,
+        learnt: Arc<watch::Sender<AddressBook>>,
         accepting: JoinHandle<()>,
         looking_up: JoinHandle<()>,
         /// The nodes whose addresses are host names, with these names.
@@ -88,10 +88,10 @@ enum Phase {
 pub struct Listener {
     settings: Settings,
     phase: Phase,
-    others: BTreeMap<Identity, Other>,
+    others: BTreeMap<Identity, PeerEntry>,
     sessions_started: u64,
     /// The bytes of large frames that wait for single peers, with a share for each organisation.
-    waiting: Bound<Name>,
+    waiting: Budget<Name>,
     /// Changes that the other actors were not told yet. For each peer only the latest one counts.
     unannounced: VecDeque<PeerChanged>,
     announcing: bool,
@@ -110,7 +110,7 @@ impl Listener {
         Self {
             others: BTreeMap::new(),
             refusals: Refusals::new(settings.metrics.clone()),
-            waiting: Bound::new(settings.limits.waiting_bytes),
+            waiting: Budget::new(settings.limits.waiting_bytes),
             settings,
             phase: Phase::Waiting(socket),
             sessions_started: 0,
@@ -153,7 +153,7 @@ impl Listener {
             beside: limits.beside,
             stall: limits.stall,
         });
-        let learnt = Arc::new(watch::Sender::new(Known::default()));
+        let learnt = Arc::new(watch::Sender::new(AddressBook::default()));
         let registry = members.peers();
         // Revoked nodes stay on the ledger for ever.
         let others = registry.nodes.iter().filter(|(peer, node)| *peer != me && node.standing.is_active()).count();
@@ -220,7 +220,7 @@ impl Listener {
             match self.others.get_mut(peer) {
                 Some(other) => other.node = node.clone(),
                 None => {
-                    self.others.insert(peer.clone(), Other::new(node.clone()));
+                    self.others.insert(peer.clone(), PeerEntry::new(node.clone()));
                     self.dial(peer, Duration::ZERO, ctx);
                 }
             }
@@ -243,7 +243,7 @@ impl Listener {
         let known = connected.filter_map(|peer| programs.known_by(&peer).map(|knows| (peer, knows)));
         let old: Vec<(Identity, RulesVersion)> = known.filter(|(_, knows)| *knows < in_force).collect();
         for (peer, knows) in old {
-            if let Some(session) = self.others.get_mut(&peer).and_then(Other::take) {
+            if let Some(session) = self.others.get_mut(&peer).and_then(PeerEntry::take) {
                 self.close(&peer, session, DisconnectReason::OldProgram { knows, in_force }, ctx);
                 self.dial_again(&peer, ctx);
             }
@@ -289,7 +289,7 @@ impl Listener {
                 }
                 Err(error) => Err(DisconnectReason::Unreachable(error)),
             };
-            if listener.send(Dialled { peer, result }).await.is_err() {
+            if listener.send(DialResult { peer, result }).await.is_err() {
                 log::debug!("a dialled connection came after the listener's end");
             }
         });
@@ -302,7 +302,7 @@ impl Listener {
     }
 
     /// Takes a connection after its handshake. `is_ours` means that this node dialled.
-    fn established(&mut self, established: Established, is_ours: bool, ctx: &mut Context<Self>) {
+    fn established(&mut self, established: Connection, is_ours: bool, ctx: &mut Context<Self>) {
         let (peer, address) = (established.peer.clone(), established.address);
         let is_regular = is_ours == (self.settings.me < peer);
         let rank = Rank { is_regular, began: established.began };
@@ -365,7 +365,7 @@ impl Listener {
     /// Asks the operator to correct this node's address on the ledger, unless the peer has found this node meanwhile. Only the
     /// operator knows the new one.
     fn tell_to_move(&self, peer: &Identity, id: u64) {
-        if self.others.get(peer).and_then(Other::session).is_none_or(|session| session.id != id) {
+        if self.others.get(peer).and_then(PeerEntry::session).is_none_or(|session| session.id != id) {
             return;
         }
         let Settings { me, members, .. } = &self.settings;
@@ -380,7 +380,7 @@ impl Listener {
 
     /// Shows which certificate of the connected peers expires first.
     fn measure(&self) {
-        let sessions = self.others.values().filter_map(Other::session);
+        let sessions = self.others.values().filter_map(PeerEntry::session);
         let first = sessions.filter_map(|session| session.certificate).min();
         certificate_gauge(&self.settings.metrics, "peer", first);
     }
@@ -430,15 +430,15 @@ impl Handler<Begin> for Listener {
 /// An attempt to dial has ended.
 #[derive(Message)]
 #[rtype(result = "()")]
-struct Dialled {
+struct DialResult {
     peer: Identity,
-    result: Result<Established, DisconnectReason>,
+    result: Result<Connection, DisconnectReason>,
 }
 
-impl Handler<Dialled> for Listener {
+impl Handler<DialResult> for Listener {
     type Result = ();
 
-    fn handle(&mut self, Dialled { peer, result }: Dialled, ctx: &mut Self::Context) {
+    fn handle(&mut self, DialResult { peer, result }: DialResult, ctx: &mut Self::Context) {
         let is_alone = self.others.values().all(|other| other.session().is_none());
         let Some(other) = self.others.get_mut(&peer) else { return };
         other.dialling = false;
@@ -472,10 +472,10 @@ impl Handler<Dialled> for Listener {
     }
 }
 
-impl Handler<Accepted> for Listener {
+impl Handler<AcceptResult> for Listener {
     type Result = ();
 
-    fn handle(&mut self, Accepted { result, place }: Accepted, ctx: &mut Self::Context) {
+    fn handle(&mut self, AcceptResult { result, place }: AcceptResult, ctx: &mut Self::Context) {
         match result {
             Ok(established) => self.established(established, false, ctx),
             Err((address, why)) => self.refusals.tell(Some(address), &why),
@@ -505,18 +505,18 @@ impl Handler<SessionEnded> for Listener {
     }
 }
 
-impl Handler<Outgoing> for Listener {
+impl Handler<OutgoingFrame> for Listener {
     type Result = ();
 
-    fn handle(&mut self, Outgoing { recipient, class, frame }: Outgoing, _: &mut Self::Context) {
+    fn handle(&mut self, OutgoingFrame { recipient, class, frame }: OutgoingFrame, _: &mut Self::Context) {
         let dropped = &self.settings.metrics.frames_dropped;
         match recipient {
             Recipient::All => {
-                let sessions = self.others.values().filter_map(Other::session);
+                let sessions = self.others.values().filter_map(PeerEntry::session);
                 let full = sessions.filter(|session| !session.push(class, frame.clone(), None));
                 full.for_each(|_| count(dropped, class.name()));
             }
-            Recipient::One(peer) => match self.others.get(&peer).and_then(Other::session) {
+            Recipient::One(peer) => match self.others.get(&peer).and_then(PeerEntry::session) {
                 Some(session) => {
                     if !self.part_for(&peer, &frame).is_ok_and(|part| session.push(class, frame, part)) {
                         count(dropped, class.name());

@@ -11,7 +11,7 @@ use std::{
 use minidlt_services::{
     log_limit::{LogLimit, OneLine, Trouble},
     metrics::{Metrics, count},
-    shares::Source,
+    quota::Source,
 };
 
 use crate::session::disconnect::DisconnectReason;

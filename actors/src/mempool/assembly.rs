@@ -30,11 +30,11 @@ use minidlt_services::{
     },
     metrics::count,
 };
-use minidlt_storage::{contracts::Brought, fatal};
+use minidlt_storage::{contracts::ModuleOrigin, fatal};
 use tokio::sync::oneshot;
 
 use super::Mempool;
-use crate::checking::{jobs, verified};
+use crate::check_queue::{jobs, verified};
 
 /// How long a proposed block waits for gossip to bring its transactions, before they are asked for.
 const GRACE: Duration = Duration::from_millis(15);
@@ -44,7 +44,7 @@ const ASK_AGAIN: Duration = Duration::from_millis(500);
 const ASK_AGAIN_AT_LATEST: Duration = Duration::from_secs(8);
 
 /// A proposed block whose transactions are being gathered.
-pub(super) struct Assembling {
+pub(super) struct PartialBlock {
     hash: Hash,
     leaves: Vec<Hash>,
     created: Timestamp,
@@ -63,7 +63,7 @@ pub(super) struct Assembling {
     timer: Option<SpawnHandle>,
 }
 
-impl Assembling {
+impl PartialBlock {
     /// Whether to compile this module: the block lacks it, and stays within its limits.
     pub(super) fn wants(&mut self, module: &SharedTransaction, registry: &Registry) -> bool {
         let is_missing = self.missing.contains_key(&module.leaf);
@@ -96,7 +96,7 @@ impl Mempool {
     }
 
     pub(super) fn drop_assembly(&mut self, ctx: &mut Context<Self>) {
-        let Some(Assembling { timer, compiling, .. }) = self.assembling.take() else { return };
+        let Some(PartialBlock { timer, compiling, .. }) = self.assembling.take() else { return };
         for under_way in timer.into_iter().chain(compiling) {
             ctx.cancel_future(under_way);
         }
@@ -128,7 +128,7 @@ impl Mempool {
         transactions: Vec<TransactionBytes>,
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
-        if let Some(Assembling { missing, got, load, created, .. }) =
+        if let Some(PartialBlock { missing, got, load, created, .. }) =
             self.assembling.as_mut().filter(|assembling| assembling.hash == *block)
         {
             let mut wanted = transactions;
@@ -146,7 +146,7 @@ impl Mempool {
             let began = self.links.reader.head().height;
             ctx.spawn(checked.map(move |mut checked, actor, ctx| {
                 actor.refuse_committed_since(began, &mut checked);
-                actor.take_checked(checked, Brought::InBlock, ctx);
+                actor.take_checked(checked, ModuleOrigin::InBlock, ctx);
             }));
         }
         Box::pin(fut::ready(()))
@@ -221,7 +221,7 @@ impl Handler<ReassembleBlock> for Mempool {
         let timer = Some(ctx.run_later(GRACE, |actor, ctx| actor.ask_for_missing(ASK_AGAIN, ctx)));
         let (created, replies, asked) = (header.created, vec![reply], false);
         let bytes = found.iter().flatten().map(|transaction| transaction.size() as u64).sum();
-        self.assembling = Some(Assembling {
+        self.assembling = Some(PartialBlock {
             hash,
             leaves,
             created,

@@ -11,10 +11,10 @@ use minidlt_services::{
     messages::{network::Class, signer::SignMessage},
     metrics::count,
 };
-use minidlt_storage::{contracts::Brought, fatal};
+use minidlt_storage::{contracts::ModuleOrigin, fatal};
 
 use super::Mempool;
-use crate::checking::Whose;
+use crate::check_queue::Owner;
 
 /// Bytes of transactions after which a gossip message is full.
 pub(super) const GOSSIP_BYTES: usize = 512 << 10;
@@ -69,8 +69,8 @@ impl Mempool {
     ) -> ResponseActFuture<Self, ()> {
         let mut new = transactions;
         new.retain(|bytes| self.pool.by_leaf(&merkle::leaf_hash(bytes.as_slice())).is_none());
-        let checked = self.check(Whose::Peer(peer.clone()), &new);
-        let checked = checked.map(|checked, actor, ctx| actor.take_checked(checked, Brought::Submitted, ctx));
+        let checked = self.check(Owner::Peer(peer.clone()), &new);
+        let checked = checked.map(|checked, actor, ctx| actor.take_checked(checked, ModuleOrigin::Submitted, ctx));
         if self.checking.must_wait(&peer) {
             return Box::pin(checked);
         }

@@ -14,11 +14,11 @@
 //! thousand leave in one message. Checks and gossip are served in turns, so no user and no node delays the others.
 
 mod assembly;
-mod compiling;
-mod expired;
+mod expiries;
 mod gossip;
-mod rejected;
-mod repeating;
+mod module_check;
+mod rejections;
+mod repeater;
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -43,32 +43,32 @@ use minidlt_services::{
     messages::{
         consensus::Work,
         mempool::{
-            FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, NotAdmitted, PinTransactions,
-            SelectTransactions, Submit, SubmitEndorsed, Waiting,
+            FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, NotAdmitted, PinTransactions, PoolStatus,
+            SelectTransactions, Submit, SubmitEndorsed,
         },
         network::FromPeer,
         signer::{SignMessage, SignPrepared},
-        store::Committed,
+        store::CommittedBlock,
         verifier::{Rules, VerifyTransactions},
     },
     metrics::{Metrics, count},
-    shares::{Shares, share_of},
+    quota::{Quotas, quota_of},
 };
 use minidlt_storage::{
-    contracts::{Brought, Compiler},
+    contracts::{Compiler, ModuleOrigin},
     fatal,
     ledger::reader::Reader,
 };
 
 use crate::{
-    checking::{Amount, Checked, Checking, MAX_CHECKING, Whose},
-    fair::Fair,
+    check_queue::{Amount, CheckQueue, CheckResults, MAX_CHECKING, Owner},
+    fair_queue::FairQueue,
 };
-use assembly::Assembling;
-use compiling::Compiling;
-use expired::{Expired, Height};
-use rejected::Rejected;
-use repeating::{REPEAT_EVERY, Repeating};
+use assembly::PartialBlock;
+use expiries::{Expiries, Height};
+use module_check::ModuleCheck;
+use rejections::Rejections;
+use repeater::{REPEAT_EVERY, Repeater};
 
 /// The other actors that the Mempool uses, the ledger, and the compiler.
 pub struct Links {
@@ -91,24 +91,24 @@ pub struct Mempool {
     /// `None` until [`Wake`] comes.
     consensus: Option<Recipient<Work>>,
     metrics: Arc<Metrics>,
-    checking: Checking,
+    checking: CheckQueue,
     /// The transactions of each organisation's users that are being checked.
-    organisations: Arc<Shares<Name>>,
-    compiling: Compiling,
+    organisations: Arc<Quotas<Name>>,
+    compiling: ModuleCheck,
     /// Consensus was told that there is work, and has not answered yet.
     waking: bool,
     /// The transactions of the height's proposed blocks, by leaf hash.
     held: HashMap<Hash, SharedTransaction>,
     /// Transactions to be gossiped, with a queue for each author.
-    outbox: Fair<Identity, TransactionBytes>,
+    outbox: FairQueue<Identity, TransactionBytes>,
     outbox_bytes: usize,
     stamping: bool,
-    repeating: Repeating,
-    assembling: Option<Assembling>,
+    repeating: Repeater,
+    assembling: Option<PartialBlock>,
     /// The nodes for which an answer with transactions is being made.
     answering: BTreeSet<Identity>,
-    dumped: Expired,
-    rejected: Rejected,
+    dumped: Expiries,
+    rejected: Rejections,
     /// The registry against which the waiting transactions were checked.
     registry: Arc<Registry>,
 }
@@ -122,23 +122,23 @@ impl Mempool {
     pub fn new(me: Identity, pool: Pool, links: Links, metrics: Arc<Metrics>) -> Self {
         Self {
             pool,
-            organisations: Shares::leaving_room(MAX_CHECKING, me.organisation.clone()),
-            checking: Checking::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted),
-            compiling: Compiling::new(links.compiler.clone()),
+            organisations: Quotas::leaving_room(MAX_CHECKING, me.organisation.clone()),
+            checking: CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted),
+            compiling: ModuleCheck::new(links.compiler.clone()),
             registry: links.reader.registry(),
-            dumped: Expired::new(links.reader.head().created),
+            dumped: Expiries::new(links.reader.head().created),
             links,
             consensus: None,
             metrics,
             waking: false,
             held: HashMap::new(),
-            outbox: Fair::default(),
+            outbox: FairQueue::default(),
             outbox_bytes: 0,
             stamping: false,
-            repeating: Repeating::default(),
+            repeating: Repeater::default(),
             assembling: None,
             answering: BTreeSet::new(),
-            rejected: Rejected::default(),
+            rejected: Rejections::default(),
             me,
         }
     }
@@ -146,12 +146,12 @@ impl Mempool {
     /// Has transactions checked, in turns with those of others. The results are in the order given. What was committed
     /// during the check is refused, too. Otherwise it would wait in the pool, and Consensus would agree on empty
     /// blocks.
-    fn check(&mut self, whose: Whose, transactions: &[TransactionBytes]) -> ResponseActFuture<Self, Checked> {
-        let gateway = matches!(whose, Whose::User(_)).then(|| self.me.clone());
+    fn check(&mut self, owner: Owner, transactions: &[TransactionBytes]) -> ResponseActFuture<Self, CheckResults> {
+        let gateway = matches!(owner, Owner::User(_)).then(|| self.me.clone());
         let (amount, began) = (Amount::of(transactions), self.links.reader.head().height);
-        let checked = self.checking.check(&whose, transactions, gateway.as_ref());
+        let checked = self.checking.check(&owner, transactions, gateway.as_ref());
         Box::pin(checked.into_actor(self).map(move |mut checked, actor, _| {
-            actor.checking.ended(&whose, amount);
+            actor.checking.ended(&owner, amount);
             actor.refuse_committed_since(began, &mut checked);
             checked
         }))
@@ -163,7 +163,7 @@ impl Mempool {
         self.links.reader.contain(&ids).unwrap_or_else(|error| fatal::stop(error))
     }
 
-    fn refuse_committed_since(&self, began: types::Height, checked: &mut Checked) {
+    fn refuse_committed_since(&self, began: types::Height, checked: &mut CheckResults) {
         if self.links.reader.head().height > began {
             let ids: Vec<Hash> = checked.iter().flatten().map(|transaction| transaction.id).collect();
             let committed = self.links.reader.contain_after(began, &ids).unwrap_or_else(|error| fatal::stop(error));
@@ -174,7 +174,11 @@ impl Mempool {
     }
 
     /// Refuses transactions with modules that do not compile.
-    fn compile(&self, checked: Checked, brought: Brought) -> impl ActorFuture<Self, Output = Checked> + use<> {
+    fn compile(
+        &self,
+        checked: CheckResults,
+        brought: ModuleOrigin,
+    ) -> impl ActorFuture<Self, Output = CheckResults> + use<> {
         self.compiling.clone().check(checked, brought).into_actor(self)
     }
 
@@ -235,13 +239,13 @@ impl Handler<Submit> for Mempool {
             Ok(place) => place,
             Err(full) => return Box::pin(fut::ready(vec![Err(full.into()); transactions.len()])),
         };
-        let amount = transactions.len().min(share_of(MAX_CHECKING));
+        let amount = transactions.len().min(quota_of(MAX_CHECKING));
         let Some(room) = self.organisations.take(&caller.organisation, amount) else {
             let full = Refusal::MempoolFull("too many transactions of this organisation are being checked");
             return Box::pin(fut::ready(vec![Err(full.into()); transactions.len()]));
         };
-        let checked = self.check(Whose::User(caller), &transactions);
-        let checked = checked.then(|checked, actor, _| actor.compile(checked, Brought::Submitted));
+        let checked = self.check(Owner::User(caller), &transactions);
+        let checked = checked.then(|checked, actor, _| actor.compile(checked, ModuleOrigin::Submitted));
         let checked = checked.map(move |checked, actor, ctx| {
             drop((place, room));
             actor.admit_submitted(checked, ctx)
@@ -265,7 +269,7 @@ impl Handler<SubmitEndorsed> for Mempool {
             Ok(transaction)
         };
         let checked = transactions.into_iter().zip(committed).map(possible).collect();
-        Box::pin(self.compile(checked, Brought::Submitted).map(|checked, actor, ctx| {
+        Box::pin(self.compile(checked, ModuleOrigin::Submitted).map(|checked, actor, ctx| {
             let admitted = actor.admit_submitted(checked, ctx).into_iter();
             admitted.map(|one| one.map_err(NotAdmitted::refusal)).collect()
         }))
@@ -274,7 +278,7 @@ impl Handler<SubmitEndorsed> for Mempool {
 
 impl Mempool {
     /// Admits what users submitted to this node, and gossips it to all other nodes.
-    fn admit_submitted(&mut self, checked: Checked, ctx: &mut Context<Self>) -> Vec<Result<Hash, NotAdmitted>> {
+    fn admit_submitted(&mut self, checked: CheckResults, ctx: &mut Context<Self>) -> Vec<Result<Hash, NotAdmitted>> {
         let now = self.links.members.ledger_clock().now;
         let admit = |checked: Result<SharedTransaction, Refusal>| {
             let transaction = checked?;
@@ -316,11 +320,11 @@ impl Handler<FromPeer<PoolContent>> for Mempool {
 
 impl Mempool {
     /// Admits transactions. Those with a module must be compiled first, and the others do not wait for them.
-    fn take_checked(&mut self, checked: Checked, brought: Brought, ctx: &mut Context<Self>) {
+    fn take_checked(&mut self, checked: CheckResults, brought: ModuleOrigin, ctx: &mut Context<Self>) {
         let brings = |one: &Result<SharedTransaction, _>| one.as_ref().is_ok_and(|one| one.module_bytes() > 0);
-        let (mut modules, others): (Checked, Checked) = checked.into_iter().partition(brings);
+        let (mut modules, others): (CheckResults, CheckResults) = checked.into_iter().partition(brings);
         Self::admit_all(others, self, ctx);
-        if brought == Brought::InBlock {
+        if brought == ModuleOrigin::InBlock {
             let Some(assembling) = &mut self.assembling else { return };
             modules.retain(|module| module.as_ref().is_ok_and(|module| assembling.wants(module, &self.registry)));
         }
@@ -328,14 +332,14 @@ impl Mempool {
             return;
         }
         let compiling = ctx.spawn(self.compile(modules, brought).map(Self::admit_all));
-        if let (Brought::InBlock, Some(assembling)) = (brought, &mut self.assembling) {
+        if let (ModuleOrigin::InBlock, Some(assembling)) = (brought, &mut self.assembling) {
             assembling.compiling.push(compiling);
         }
     }
 
     /// Admits transactions that other nodes sent, and counts the refused ones. These do not end the session of their
     /// sender: it would connect again at once, and its vote may be needed.
-    fn admit_all(checked: Checked, actor: &mut Self, ctx: &mut Context<Self>) {
+    fn admit_all(checked: CheckResults, actor: &mut Self, ctx: &mut Context<Self>) {
         let now = actor.links.members.ledger_clock().now;
         for checked in checked {
             if let Err(refusal) = checked.and_then(|transaction| actor.admit(transaction, now)) {
@@ -380,7 +384,7 @@ impl Handler<HeightEnded> for Mempool {
     fn handle(&mut self, HeightEnded { committed, stalls, fetched }: HeightEnded, ctx: &mut Self::Context) {
         // Consensus ignores `Work` while it commits a block, and its answer to that may come only after this message.
         self.waking = false;
-        let Committed { head, block, registry } = committed;
+        let CommittedBlock { head, block, registry } = committed;
         block.transactions.iter().for_each(|transaction| self.pool.commit(transaction));
         self.held.clear();
         self.drop_assembly(ctx);
@@ -428,9 +432,9 @@ impl Handler<FindPending> for Mempool {
 
     fn handle(&mut self, FindPending(id): FindPending, _: &mut Self::Context) -> Self::Result {
         let dumped = || self.dumped.get(&id);
-        let pending = self.pool.get(&id).map(|transaction| Waiting::Pending(transaction.clone()));
-        let rejected = || self.rejected.get(&id).cloned().map(Waiting::Rejected);
-        MessageResult(pending.or_else(dumped).or_else(rejected).unwrap_or(Waiting::Unknown))
+        let pending = self.pool.get(&id).map(|transaction| PoolStatus::Pending(transaction.clone()));
+        let rejected = || self.rejected.get(&id).cloned().map(PoolStatus::Rejected);
+        MessageResult(pending.or_else(dumped).or_else(rejected).unwrap_or(PoolStatus::Unknown))
     }
 }
 

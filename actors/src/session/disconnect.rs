@@ -8,7 +8,7 @@ use minidlt_protocol::{
     registry::UnfitRules,
     types::{Hash, Identity, RulesVersion},
 };
-use minidlt_services::{shares::Source, tls::TlsRefusal};
+use minidlt_services::{quota::Source, tls::TlsRefusal};
 use minidlt_storage::panics;
 use openssl::error::ErrorStack;
 use thiserror::Error;

@@ -39,7 +39,7 @@ use minidlt_services::{
     messages::{
         network::Routes,
         signer::SignFrame,
-        verifier::{Open, Opened},
+        verifier::{CheckedContent, Open},
     },
     programs::Program,
     tls::{self, Current, Live, TlsRefusal},
@@ -57,21 +57,21 @@ use tokio_openssl::SslStream;
 use super::{
     connect::connect,
     disconnect::DisconnectReason,
-    membership::{Asking, ProofRequest},
+    membership::{ProofRequest, ProofRequests},
 };
 use crate::{
     frame::{FrameError, FrameReader, FrameWriter, MAX_HANDSHAKE_FRAME_BYTES},
-    progress::{Progress, Watched, Way},
+    progress::{Progress, ProgressStream, Way},
 };
 
 /// Most bytes that wait in the system to be sent, besides those that are on their way. Urgent frames cannot overtake
 /// them. And with many of them, this node would not notice whether the other side takes any.
 const UNSENT_BYTES: u32 = 64 << 10;
 
-type Stream = SslStream<Watched<TcpStream>>;
+type Stream = SslStream<ProgressStream<TcpStream>>;
 
 /// A connection whose other end has proved who it is.
-pub struct Established {
+pub struct Connection {
     pub peer: Identity,
     pub address: SocketAddr,
     /// When it was connected.
@@ -88,7 +88,7 @@ pub struct Established {
 pub struct Handshaker {
     pub me: Identity,
     pub network: Hash,
-    pub asking: Arc<Asking>,
+    pub asking: Arc<ProofRequests>,
     pub members: Members,
     pub tls: Arc<Live>,
     pub routes: Routes,
@@ -104,7 +104,7 @@ pub struct Handshaker {
 
 impl Handshaker {
     /// Does the handshake with a node that has connected.
-    pub async fn accept(&self, tcp: TcpStream, address: SocketAddr) -> Result<Established, DisconnectReason> {
+    pub async fn accept(&self, tcp: TcpStream, address: SocketAddr) -> Result<Connection, DisconnectReason> {
         let began = Instant::now();
         let shaking = async {
             let progress = Progress::new();
@@ -124,7 +124,7 @@ impl Handshaker {
     /// Connects to a node at one of its addresses, and does the handshake. If the handshake is silent, another attempt
     /// begins beside it, and the first to succeed wins. TCP repeats what a failed network lost, but if it lost a SYN,
     /// too, this can take 3 s (RFC 6298, 5.7).
-    pub async fn dial(&self, node: &Identity, addresses: &[SocketAddr]) -> Result<Established, DisconnectReason> {
+    pub async fn dial(&self, node: &Identity, addresses: &[SocketAddr]) -> Result<Connection, DisconnectReason> {
         let deadline = Instant::now() + self.limit;
         let mut shaking = FuturesUnordered::new();
         let mut newest: Option<Arc<Progress>> = None;
@@ -167,7 +167,7 @@ impl Handshaker {
         node: &Identity,
         tcp: TcpStream,
         progress: Arc<Progress>,
-    ) -> Result<Established, DisconnectReason> {
+    ) -> Result<Connection, DisconnectReason> {
         let (address, began) = (tcp.peer_addr().map_err(DisconnectReason::Unreachable)?, Instant::now());
         let tls = self.tls.now();
         let mut stream = stream(&tls, tcp, &progress)?;
@@ -194,7 +194,7 @@ impl Handshaker {
         progress: Arc<Progress>,
         peer: Identity,
         (address, began): (SocketAddr, Instant),
-    ) -> Result<Established, DisconnectReason> {
+    ) -> Result<Connection, DisconnectReason> {
         let binding = tls::binding(stream.ssl(), &self.network)?;
         let knows = tls::known_to_both(stream.ssl());
         if knows.is_first() && knows < self.members.registry().rules {
@@ -225,7 +225,7 @@ impl Handshaker {
         let program = Program { knows, in_force: alive.rules, version: alive.program.clone() };
         self.check_rules(&peer, program.clone())?;
         reader.set_limits(MAX_FRAME_BYTES, self.idle);
-        Ok(Established { peer, address, began, certificate, alive, program, reader, writer })
+        Ok(Connection { peer, address, began, certificate, alive, program, reader, writer })
     }
 
     /// Makes this node's `Alive` for this connection with a peer that knows these rules.
@@ -241,7 +241,7 @@ impl Handshaker {
     async fn check(&self, frame: &Bytes, peer: &Identity, binding: Hash) -> Result<Alive, DisconnectReason> {
         let opened = self.routes.urgent.send(Open { frame: frame.clone(), connected: peer.clone() }).await?;
         let alive = match opened {
-            Ok(Opened::Sync(SyncContent::Alive(alive))) => alive,
+            Ok(CheckedContent::Sync(SyncContent::Alive(alive))) => alive,
             Ok(_) => return Err(DisconnectReason::NotAlive),
             Err(error) => return Err(self.explain(error, frame)),
         };
@@ -301,7 +301,7 @@ fn said(frame: &[u8]) -> Option<Alive> {
 fn stream(tls: &Current, tcp: TcpStream, progress: &Arc<Progress>) -> Result<Stream, DisconnectReason> {
     let unsent = SockRef::from(&tcp).set_tcp_notsent_lowat(UNSENT_BYTES);
     tcp.set_nodelay(true).and(unsent).map_err(FrameError::Io)?;
-    Ok(SslStream::new(tls::connection(&tls.peer)?, Watched::new(tcp, progress.clone()))?)
+    Ok(SslStream::new(tls::connection(&tls.peer)?, ProgressStream::new(tcp, progress.clone()))?)
 }
 
 fn tls_failed(error: openssl::ssl::Error, ssl: &SslRef) -> DisconnectReason {

@@ -42,15 +42,15 @@ const PASSED_OVER_BYTES: usize = 8 << 20;
 
 /// The peers that this node is asking.
 #[derive(Default)]
-pub struct Asking {
+pub struct ProofRequests {
     asked: Mutex<BTreeSet<Identity>>,
     said: Mutex<LogLimit>,
 }
 
 /// The place of a peer among those that are asked.
-struct Place(Arc<Asking>, Identity);
+struct Place(Arc<ProofRequests>, Identity);
 
-impl Asking {
+impl ProofRequests {
     fn place(self: &Arc<Self>, peer: &Identity) -> Option<Arc<Place>> {
         let mut asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
         let is_free = asked.len() < MOST_ASKED && asked.insert(peer.clone());
@@ -67,7 +67,7 @@ impl Drop for Place {
 /// What is needed to ask a peer.
 pub struct ProofRequest<'a> {
     pub network: Hash,
-    pub asking: &'a Arc<Asking>,
+    pub asking: &'a Arc<ProofRequests>,
     pub members: &'a Members,
     pub routes: &'a Routes,
     pub peer: &'a Identity,

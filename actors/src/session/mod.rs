@@ -31,7 +31,7 @@ use minidlt_services::{
     log_limit::{LogLimit, OneLine},
     messages::{
         network::{Class, FromPeer, Routes},
-        verifier::{Open, Opened},
+        verifier::{CheckedContent, Open},
     },
     metrics::{Metrics, count},
 };
@@ -47,8 +47,8 @@ use crate::{
     oneway::send_oneway,
 };
 use disconnect::DisconnectReason;
-use handshake::Established;
-use queue::{Bounds, Part, Queue};
+use handshake::Connection;
+use queue::{Capacities, Part, Queue};
 
 /// Frames up to this size are opened on this thread: votes, proposals of up to some 1,900 transactions, and small
 /// gossip messages. Larger ones would delay all sessions, and take some time to arrive anyway. The size decides,
@@ -96,20 +96,20 @@ pub struct Surroundings {
     pub routes: Routes,
     pub metrics: Arc<Metrics>,
     pub ended: actix::Recipient<SessionEnded>,
-    pub bounds: Bounds,
+    pub bounds: Capacities,
     /// This many refused messages end a session.
     pub most_refused: u32,
 }
 
 impl Session {
     /// Starts the task of the session on this thread.
-    pub fn start(id: u64, rank: Rank, established: Established, surroundings: Surroundings) -> Self {
-        let Established { peer, certificate, alive, reader, writer, .. } = established;
+    pub fn start(id: u64, rank: Rank, established: Connection, surroundings: Surroundings) -> Self {
+        let Connection { peer, certificate, alive, reader, writer, .. } = established;
         let queue = Arc::new(Queue::new(surroundings.bounds));
         let height = Arc::new(AtomicU64::new(alive.height.get()));
         let (close, closed) = oneshot::channel();
         let (ended, metrics) = (surroundings.ended.clone(), surroundings.metrics.clone());
-        let receiving = Receiving {
+        let receiving = ReadLoop {
             peer: peer.clone(),
             height: height.clone(),
             surroundings,
@@ -173,7 +173,7 @@ async fn write<W: AsyncWrite + Unpin>(queue: &Queue, metrics: &Metrics, mut writ
     }
 }
 
-struct Receiving {
+struct ReadLoop {
     peer: Identity,
     height: Arc<AtomicU64>,
     surroundings: Surroundings,
@@ -182,10 +182,10 @@ struct Receiving {
     texts: LogLimit,
 }
 
-impl Receiving {
+impl ReadLoop {
     /// Reads until the session ends. The first message is the `Alive` of the handshake.
     async fn run<R: AsyncRead + Unpin>(mut self, alive: Alive, mut reader: FrameReader<R>) -> DisconnectReason {
-        let first = self.deliver(Opened::Sync(SyncContent::Alive(alive))).await;
+        let first = self.deliver(CheckedContent::Sync(SyncContent::Alive(alive))).await;
         if let Err(ended) = first {
             return ended;
         }
@@ -209,23 +209,23 @@ impl Receiving {
         }
     }
 
-    async fn deliver(&mut self, opened: Opened) -> Result<(), DisconnectReason> {
+    async fn deliver(&mut self, opened: CheckedContent) -> Result<(), DisconnectReason> {
         let (peer, routes) = (self.peer.clone(), &self.surroundings.routes);
         match opened {
-            Opened::Ahead => {}
-            Opened::Panic => return Err(DisconnectReason::Panic),
-            Opened::Consensus(content) => send_oneway(&routes.consensus, FromPeer { peer, content }).await?,
-            Opened::Endorsement(content) => routes.endorsement.send(FromPeer { peer, content }).await?,
-            Opened::Pool(content) => routes.pool.send(FromPeer { peer, content }).await?,
-            Opened::Sync(content) => {
+            CheckedContent::Ahead => {}
+            CheckedContent::Panic => return Err(DisconnectReason::Panic),
+            CheckedContent::Consensus(content) => send_oneway(&routes.consensus, FromPeer { peer, content }).await?,
+            CheckedContent::Endorsement(content) => routes.endorsement.send(FromPeer { peer, content }).await?,
+            CheckedContent::Pool(content) => routes.pool.send(FromPeer { peer, content }).await?,
+            CheckedContent::Sync(content) => {
                 if let SyncContent::Alive(alive) = &content {
                     self.height.store(alive.height.get(), Ordering::Relaxed);
                 }
                 routes.sync.send(FromPeer { peer, content }).await?;
             }
-            Opened::Private(content) => routes.private.send(FromPeer { peer, content }).await?,
-            Opened::Proposals(content) => routes.proposals.send(FromPeer { peer, content }).await?,
-            Opened::Text(text) => match self.texts.allow() {
+            CheckedContent::Private(content) => routes.private.send(FromPeer { peer, content }).await?,
+            CheckedContent::Proposals(content) => routes.proposals.send(FromPeer { peer, content }).await?,
+            CheckedContent::Text(text) => match self.texts.allow() {
                 Some(more) => {
                     let shown: String = text.chars().take(MAX_LOGGED_CHARS).collect();
                     // The text is escaped, so that it cannot imitate lines of this log.

@@ -11,26 +11,26 @@ use minidlt_protocol::{
     limits::{CLOCK_WINDOW_MILLIS, MAX_FRAME_BYTES},
     types::Name,
 };
-use minidlt_services::{messages::network::Class, shares::Reservation};
+use minidlt_services::{messages::network::Class, quota::Reservation};
 use tokio::sync::Notify;
 
 /// How much of one class may wait for one peer.
 #[derive(Debug, Clone, Copy)]
-pub struct Bound {
+pub struct Capacity {
     pub frames: usize,
     pub bytes: usize,
 }
 
 /// The bounds of all classes, in their order: votes, proposals, transactions, sync.
-pub type Bounds = [Bound; Class::ALL.len()];
+pub type Capacities = [Capacity; Class::ALL.len()];
 
 /// Votes are small, so the votes of many rounds fit. The other classes have room for two of the largest frames each, so
 /// that one can wait while another is being sent.
-pub const BOUNDS: Bounds = [
-    Bound { frames: 4_096, bytes: 4 << 20 },
-    Bound { frames: 64, bytes: 2 * MAX_FRAME_BYTES },
-    Bound { frames: 4_096, bytes: 2 * MAX_FRAME_BYTES },
-    Bound { frames: 256, bytes: 2 * MAX_FRAME_BYTES },
+pub const BOUNDS: Capacities = [
+    Capacity { frames: 4_096, bytes: 4 << 20 },
+    Capacity { frames: 64, bytes: 2 * MAX_FRAME_BYTES },
+    Capacity { frames: 4_096, bytes: 2 * MAX_FRAME_BYTES },
+    Capacity { frames: 256, bytes: 2 * MAX_FRAME_BYTES },
 ];
 
 /// The part that a frame has of what may wait for all peers together ([`crate::listener::Limits`]). Frames for all
@@ -68,12 +68,12 @@ impl Line {
 /// made on another thread and moves, so there must be a lock, for which nobody ever waits.
 pub struct Queue {
     lines: Mutex<[Line; Class::ALL.len()]>,
-    bounds: Bounds,
+    bounds: Capacities,
     filled: Notify,
 }
 
 impl Queue {
-    pub fn new(bounds: Bounds) -> Self {
+    pub fn new(bounds: Capacities) -> Self {
         Self { lines: Mutex::default(), bounds, filled: Notify::new() }
     }
 
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn session_queue_limits_frames_and_bytes_of_each_class() {
-        let queue = Queue::new([Bound { frames: 2, bytes: 10 }; 4]);
+        let queue = Queue::new([Capacity { frames: 2, bytes: 10 }; 4]);
         let push = |class, size| queue.push(class, Bytes::from(vec![0; size]), None);
         assert!(push(Class::Vote, 1) && push(Class::Vote, 1) && !push(Class::Vote, 1));
         assert!(push(Class::Sync, 6) && !push(Class::Sync, 5) && push(Class::Sync, 4));

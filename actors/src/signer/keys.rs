@@ -17,7 +17,7 @@ use minidlt_protocol::{
     registry::{FormerKey, Node, Registry, VALIDATOR_UPDATE_DELAY},
     types::{Height, Identity, RulesVersion, Timestamp},
 };
-use minidlt_services::{clock, members::Members, messages::signer::Held};
+use minidlt_services::{clock, members::Members, messages::signer::HeldKeys};
 use tokio::sync::watch;
 
 /// How often the files are read while the ledger has a key for this node that is in none of them.
@@ -49,7 +49,7 @@ impl Keys {
         keys
     }
 
-    pub fn held(&self) -> Held {
+    pub fn held(&self) -> HeldKeys {
         self.shown.subscribe()
     }
 

@@ -28,12 +28,12 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Round, RulesVersion},
     vote::{Phase, Proposal, SignedProposal, SignedVote, Vote},
 };
-pub use minidlt_services::messages::signer::Held;
+pub use minidlt_services::messages::signer::HeldKeys;
 use minidlt_services::{
     clock,
     members::Members,
     messages::{
-        network::Outgoing,
+        network::OutgoingFrame,
         signer::{
             Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage, SignPrepared,
             SignProposal, SignVote, VoteFrom,
@@ -71,7 +71,7 @@ pub struct Signer {
     guard: Guard,
     /// The entries of Consensus that were in the log when it was opened, until Consensus reads them.
     found: Vec<Vec<u8>>,
-    outgoing: actix::Recipient<Outgoing>,
+    outgoing: actix::Recipient<OutgoingFrame>,
 }
 
 impl Signer {
@@ -81,7 +81,7 @@ impl Signer {
         network: Hash,
         keys: Keys,
         directory: &Path,
-        outgoing: actix::Recipient<Outgoing>,
+        outgoing: actix::Recipient<OutgoingFrame>,
     ) -> Result<Self, VoteLogError> {
         let (journal, records) = VoteLog::open(directory)?.unzip();
         let (mut guard, mut found) = (Guard::default(), Vec::new());
@@ -231,7 +231,7 @@ impl Signer {
             }
             false => self.frame(self.draft(recipient.clone(), &content)),
         };
-        self.send(Outgoing { recipient, class, frame });
+        self.send(OutgoingFrame { recipient, class, frame });
     }
 
     /// Looks for the signing keys whenever the registry has changed, and repeatedly while one is missing. `members` is
@@ -256,7 +256,7 @@ impl Signer {
 
     /// Sends a frame to the Listener, and waits while its mailbox is full. This is no deadlock, because the Listener
     /// never waits for the Signer. If the Listener is gone, the node is shutting down.
-    fn send(&self, outgoing: Outgoing) {
+    fn send(&self, outgoing: OutgoingFrame) {
         if send_oneway_blocking(&self.outgoing, outgoing).is_err() {
             log::debug!("a frame was not sent: the listener is gone");
         }
@@ -336,7 +336,7 @@ impl Handler<SignPrepared> for Signer {
     fn handle(&mut self, SignPrepared { class, draft }: SignPrepared, _: &mut Self::Context) {
         let recipient = draft.recipient().clone();
         let frame = self.frame(draft);
-        self.send(Outgoing { recipient, class, frame });
+        self.send(OutgoingFrame { recipient, class, frame });
     }
 }
 

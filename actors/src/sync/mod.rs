@@ -19,7 +19,7 @@
 //! have voted there, and in the height after it. So such a claim does not count, and the node finds out by itself from
 //! when on it may vote. The Signer begins its log only when this is clear.
 
-mod serving;
+mod server;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -46,10 +46,10 @@ use minidlt_services::{
     clock,
     members::Members,
     messages::{
-        consensus::{Behind, Fetched, Halt, Rebroadcast, StartVoting},
+        consensus::{Behind, FetchedBlock, Halt, Rebroadcast, StartVoting},
         network::{Class, FromPeer, PeerChanged},
-        signer::{Held, SignMessage, SignPrepared, VoteFrom},
-        sync::{GetSyncStatus, Progress, SyncStatus, Voting, VotingState},
+        signer::{HeldKeys, SignMessage, SignPrepared, VoteFrom},
+        sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
     metrics::{Metrics, count},
 };
@@ -60,7 +60,7 @@ use minidlt_storage::{
 };
 use tokio::{sync::watch, time::Instant};
 
-use self::serving::{PeerRequest, Serving};
+use self::server::{PeerRequest, Server};
 
 /// A node that lacks more blocks than this is behind. Light load makes the most blocks, 60 a second and more: these are the
 /// blocks of some three seconds. A node may lack some of them for a moment, above all if it is no validator and fetches
@@ -71,7 +71,7 @@ const NEARLY_THERE: u64 = 2;
 
 /// The other actors that Sync uses, and the ledger.
 pub struct Links {
-    pub fetched: Recipient<Fetched>,
+    pub fetched: Recipient<FetchedBlock>,
     pub take_part: Recipient<StartVoting>,
     pub rebroadcast: Recipient<Rebroadcast>,
     pub halt: Recipient<Halt>,
@@ -80,7 +80,7 @@ pub struct Links {
     pub vote_from: Recipient<VoteFrom>,
     pub reader: Reader,
     /// The signing keys that this node has.
-    pub keys: Held,
+    pub keys: HeldKeys,
     /// Where this actor publishes how far the node is.
     pub progress: watch::Sender<Progress>,
     /// And which validators are away.
@@ -131,7 +131,7 @@ pub struct Sync {
     /// Accepted blocks that are not committed yet, with the peers that sent them.
     fetched: VecDeque<(Identity, CertifiedBlock)>,
     committing: bool,
-    serving: Serving,
+    serving: Server,
     fork: Option<Fork>,
 }
 
@@ -163,7 +163,7 @@ impl Sync {
             validators: Arc::new(settings.validators.clone()),
             coming: Arc::new(settings.coming.clone()),
             head: settings.head.height,
-            serving: Serving::new(settings.me.clone(), links.reader.clone(), links.sign_draft.clone()),
+            serving: Server::new(settings.me.clone(), links.reader.clone(), links.sign_draft.clone()),
             rules: Synchroniser::new(settings),
             unclaimed,
             refuted: None,
@@ -448,7 +448,7 @@ impl Sync {
         }
         let Some((peer, block)) = self.fetched.pop_front() else { return };
         self.committing = true;
-        let committed = self.links.fetched.send(Fetched(block)).into_actor(self).map(move |answer, actor, ctx| {
+        let committed = self.links.fetched.send(FetchedBlock(block)).into_actor(self).map(move |answer, actor, ctx| {
             actor.committing = false;
             match answer {
                 Ok(Ok(())) => {
@@ -466,8 +466,8 @@ impl Sync {
         ctx.spawn(committed);
     }
 
-    fn voting(&self) -> Voting {
-        let voting = |state, from, reason: Option<String>| Voting { state, from, reason };
+    fn voting(&self) -> VotingStatus {
+        let voting = |state, from, reason: Option<String>| VotingStatus { state, from, reason };
         let Some(voter) = self.validators.get(&self.me) else {
             let exclusion = Members::of(&self.links.reader).exclusion(&self.me);
             let reason = exclusion.unwrap_or_else(|| "this node is no orderer".into());
@@ -571,12 +571,12 @@ impl Handler<FromPeer<SyncContent>> for Sync {
             }
             SyncContent::HeadProof(shown) => self.on_standing(peer, shown, ctx),
             SyncContent::Blocks { from, blocks } => self.on_blocks(peer, from, blocks, ctx),
-            SyncContent::Synchronise { at } => serving::answer(self, peer, PeerRequest::HeadProof { at }, ctx),
+            SyncContent::Synchronise { at } => server::answer(self, peer, PeerRequest::HeadProof { at }, ctx),
             SyncContent::GetBlocks { from, bytes } => {
-                serving::answer(self, peer, PeerRequest::Blocks { from, bytes }, ctx);
+                server::answer(self, peer, PeerRequest::Blocks { from, bytes }, ctx);
             }
             SyncContent::GetMembershipProof { from } => {
-                serving::answer(self, peer, PeerRequest::MembershipProof { from }, ctx)
+                server::answer(self, peer, PeerRequest::MembershipProof { from }, ctx)
             }
             // Membership proofs are asked for only in handshakes.
             SyncContent::MembershipProof(_) => count(&self.metrics.messages_refused, "unasked-introduction"),

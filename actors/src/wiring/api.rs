@@ -31,7 +31,7 @@ pub struct Settings {
     pub origins: Vec<String>,
 }
 
-pub struct Served {
+pub struct Servers {
     pub server: api::Running,
     pub health: RunningHealth,
     pub index: IndexerHandle,
@@ -40,7 +40,7 @@ pub struct Served {
     pub stop: Arc<Notify>,
 }
 
-pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings) -> Result<Served, StartError> {
+pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings) -> Result<Servers, StartError> {
     let Settings { socket, health_socket, tls, acceptor, index, follower, administrators, private, limits, origins } =
         settings;
     let stop = Arc::new(Notify::new());
@@ -89,7 +89,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
     };
     let health = Health { readiness: readiness.clone(), metrics: node.metrics.clone() };
     let health = health::start(health, health_socket).map_err(|error| StartError::Serve("health", error))?;
-    Ok(Served { server, health, index, readiness, stop })
+    Ok(Servers { server, health, index, readiness, stop })
 }
 
 fn verify_all(reader: Reader) -> api::VerifyChain {

@@ -42,7 +42,7 @@ use minidlt_storage::{
 use thiserror::Error;
 use tokio::{sync::Notify, task::JoinHandle};
 
-use self::{api::Served, blocks::Blocks, network::Network, storage::Ports};
+use self::{api::Servers, blocks::Blocks, network::Network, storage::Ports};
 use crate::{listener::Listener, store::Store};
 
 /// Why a node did not start, in one line.
@@ -95,7 +95,7 @@ impl StartError {
 }
 
 /// A running node.
-pub struct Running {
+pub struct RunningNode {
     /// Notified when an administrator asks the node to stop.
     pub stop: Arc<Notify>,
     /// Notified when the operator wants the certificate's files to be checked now.
@@ -159,7 +159,7 @@ impl Arbiters {
 
 /// Starts a node. `vote_from` is for a node that has lost its vote log: its operator confirms that it has never voted
 /// at this height or above.
-pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Running, StartError> {
+pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<RunningNode, StartError> {
     let Settings { tls: Tls { certificate, key: tls_key, files }, authority, limits, .. } = settings;
     let (node, storage) = storage::open(storage::Settings {
         me: settings.identity,
@@ -199,7 +199,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
         limits,
         origins: settings.api_origins,
     };
-    let Served { server, health, index, readiness, stop } = api::start(&node, &network, &blocks, api_settings)?;
+    let Servers { server, health, index, readiness, stop } = api::start(&node, &network, &blocks, api_settings)?;
 
     let connections = Arc::new(Notify::new());
     let told_of_connections = Connections(connections.clone()).start();
@@ -208,7 +208,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
     let renew = Arc::new(Notify::new());
     let renewing = actix_rt::spawn(Renewal::new(files, tls).run(renew.clone()));
     let Arbiters { network, mempool, consensus, endorsement, signer, store: store_arbiter } = arbiters;
-    Ok(Running {
+    Ok(RunningNode {
         stop,
         renew,
         api: server.address,
@@ -249,7 +249,7 @@ fn routes(network: Network, blocks: Blocks, told_of_connections: Addr<Connection
     }
 }
 
-impl Running {
+impl RunningNode {
     /// Waits until the node is ready, as `/readyz` defines it. Until then, it calls `tell` with the reasons why it is
     /// not.
     pub async fn ready(&self, tell: impl Fn(&Unready)) {

@@ -5,12 +5,12 @@ use std::{net::TcpListener, sync::Arc};
 use actix::{Actor, Addr, Arbiter};
 use minidlt_config::KeyFiles;
 use minidlt_protocol::{crypto::SecretKey, sync::VoteRecord, types::Height};
-use minidlt_services::{messages::signer::Held, tls::Live};
+use minidlt_services::{messages::signer::HeldKeys, tls::Live};
 use minidlt_storage::fork::{self, Fork};
 
 use super::{Arbiters, Node, StartError};
 use crate::{
-    checking::threads,
+    check_queue::threads,
     listener::{self, Listener},
     signer::{Keys, Signer},
     verifier::{NearVerifier, Verifier, are_committed},
@@ -31,7 +31,7 @@ pub struct Network {
     pub listener: Addr<Listener>,
     pub signer: Addr<Signer>,
     /// The keys that the Signer holds.
-    pub held: Held,
+    pub held: HeldKeys,
     pub record: VoteRecord,
     pub vote_from: Option<Height>,
     pub seen_fork: Option<Fork>,

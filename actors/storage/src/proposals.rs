@@ -11,7 +11,7 @@ use minidlt_protocol::{
     block::SharedTransaction,
     codec,
     limits::MAX_BULK_TRANSACTION_BYTES,
-    proposals::{Known, NotKept, Proposals, Withdrawn, divide, endorsers, merge},
+    proposals::{NotKept, ProposalDigest, Proposals, Withdrawal, divide, endorsers, merge},
     registry::Registry,
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, TransactionBytes, open},
     types::{Hash, Identity, Timestamp},
@@ -38,9 +38,9 @@ pub struct ProposalsError {
 /// The content of a file.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Stored {
+enum ProposalFile {
     Waiting(TransactionBytes),
-    Withdrawn(Withdrawn),
+    Withdrawn(Withdrawal),
 }
 
 pub struct ProposalStore {
@@ -123,7 +123,7 @@ impl ProposalStore {
             Some(_) => {}
             None => self.now().check_room(&merged)?,
         }
-        self.keep(&merged.id, &Stored::Waiting(merged.bytes.clone()))?;
+        self.keep(&merged.id, &ProposalFile::Waiting(merged.bytes.clone()))?;
         self.change(|proposals| proposals.put(merged.clone()));
         Ok(merged)
     }
@@ -136,7 +136,7 @@ impl ProposalStore {
         for known in all.iter().filter(|known| known.verify_all_signatures(registry).is_err()) {
             // If its author has got another key, it can never be committed, whoever signs it.
             if let Some(merged) = read_proposal(&known.bytes, &self.network, registry) {
-                self.keep(&merged.id, &Stored::Waiting(merged.bytes.clone()))?;
+                self.keep(&merged.id, &ProposalFile::Waiting(merged.bytes.clone()))?;
                 self.change(|proposals| proposals.put(merged));
             }
         }
@@ -146,14 +146,14 @@ impl ProposalStore {
     pub fn withdraw(&self, id: &Hash) -> Result<(), NotKept> {
         let _writing = self.write();
         let Some(proposal) = self.now().get(id).cloned() else { return Ok(()) };
-        let withdrawn = Withdrawn { author: proposal.author.clone(), expires: proposal.expires };
-        self.keep(id, &Stored::Withdrawn(withdrawn.clone()))?;
+        let withdrawn = Withdrawal { author: proposal.author.clone(), expires: proposal.expires };
+        self.keep(id, &ProposalFile::Withdrawn(withdrawn.clone()))?;
         self.change(|proposals| proposals.withdraw(*id, withdrawn));
         Ok(())
     }
 
     /// Withdraws what another node says was withdrawn, if it may say so.
-    pub fn heed(&self, node: &Identity, theirs: &[Known]) -> Result<(), NotKept> {
+    pub fn heed(&self, node: &Identity, theirs: &[ProposalDigest]) -> Result<(), NotKept> {
         let withdrawn = self.now().withdrawn_by(node, theirs);
         withdrawn.iter().try_for_each(|id| self.withdraw(id))
     }
@@ -173,7 +173,7 @@ impl ProposalStore {
         self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn keep(&self, id: &Hash, stored: &Stored) -> Result<(), NotKept> {
+    fn keep(&self, id: &Hash, stored: &ProposalFile) -> Result<(), NotKept> {
         let kept = atomic_file::write(&self.directory, &id.to_string(), MODE, &codec::encode(stored));
         kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
     }
@@ -199,8 +199,8 @@ fn read_proposal(bytes: &TransactionBytes, network: &Hash, registry: &Registry) 
 fn read(path: &Path, bytes: &[u8], network: &Hash, registry: &Registry, into: &mut Proposals) -> Option<()> {
     let id: Hash = path.file_name()?.to_str()?.parse().ok()?;
     match codec::decode(bytes, MAX_FILE_BYTES).ok()? {
-        Stored::Withdrawn(withdrawn) => into.withdraw(id, withdrawn),
-        Stored::Waiting(proposal) => into.put(read_proposal(&proposal, network, registry)?),
+        ProposalFile::Withdrawn(withdrawn) => into.withdraw(id, withdrawn),
+        ProposalFile::Waiting(proposal) => into.put(read_proposal(&proposal, network, registry)?),
     }
     Some(())
 }

@@ -103,17 +103,17 @@ pub enum RestoreError {
 
 /// The result of restoring a ledger.
 #[derive(Debug)]
-pub struct Restored {
+pub struct Restoration {
     pub summary: Summary,
     /// Whether an old vote log was removed.
     pub forgot_votes: bool,
     /// Set if the copy is the chain of the former network. The node's own ledger then begins with the recovery genesis.
-    pub kept: Option<Kept>,
+    pub kept: Option<FormerChain>,
 }
 
 /// The chain of the former network, as a node of the new network keeps it.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Kept {
+pub struct FormerChain {
     pub chain: PathBuf,
     /// Where the proof that this chain forked was moved to, if the data directory contained one.
     pub fork: Option<PathBuf>,
@@ -127,7 +127,7 @@ fn failed(path: &Path) -> impl Fn(io::Error) -> RestoreError {
 
 /// Makes the ledger of `node` in `data_dir`, which need not exist, from the ledger or backup in `from`. If that is the
 /// chain of the former network, it is kept, and the node creates its own ledger when it starts.
-pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restored, RestoreError> {
+pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restoration, RestoreError> {
     DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(data_dir).map_err(failed(data_dir))?;
     let lock = data_dir.join(LOCK_FILE);
     // Some network file systems refuse an exclusive lock on a directory, or on a file that is open only for reading.
@@ -150,7 +150,7 @@ pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path)
     let (unfinished, summary) = verified_copy(genesis, node, from, data_dir)?;
     let forgot_votes = VoteLog::forget(data_dir)?;
     put(&unfinished.0, &ledger)?;
-    Ok(Restored { summary, forgot_votes, kept: None })
+    Ok(Restoration { summary, forgot_votes, kept: None })
 }
 
 /// Whether `from` is the chain of the former network, or the path from which an earlier run has moved it.
@@ -180,7 +180,7 @@ fn keep_predecessor(
     predecessor: &Predecessor,
     node: &Identity,
     from: &Path,
-) -> Result<Restored, RestoreError> {
+) -> Result<Restoration, RestoreError> {
     let all = data_dir.join(PREDECESSORS);
     DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&all).map_err(failed(&all))?;
     let (ledger, chain) = (data_dir.join(LEDGER), kept_at(data_dir, predecessor));
@@ -215,7 +215,7 @@ fn keep_predecessor(
         drop(VoteLog::begin_at(data_dir, Height::GENESIS)?);
     }
     let votes = VoteLog::open(data_dir)?.is_some();
-    Ok(Restored { summary, forgot_votes, kept: Some(Kept { chain, fork, votes }) })
+    Ok(Restoration { summary, forgot_votes, kept: Some(FormerChain { chain, fork, votes }) })
 }
 
 /// Moves the proof that the former chain forked, and puts it beside that chain. Otherwise it would keep the node from
@@ -241,9 +241,9 @@ fn none_yet(data_dir: &Path) -> Result<PathBuf, RestoreError> {
 }
 
 /// The copy under its temporary name. If it has no other name when this is dropped, it is removed.
-struct Unfinished(PathBuf);
+struct PartialCopy(PathBuf);
 
-impl Drop for Unfinished {
+impl Drop for PartialCopy {
     fn drop(&mut self) {
         // If this fails, the next run removes the copy.
         let _ = fs::remove_dir_all(&self.0);
@@ -256,12 +256,12 @@ fn verified_copy(
     node: &Identity,
     from: &Path,
     data_dir: &Path,
-) -> Result<(Unfinished, Summary), RestoreError> {
+) -> Result<(PartialCopy, Summary), RestoreError> {
     let path = data_dir.join(UNFINISHED);
     if path.exists() {
         fs::remove_dir_all(&path).map_err(failed(&path))?;
     }
-    let unfinished = Unfinished(path);
+    let unfinished = PartialCopy(path);
     copy_as(from, &unfinished.0, node)?;
     let summary = verify_directory(&unfinished.0, genesis).map_err(RestoreError::Bad)?;
     Ok((unfinished, summary))

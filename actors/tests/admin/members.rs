@@ -8,7 +8,7 @@ use minidlt_actors::{
     clock,
     messages::{
         signer::SignMessage,
-        sync::{Progress, Voting, VotingState},
+        sync::{Progress, VotingState, VotingStatus},
     },
 };
 use minidlt_protocol::{message::Content, registry::MemberStatus, types::Height};
@@ -188,7 +188,7 @@ async fn health_is_told_on_the_loopback_alone() {
     assert_eq!((&*reason, started), ("height 1 was not decided within 15 s", true));
     let (reason, started) = unready(|fake| {
         let reason = Some("the record of its votes was lost".to_owned());
-        fake.voting = Voting { state: VotingState::Abstaining, from: None, reason };
+        fake.voting = VotingStatus { state: VotingState::Abstaining, from: None, reason };
     })
     .await;
     assert_eq!((&*reason, started), ("abstaining: the record of its votes was lost", true));

@@ -15,8 +15,8 @@ use minidlt_actors::{
     admin::Ledger,
     index::Pieces,
     store::{
-        Changed, Outline, Piece,
-        reader::{Located, ReadError},
+        ChangePosition, Outline, Piece,
+        reader::{Inclusion, ReadError},
     },
     tls::Credentials,
 };
@@ -300,7 +300,7 @@ impl Ledger for Chain {
         self.heads.subscribe()
     }
 
-    fn locate(&self, id: &Hash) -> Result<Option<Located>, ReadError> {
+    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
         Ok(self.transaction(id)?.map(|(located, _)| located))
     }
 
@@ -309,11 +309,11 @@ impl Ledger for Chain {
         ids.iter().map(outcome).collect()
     }
 
-    fn transaction(&self, id: &Hash) -> Result<Option<(Located, TransactionBytes)>, ReadError> {
+    fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
         for block in self.blocks.lock().unwrap().iter() {
             for (position, bytes) in block.transactions.iter().enumerate() {
                 if id_of(&self.network, &open(bytes.as_slice()).unwrap().0.body) == *id {
-                    let located = Located { height: block.header.height, position, outcome: ExecutionResult::Ok };
+                    let located = Inclusion { height: block.header.height, position, outcome: ExecutionResult::Ok };
                     return Ok(Some((located, bytes.clone())));
                 }
             }
@@ -335,7 +335,7 @@ impl Ledger for Chain {
         minidlt_actors::index::Chain::outline(self, height)
     }
 
-    fn transaction_at(&self, place: Changed) -> Result<Option<TransactionBytes>, ReadError> {
+    fn transaction_at(&self, place: ChangePosition) -> Result<Option<TransactionBytes>, ReadError> {
         Ok(self.block(place.height)?.and_then(|block| block.transactions.get(place.position as usize).cloned()))
     }
 
@@ -379,7 +379,7 @@ impl Ledger for Chain {
         Ok((height, value(&self.state, 0, key.as_bytes()).unwrap()))
     }
 
-    fn history(&self, _: &[u8], _: Option<Changed>, _: usize) -> Result<Vec<Changed>, ReadError> {
+    fn history(&self, _: &[u8], _: Option<ChangePosition>, _: usize) -> Result<Vec<ChangePosition>, ReadError> {
         Ok(vec![])
     }
 

@@ -22,11 +22,11 @@ use minidlt_actors::{
     messages::{
         consensus::{ConsensusStatus, GetConsensusStatus},
         endorsement::{Collect, NotTaken},
-        mempool::{Cause, FindPending, GetMempoolStatus, MempoolStatus, NotAdmitted, Submit, Waiting},
+        mempool::{Cause, FindPending, GetMempoolStatus, MempoolStatus, NotAdmitted, PoolStatus, Submit},
         network::{GetPeers, Peer, PeerState},
         proposals::{Propose, Withdraw},
         signer::SignMessage,
-        sync::{GetSyncStatus, Progress, SyncStatus, Voting, VotingState},
+        sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
     metrics::Metrics,
     proposals::ProposalStore,
@@ -37,7 +37,7 @@ use minidlt_actors::{
 use minidlt_config::{Administrators, PrivateReading, Readers};
 use minidlt_protocol::{
     block::SharedTransaction,
-    endorsement::{Reason, Said},
+    endorsement::{PeerRefusal, Reason},
     proposals::{NotKept, divide},
     registry::{Registry, Role},
     transaction::{Refusal, Transaction},
@@ -64,7 +64,7 @@ pub struct Fake {
     pub rejected: Option<Refusal>,
     pub cause: Cause,
     full: bool,
-    pub voting: Voting,
+    pub voting: VotingStatus,
     pub progress: watch::Sender<Progress>,
     /// The other nodes close each connection with this one.
     pub turned_away: bool,
@@ -125,7 +125,7 @@ impl Handler<Collect> for Fake {
             let refusal =
                 transaction.check_endorsements(&registry).expect_err("what lacks nothing is not collected for");
             let reason = Reason::new("operator", "this node's operator endorses nothing");
-            Err(NotTaken { refusal, said: vec![Said { peer: identity("node1@Org02"), reason }] })
+            Err(NotTaken { refusal, said: vec![PeerRefusal { peer: identity("node1@Org02"), reason }] })
         };
         MessageResult(transactions.into_iter().map(lacking).collect())
     }
@@ -156,13 +156,13 @@ impl Handler<FindPending> for Fake {
     fn handle(&mut self, FindPending(id): FindPending, _: &mut Context<Self>) -> Self::Result {
         MessageResult(match self.pending.get(&id) {
             Some(_) if self.dumped.contains(&id) => {
-                Waiting::Expired { expires: Timestamp::from_millis(7), cause: self.cause.clone() }
+                PoolStatus::Expired { expires: Timestamp::from_millis(7), cause: self.cause.clone() }
             }
             Some(transaction) => {
-                let rejected = self.rejected.clone().map(Waiting::Rejected);
-                rejected.unwrap_or_else(|| Waiting::Pending(transaction.clone()))
+                let rejected = self.rejected.clone().map(PoolStatus::Rejected);
+                rejected.unwrap_or_else(|| PoolStatus::Pending(transaction.clone()))
             }
-            None => Waiting::Unknown,
+            None => PoolStatus::Unknown,
         })
     }
 }
@@ -330,7 +330,7 @@ impl Node {
             rejected: None,
             cause: Cause::Missing(Arc::from(vec![identity("node3@Org02")])),
             full: false,
-            voting: Voting { state: VotingState::Voting, from: Some(Height::new(1)), reason: None },
+            voting: VotingStatus { state: VotingState::Voting, from: Some(Height::new(1)), reason: None },
             progress,
             turned_away: false,
             began: None,

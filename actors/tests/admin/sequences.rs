@@ -206,9 +206,9 @@ fn talk(connector: &SslConnector, address: SocketAddr, sequence: &Sequence) -> V
 }
 
 /// The status, content type and body of a response.
-type Answered = (u16, String, Vec<u8>);
+type RawResponse = (u16, String, Vec<u8>);
 
-fn answers(mut bytes: &[u8]) -> Vec<Answered> {
+fn answers(mut bytes: &[u8]) -> Vec<RawResponse> {
     let mut answers = Vec::new();
     while !bytes.is_empty() {
         let end = bytes.windows(4).position(|four| four == b"\r\n\r\n");
@@ -233,7 +233,7 @@ fn answers(mut bytes: &[u8]) -> Vec<Answered> {
 }
 
 /// Checks that every response is documented.
-fn assert_documented(answers: &[Answered], what: &str) {
+fn assert_documented(answers: &[RawResponse], what: &str) {
     for (number, (status, kind, body)) in answers.iter().enumerate() {
         let text = String::from_utf8_lossy(body);
         match status {

@@ -1,7 +1,7 @@
 //! The Endorsement actor: it collects endorsements as a gateway, and endorses as a peer. The rest of the node and the
 //! other nodes are mocks.
 
-mod endorsing;
+mod endorser;
 mod private;
 mod world;
 

@@ -15,7 +15,7 @@ use serde_json::json;
 
 use super::{
     not_taken,
-    world::{AUTHOR, OTHER, Options, PATIENCE, Sent, World, node},
+    world::{AUTHOR, OTHER, Options, Output, PATIENCE, World, node},
 };
 
 /// The transaction of a record that is on the ledger.
@@ -53,7 +53,7 @@ async fn private_record_is_sent_only_where_the_ledger_lets_it_be_shared() {
         let transaction = share(&mut world, AUTHOR, (RECORD, id.root), "Org2");
         let answer = world.collect(vec![transaction], PATIENCE);
         if is_sent {
-            let Sent::To(peer, EndorsementContent::ProposePrivate(sent)) = world.sent().await else {
+            let Output::To(peer, EndorsementContent::ProposePrivate(sent)) = world.sent().await else {
                 panic!("not sent")
             };
             assert_eq!((peer, &sent[0].content), (node(4), &content));

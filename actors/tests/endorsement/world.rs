@@ -107,35 +107,35 @@ fn genesis() -> Genesis {
 
 /// What the actor sent, to a node or to the Mempool.
 #[derive(Debug)]
-pub enum Sent {
+pub enum Output {
     To(Identity, EndorsementContent),
     Submitted(Vec<SharedTransaction>),
 }
 
 /// Stands for the Signer and the Mempool.
-struct Desk {
-    sent: mpsc::UnboundedSender<Sent>,
+struct Mock {
+    sent: mpsc::UnboundedSender<Output>,
     network: Hash,
     members: Members,
     /// The reasons for which the next submissions are refused.
     refusals: Arc<Mutex<VecDeque<Refusal>>>,
 }
 
-impl Actor for Desk {
+impl Actor for Mock {
     type Context = Context<Self>;
 }
 
-impl Handler<SignMessage> for Desk {
+impl Handler<SignMessage> for Mock {
     type Result = ();
 
     fn handle(&mut self, SignMessage { recipient, content, .. }: SignMessage, _: &mut Self::Context) {
         let (To::One(peer), Content::Endorsement(content)) = (recipient, content) else { panic!("to one node alone") };
-        let _test_over = self.sent.send(Sent::To(peer, content.check().expect("within its bounds")));
+        let _test_over = self.sent.send(Output::To(peer, content.check().expect("within its bounds")));
     }
 }
 
 /// No record here has attachments.
-impl Handler<FetchAttachments> for Desk {
+impl Handler<FetchAttachments> for Mock {
     type Result = bool;
 
     fn handle(&mut self, _: FetchAttachments, _: &mut Self::Context) -> bool {
@@ -143,7 +143,7 @@ impl Handler<FetchAttachments> for Desk {
     }
 }
 
-impl Handler<SignEndorsements> for Desk {
+impl Handler<SignEndorsements> for Mock {
     type Result = MessageResult<SignEndorsements>;
 
     fn handle(&mut self, SignEndorsements(list): SignEndorsements, _: &mut Self::Context) -> Self::Result {
@@ -151,7 +151,7 @@ impl Handler<SignEndorsements> for Desk {
     }
 }
 
-impl Handler<SubmitEndorsed> for Desk {
+impl Handler<SubmitEndorsed> for Mock {
     type Result = MessageResult<SubmitEndorsed>;
 
     fn handle(&mut self, SubmitEndorsed(transactions): SubmitEndorsed, _: &mut Self::Context) -> Self::Result {
@@ -164,7 +164,7 @@ impl Handler<SubmitEndorsed> for Desk {
             self.refusals.lock().unwrap().pop_front().map_or(Ok(verified.id), Err)
         };
         let outcomes = transactions.iter().map(admit).collect();
-        let _test_over = self.sent.send(Sent::Submitted(transactions));
+        let _test_over = self.sent.send(Output::Submitted(transactions));
         MessageResult(outcomes)
     }
 }
@@ -179,7 +179,7 @@ pub struct World {
     pub registries: watch::Sender<Arc<Registry>>,
     /// The private contents that the node has.
     pub vault: Arc<Vault>,
-    sent: mpsc::UnboundedReceiver<Sent>,
+    sent: mpsc::UnboundedReceiver<Output>,
     nonce: u64,
     _heads: watch::Sender<Head>,
     _directory: TempDir,
@@ -218,7 +218,7 @@ impl World {
         let members = Members::new(head, registry);
         let (metrics, refusals) = (Arc::new(Metrics::new()), Arc::new(Mutex::default()));
         let (sender, sent) = mpsc::unbounded_channel();
-        let desk = Desk { sent: sender, network, members: members.clone(), refusals: Arc::clone(&refusals) }.start();
+        let mock = Mock { sent: sender, network, members: members.clone(), refusals: Arc::clone(&refusals) }.start();
         let verifier = Verifier::new(
             node(ME),
             network,
@@ -231,14 +231,14 @@ impl World {
         let links = Links {
             near: verifiers.clone().unwrap_or(near),
             verifiers: verifiers.unwrap_or_else(|| verifier.start(1).recipient()),
-            sign_message: desk.clone().recipient(),
-            sign: desk.clone().recipient(),
-            mempool: desk.clone().recipient(),
+            sign_message: mock.clone().recipient(),
+            sign: mock.clone().recipient(),
+            mempool: mock.clone().recipient(),
             members,
             keeper: Keeper {
                 vault: vault.clone(),
                 find_record: Arc::new(move |_| Ok(record.clone())),
-                custody: desk.recipient(),
+                custody: mock.recipient(),
             },
         };
         let settings = Settings { me: node(ME), network, endorse, limits };
@@ -324,14 +324,14 @@ impl World {
         actix_rt::spawn(async move { timeout(PATIENCE, answer).await.expect("it was never answered").unwrap() })
     }
 
-    pub async fn sent(&mut self) -> Sent {
+    pub async fn sent(&mut self) -> Output {
         timeout(PATIENCE, self.sent.recv()).await.expect("nothing was sent").unwrap()
     }
 
     /// Returns what is proposed next, and to which node.
     pub async fn proposed(&mut self) -> (Identity, Vec<TransactionBytes>) {
         match self.sent().await {
-            Sent::To(peer, EndorsementContent::Propose(transactions)) => (peer, transactions),
+            Output::To(peer, EndorsementContent::Propose(transactions)) => (peer, transactions),
             other => panic!("{other:?}"),
         }
     }
@@ -351,14 +351,14 @@ impl World {
     /// Returns what is answered next, and to which node.
     pub async fn answers(&mut self) -> (Identity, Vec<Answer>) {
         match self.sent().await {
-            Sent::To(peer, EndorsementContent::Answers(answers)) => (peer, answers),
+            Output::To(peer, EndorsementContent::Answers(answers)) => (peer, answers),
             other => panic!("{other:?}"),
         }
     }
 
     /// Returns the endorsers of the transaction that is submitted next. The mock checks that it is valid.
     pub async fn submitted(&mut self) -> Vec<Identity> {
-        let Sent::Submitted(transactions) = self.sent().await else { panic!("not submitted") };
+        let Output::Submitted(transactions) = self.sent().await else { panic!("not submitted") };
         let [endorsed] = &transactions[..] else { panic!("{} of them", transactions.len()) };
         endorsed.endorsements.iter().map(|one| one.endorser.clone()).collect()
     }

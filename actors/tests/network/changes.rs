@@ -9,7 +9,7 @@ use minidlt_protocol::{
 };
 
 use crate::{
-    cluster::{Heard, Network, TestNode, count_of, identity, limits, node},
+    cluster::{Delivery, Network, TestNode, count_of, identity, limits, node},
     raw::Raw,
 };
 
@@ -51,8 +51,8 @@ async fn enrolled_node_is_connected_at_once() {
         publish(known, |registry| drop(registry.put(Entry::Node(node(1, address.clone())))));
     }
     // The order does not matter.
-    let first = one.hear(|heard| matches!(heard, Heard::Changed(_, true))).await;
-    one.hear_change(if first == Heard::Changed(identity(0), true) { 2 } else { 0 }, true).await;
+    let first = one.hear(|heard| matches!(heard, Delivery::Changed(_, true))).await;
+    one.hear_change(if first == Delivery::Changed(identity(0), true) { 2 } else { 0 }, true).await;
     zero.hear_change(1, true).await;
     two.hear_change(1, true).await;
     assert_eq!((zero.metrics.peers_connected.get(), one.metrics.peers_connected.get()), (2, 2));

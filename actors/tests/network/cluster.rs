@@ -71,7 +71,7 @@ pub fn keys(n: usize, directory: &Path, members: Members) -> Keys {
 
 /// What the actors of a node receive.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Heard {
+pub enum Delivery {
     Pool(Identity, PoolContent),
     Consensus(Identity, CheckedConsensus),
     Sync(Identity, SyncContent),
@@ -81,14 +81,14 @@ pub enum Heard {
     Changed(Identity, bool),
 }
 
-struct Ear(mpsc::UnboundedSender<Heard>);
+struct Ear(mpsc::UnboundedSender<Delivery>);
 
 impl Actor for Ear {
     type Context = Context<Self>;
 }
 
 impl Ear {
-    fn hear(&self, heard: Heard) {
+    fn hear(&self, heard: Delivery) {
         let _test_over = self.0.send(heard);
     }
 }
@@ -96,49 +96,49 @@ impl Ear {
 impl Handler<FromPeer<PoolContent>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<PoolContent>, _: &mut Self::Context) {
-        self.hear(Heard::Pool(peer, content));
+        self.hear(Delivery::Pool(peer, content));
     }
 }
 
 impl Handler<FromPeer<CheckedConsensus>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<CheckedConsensus>, _: &mut Self::Context) {
-        self.hear(Heard::Consensus(peer, content));
+        self.hear(Delivery::Consensus(peer, content));
     }
 }
 
 impl Handler<FromPeer<SyncContent>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<SyncContent>, _: &mut Self::Context) {
-        self.hear(Heard::Sync(peer, content));
+        self.hear(Delivery::Sync(peer, content));
     }
 }
 
 impl Handler<FromPeer<EndorsementContent>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<EndorsementContent>, _: &mut Self::Context) {
-        self.hear(Heard::Endorsement(peer, content));
+        self.hear(Delivery::Endorsement(peer, content));
     }
 }
 
 impl Handler<FromPeer<PrivateMessage>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<PrivateMessage>, _: &mut Self::Context) {
-        self.hear(Heard::Private(peer, content));
+        self.hear(Delivery::Private(peer, content));
     }
 }
 
 impl Handler<FromPeer<ProposalMessage>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<ProposalMessage>, _: &mut Self::Context) {
-        self.hear(Heard::Proposals(peer, content));
+        self.hear(Delivery::Proposals(peer, content));
     }
 }
 
 impl Handler<PeerChanged> for Ear {
     type Result = ();
     fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, _: &mut Self::Context) {
-        self.hear(Heard::Changed(peer, connected));
+        self.hear(Delivery::Changed(peer, connected));
     }
 }
 
@@ -300,7 +300,7 @@ pub struct TestNode {
     pub tls: Arc<Live>,
     /// The registry that this node sees.
     pub registries: watch::Sender<Arc<Registry>>,
-    heard: mpsc::UnboundedReceiver<Heard>,
+    heard: mpsc::UnboundedReceiver<Delivery>,
     pub head: watch::Sender<Head>,
     _directory: TempDir,
 }
@@ -311,7 +311,7 @@ impl TestNode {
     }
 
     /// Waits for a message that is `wanted`, and ignores those before it.
-    pub async fn hear(&mut self, wanted: impl Fn(&Heard) -> bool) -> Heard {
+    pub async fn hear(&mut self, wanted: impl Fn(&Delivery) -> bool) -> Delivery {
         let hearing = async {
             loop {
                 let heard = self.heard.recv().await.expect("the ear lives as long as the node");
@@ -324,7 +324,7 @@ impl TestNode {
     }
 
     pub async fn hear_change(&mut self, peer: usize, connected: bool) {
-        self.hear(|heard| *heard == Heard::Changed(identity(peer), connected)).await;
+        self.hear(|heard| *heard == Delivery::Changed(identity(peer), connected)).await;
     }
 
     pub async fn close(&self) {

@@ -8,7 +8,7 @@ use minidlt_protocol::message::{PoolContent, Recipient};
 use tokio::time::{interval, sleep, timeout};
 
 use crate::{
-    cluster::{Heard, Network, PATIENCE, TestNode, count_of, gossip, identity},
+    cluster::{Delivery, Network, PATIENCE, TestNode, count_of, gossip, identity},
     relay::{Link, Relay},
 };
 
@@ -40,7 +40,7 @@ async fn heard(from: &TestNode, to: &mut TestNode, at: usize, word: &[u8]) {
     let wanted = PoolContent::Gossip(vec![word.to_vec().into()]);
     tokio::select! {
         _ = talking => {}
-        _ = to.hear(|heard| matches!(heard, Heard::Pool(_, content) if *content == wanted)) => {}
+        _ = to.hear(|heard| matches!(heard, Delivery::Pool(_, content) if *content == wanted)) => {}
     }
 }
 
@@ -108,7 +108,7 @@ async fn cut_during_a_handshake_does_not_delay_the_next_one() {
 async fn cut_that_is_short_does_not_end_an_idle_session() {
     let (mut relay, mut zero, mut one) = two([Limits::default(); 2]).await;
     let silent = Limits::default().idle + Limits::default().idle / 2;
-    let ended = timeout(silent, zero.hear(|heard| matches!(heard, Heard::Changed(..)))).await;
+    let ended = timeout(silent, zero.hear(|heard| matches!(heard, Delivery::Changed(..)))).await;
     assert!(ended.is_err(), "both are there, though they say nothing");
     relay.set(BOTH_WAYS).await;
     sleep(Limits::default().idle / 2).await;
@@ -131,7 +131,7 @@ async fn slow_link_does_not_end_a_session_with_a_large_frame() {
     relay.set(Link::Slow).await;
     let (since, large) = (Instant::now(), vec![7; LARGE]);
     zero.sign_message(Recipient::One(identity(1)), Class::Transactions, gossip(&large)).await;
-    one.hear(|heard| matches!(heard, Heard::Pool(_, PoolContent::Gossip(all)) if all[0].as_slice().len() == LARGE))
+    one.hear(|heard| matches!(heard, Delivery::Pool(_, PoolContent::Gossip(all)) if all[0].as_slice().len() == LARGE))
         .await;
     let took = since.elapsed();
     println!("a frame of {LARGE} bytes took {} ms", took.as_millis());

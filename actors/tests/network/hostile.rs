@@ -16,7 +16,7 @@ use tokio_openssl::SslStream;
 
 use crate::{
     certificates::Ca,
-    cluster::{Heard, Network, TestNode, gossip, identity, key, limits, vote},
+    cluster::{Delivery, Network, TestNode, gossip, identity, key, limits, vote},
     raw::{Raw, alive, stamped, stamped_at, still_serving},
 };
 
@@ -195,8 +195,8 @@ async fn invalid_messages_are_ignored_until_there_are_too_many() {
     }
     // None of them was delivered, and the session still stands.
     raw.send(&to_all(&gossip(b"good"), 0)).await;
-    let heard = victim.hear(|heard| !matches!(heard, Heard::Sync(..))).await;
-    assert!(matches!(heard, Heard::Pool(..)), "{heard:?}");
+    let heard = victim.hear(|heard| !matches!(heard, Delivery::Sync(..))).await;
+    assert!(matches!(heard, Delivery::Pool(..)), "{heard:?}");
     for _ in cases.len()..limits().most_refused as usize {
         raw.send(b"junk").await;
     }

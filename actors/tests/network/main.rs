@@ -1,15 +1,15 @@
 //! Nodes that connect, exchange messages, lose their connections and connect again.
 
+mod address_change;
 mod api;
 mod certificates;
 mod changes;
 mod cluster;
 mod cuts;
-mod fair;
+mod fairness;
 mod flood;
 mod hostile;
 mod membership;
-mod moving;
 #[path = "../support/random.rs"]
 mod random;
 mod raw;
@@ -18,11 +18,11 @@ mod renewal;
 #[path = "../support/seed.rs"]
 mod seed;
 mod sequences;
-mod signing;
+mod signer;
 
 use std::time::Duration;
 
-use cluster::{Heard, Network, count_of, gossip, height, identity, key, limits, vote};
+use cluster::{Delivery, Network, count_of, gossip, height, identity, key, limits, vote};
 use minidlt_actors::{
     listener::Limits,
     messages::network::{Class, GetPeers, PeerState},
@@ -45,19 +45,19 @@ async fn nodes_connect_and_exchange_messages() {
     for (n, node) in nodes.iter_mut().enumerate() {
         let mut missing: Vec<_> = (0..4).filter(|peer| *peer != n).map(identity).collect();
         while !missing.is_empty() {
-            let heard = node.hear(|heard| matches!(heard, Heard::Changed(_, true))).await;
-            missing.retain(|peer| heard != Heard::Changed(peer.clone(), true));
+            let heard = node.hear(|heard| matches!(heard, Delivery::Changed(_, true))).await;
+            missing.retain(|peer| heard != Delivery::Changed(peer.clone(), true));
         }
     }
     nodes[2].sign_message(Recipient::All, Class::Vote, vote(network.id(), 2, &key(2))).await;
     for n in [0, 1, 3] {
-        let Heard::Consensus(peer, _) = nodes[n].hear(|heard| matches!(heard, Heard::Consensus(..))).await else {
+        let Delivery::Consensus(peer, _) = nodes[n].hear(|heard| matches!(heard, Delivery::Consensus(..))).await else {
             unreachable!()
         };
         assert_eq!(peer, identity(2));
     }
     nodes[3].sign_message(Recipient::One(identity(1)), Class::Transactions, gossip(b"a")).await;
-    let expected = Heard::Pool(identity(3), PoolContent::Gossip(vec![b"a".to_vec().into()]));
+    let expected = Delivery::Pool(identity(3), PoolContent::Gossip(vec![b"a".to_vec().into()]));
     nodes[1].hear(|heard| *heard == expected).await;
 
     let peers = nodes[0].listener.send(GetPeers).await.unwrap();
@@ -125,8 +125,8 @@ async fn answers_of_one_organisation_have_a_share_of_the_memory() {
         one.sign_message(Recipient::One(identity(node)), Class::Transactions, gossip(&vec![7; size])).await;
     }
     for (node, size) in [(&mut zero, 1_000), (&mut two, 100_001)] {
-        let expected = Heard::Pool(identity(1), PoolContent::Gossip(vec![vec![7; size].into()]));
-        assert_eq!(node.hear(|heard| matches!(heard, Heard::Pool(..))).await, expected);
+        let expected = Delivery::Pool(identity(1), PoolContent::Gossip(vec![vec![7; size].into()]));
+        assert_eq!(node.hear(|heard| matches!(heard, Delivery::Pool(..))).await, expected);
     }
     cluster::counted(&one.metrics.frames_dropped, "transactions", 1).await;
 }

@@ -20,7 +20,7 @@ use minidlt_protocol::{
 use tokio::sync::watch;
 
 use crate::{
-    cluster::{self, Heard, Network, count_of, counted, gossip, identity, key, limits},
+    cluster::{self, Delivery, Network, count_of, counted, gossip, identity, key, limits},
     raw::{Raw, alive, stamped, still_serving},
 };
 
@@ -112,8 +112,8 @@ async fn membership_proof_makes_a_new_key_known() {
     zero.introduce(membership_proof(&network)).await;
     one.hear_change(0, true).await;
     zero.say(&gossip(b"after")).await;
-    let first = one.hear(|heard| matches!(heard, Heard::Pool(..))).await;
-    assert_eq!(first, Heard::Pool(identity(0), PoolContent::Gossip(vec![b"after".to_vec().into()])));
+    let first = one.hear(|heard| matches!(heard, Delivery::Pool(..))).await;
+    assert_eq!(first, Delivery::Pool(identity(0), PoolContent::Gossip(vec![b"after".to_vec().into()])));
 
     // Its key is known now, so it need not be proven again. Its former key is no longer valid.
     drop(zero);

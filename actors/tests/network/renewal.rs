@@ -11,7 +11,7 @@ use std::{
 use minidlt_actors::{
     messages::network::{Class, PeerState},
     metrics::{Certificate, Metrics},
-    tls::{self, Credentials, Live, Looked, Renewal},
+    tls::{self, Credentials, Live, Renewal, RenewalOutcome},
 };
 use minidlt_config::tls::{Lapse, TlsFiles, Validity};
 use minidlt_protocol::{
@@ -24,7 +24,7 @@ use tokio_openssl::SslStream;
 
 use crate::{
     certificates::Ca,
-    cluster::{Heard, Network, gossip, identity, limits},
+    cluster::{Delivery, Network, gossip, identity, limits},
     raw::Raw,
 };
 
@@ -55,8 +55,8 @@ async fn renewed_certificate_is_shown_on_new_connections() {
     two.hear_change(1, true).await;
     assert_eq!(two.view(1).await.certificate, validity(&renewed));
     one.sign_message(Recipient::One(identity(0)), Class::Transactions, gossip(b"a")).await;
-    let expected = Heard::Pool(identity(1), PoolContent::Gossip(vec![b"a".to_vec().into()]));
-    let heard = zero.hear(|heard| *heard == expected || *heard == Heard::Changed(identity(1), false)).await;
+    let expected = Delivery::Pool(identity(1), PoolContent::Gossip(vec![b"a".to_vec().into()]));
+    let heard = zero.hear(|heard| *heard == expected || *heard == Delivery::Changed(identity(1), false)).await;
     assert_eq!(heard, expected, "the session went on");
     assert_eq!(zero.view(1).await.certificate, before, "it still is the one of its handshake");
     zero.close().await;
@@ -220,7 +220,7 @@ fn renewed_certificate_is_used_only_if_it_is_valid() {
     let shown = || live.now().certificate().map(|own| own.to_der().unwrap());
     let first = network.credentials(1);
     files.write(&first);
-    assert_eq!((renewal.look(false), renewal.look(true)), (Looked::Renewed, Looked::Same));
+    assert_eq!((renewal.look(false), renewal.look(true)), (RenewalOutcome::Renewed, RenewalOutcome::Same));
     let in_use = shown();
     assert_eq!(in_use, Some(first.chain[0].to_der().unwrap()));
 
@@ -235,29 +235,29 @@ fn renewed_certificate_is_used_only_if_it_is_valid() {
     ];
     for (credentials, expected) in cases {
         files.write(&credentials);
-        let Looked::Refused(why) = renewal.look(false) else { panic!("refused: {expected}") };
+        let RenewalOutcome::Refused(why) = renewal.look(false) else { panic!("refused: {expected}") };
         assert!(why.contains(expected) && why.contains(files.directory.path().to_str().unwrap()), "{why}");
         assert_eq!(shown(), in_use, "the old one stays: {why}");
     }
     fs::remove_file(&files.files.certificate).unwrap();
-    assert!(matches!(renewal.look(false), Looked::Refused(why) if why.contains("cannot be read")));
+    assert!(matches!(renewal.look(false), RenewalOutcome::Refused(why) if why.contains("cannot be read")));
 
     // A certificate that was refused is used when the ledger has its CA.
     let next = Ca::new("Org1");
     files.write(&next.issue("node1", "Org1"));
-    assert!(matches!(renewal.look(false), Looked::Refused(_)));
+    assert!(matches!(renewal.look(false), RenewalOutcome::Refused(_)));
     let mut organisations = network.genesis.organisations.clone();
     organisations[1].former_ca = Some(std::mem::replace(&mut organisations[1].ca, next.pem()));
     live.set_authority(&organisations).unwrap();
-    assert_eq!(renewal.look(false), Looked::Renewed);
+    assert_eq!(renewal.look(false), RenewalOutcome::Renewed);
 
     // It is also used if the certificate in use is invalid: a node that nobody connects with cannot learn of a new CA.
     let unheard = Ca::new("Org1");
     files.write(&unheard.issue("node1", "Org1"));
-    assert!(matches!(renewal.look(false), Looked::Refused(_)));
+    assert!(matches!(renewal.look(false), RenewalOutcome::Refused(_)));
     organisations[1].ca = organisations[1].former_ca.take().unwrap();
     live.set_authority(&organisations).unwrap();
-    assert_eq!(renewal.look(false), Looked::Renewed);
+    assert_eq!(renewal.look(false), RenewalOutcome::Renewed);
 }
 
 #[test]
@@ -294,9 +294,9 @@ fn node_that_others_turn_away_uses_a_certificate_of_a_ca_that_it_does_not_know()
     let (live, files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
     let mut renewal = Renewal::new(files.files.clone(), live.clone());
     files.write(&network.cas[0].issue("node1", "Org1"));
-    assert!(matches!(renewal.look(false), Looked::Refused(_)));
+    assert!(matches!(renewal.look(false), RenewalOutcome::Refused(_)));
     live.set_turned_away(true);
-    assert_eq!(renewal.look(false), Looked::Renewed);
+    assert_eq!(renewal.look(false), RenewalOutcome::Renewed);
 }
 
 /// The directory that `minidlt init` made still has the CA before. A certificate that it issues would be refused.

@@ -20,7 +20,7 @@ use tokio::{
 use tokio_openssl::SslStream;
 
 use crate::{
-    cluster::{Heard, Network, PATIENCE, TestNode, count_of, counted, gossip, identity, key, limits, vote},
+    cluster::{Delivery, Network, PATIENCE, TestNode, count_of, counted, gossip, identity, key, limits, vote},
     random::Random,
     raw::{Stream, alive, stamped, stamped_at},
     seed::{self, sequences},
@@ -122,7 +122,7 @@ const FRAMES: [Frame; 21] = [
 /// What must happen with a frame.
 #[derive(Debug, Clone)]
 enum Fate {
-    Heard(Box<Heard>),
+    Heard(Box<Delivery>),
     Refused(&'static str),
     Nothing,
 }
@@ -130,13 +130,13 @@ enum Fate {
 /// What the victim must have received since the last check, and counted since the start.
 #[derive(Default)]
 struct Model {
-    heard: Vec<Heard>,
+    heard: Vec<Delivery>,
     refused: BTreeMap<&'static str, u64>,
     ended: BTreeMap<&'static str, u64>,
     /// In the current session.
     refused_in_session: u32,
     /// Valid frames, to be sent again.
-    sent: Vec<(Vec<u8>, Heard)>,
+    sent: Vec<(Vec<u8>, Delivery)>,
 }
 
 struct Course {
@@ -363,7 +363,7 @@ impl Course {
     /// Checks that all valid messages were received in order, and that all invalid ones were counted once.
     async fn check(&mut self) {
         for expected in std::mem::take(&mut self.model.heard) {
-            let heard = self.victim.hear(|heard| !matches!(heard, Heard::Changed(..))).await;
+            let heard = self.victim.hear(|heard| !matches!(heard, Delivery::Changed(..))).await;
             assert_eq!(heard, expected);
         }
         let metrics = &self.victim.metrics;
@@ -401,17 +401,17 @@ fn alive_later(network: Hash, height: u64) -> Content {
     }))
 }
 
-fn heard_of(network: &Network, content: Content) -> Heard {
+fn heard_of(network: &Network, content: Content) -> Delivery {
     match content {
-        Content::Pool(content) => Heard::Pool(identity(PEER), content),
-        Content::Sync(content) => Heard::Sync(identity(PEER), content),
+        Content::Pool(content) => Delivery::Pool(identity(PEER), content),
+        Content::Sync(content) => Delivery::Sync(identity(PEER), content),
         Content::Consensus(content) => {
             let checked = content.verify(&network.id(), &network.registry().orderers()).unwrap();
-            Heard::Consensus(identity(PEER), checked)
+            Delivery::Consensus(identity(PEER), checked)
         }
-        Content::Endorsement(content) => Heard::Endorsement(identity(PEER), content),
-        Content::Private(content) => Heard::Private(identity(PEER), content),
-        Content::Proposals(content) => Heard::Proposals(identity(PEER), content),
+        Content::Endorsement(content) => Delivery::Endorsement(identity(PEER), content),
+        Content::Private(content) => Delivery::Private(identity(PEER), content),
+        Content::Proposals(content) => Delivery::Proposals(identity(PEER), content),
         Content::Text(_) => unreachable!("a text is for the log"),
     }
 }

@@ -24,7 +24,7 @@ const SECTORS: [usize; 2] = [512, 4_096];
 const BLOCK_BYTES: usize = 32 << 10;
 
 /// A ledger whose node is stopped, with all blocks in the log, and the position of the log's last write.
-struct Logged {
+struct LoggedLedger {
     dir: TempDir,
     network: Network,
     blocks: Vec<DecidedBlock>,
@@ -33,7 +33,7 @@ struct Logged {
     last: usize,
 }
 
-impl Logged {
+impl LoggedLedger {
     /// A ledger whose last block has this many transactions.
     fn new(transactions: usize) -> Self {
         Self::ending(|network, head| (0..transactions).map(|_| network.transaction(head)).collect())
@@ -138,7 +138,7 @@ fn log_of(directory: &Path) -> (PathBuf, Vec<u8>) {
 fn torn_write_is_cut_off_whichever_parts_are_missing() {
     // Within one block of the file, and over several.
     for transactions in [2, 150] {
-        Logged::new(transactions).heals_without_any_part(12, &format!("{transactions} transactions"));
+        LoggedLedger::new(transactions).heals_without_any_part(12, &format!("{transactions} transactions"));
     }
 }
 
@@ -166,7 +166,8 @@ fn torn_write_is_cut_off_despite_a_fake_record_in_its_data() {
     // Within one block of the file, and in the second of two.
     for before in [3_000, 40_000] {
         let text = ["x".repeat(before), planted.clone(), "y".repeat(3_000)].concat();
-        let logged = Logged::ending(|network, head| vec![network.record(head, &serde_json::json!({ "text": text }))]);
+        let logged =
+            LoggedLedger::ending(|network, head| vec![network.record(head, &serde_json::json!({ "text": text }))]);
         let found = logged.log.windows(planted.len()).filter(|window| *window == planted.as_bytes()).count();
         assert_eq!(found, 1, "it is in the log as it is");
         logged.heals_without_any_part(24, &format!("planted after {before} characters"));
@@ -175,7 +176,7 @@ fn torn_write_is_cut_off_despite_a_fake_record_in_its_data() {
 
 #[test]
 fn torn_write_is_reported_by_verify_and_not_changed() {
-    let logged = Logged::new(20);
+    let logged = LoggedLedger::new(20);
     let mut torn = logged.log.clone();
     let length = torn.len();
     torn[length - 600..].fill(0);
@@ -188,7 +189,7 @@ fn torn_write_is_reported_by_verify_and_not_changed() {
 
 #[test]
 fn garbage_after_the_last_write_is_ignored() {
-    let logged = Logged::new(2);
+    let logged = LoggedLedger::new(2);
     for garbage in [7, 100, 5_000] {
         for byte in [0x00, 0xa5, 0xff] {
             let log = [&logged.log[..], &vec![byte; garbage]].concat();
@@ -201,7 +202,7 @@ fn garbage_after_the_last_write_is_ignored() {
 
 #[test]
 fn damaged_log_is_refused_and_the_error_says_what_to_do() {
-    let logged = Logged::new(2);
+    let logged = LoggedLedger::new(2);
     for at in (0..logged.log.len()).step_by(211) {
         let mut flipped = logged.log.clone();
         flipped[at] ^= 0x04;
@@ -218,7 +219,7 @@ fn damaged_log_is_refused_and_the_error_says_what_to_do() {
 /// mark, no write was under way.
 #[test]
 fn damaged_write_mark_is_refused_and_a_missing_one_made_again() {
-    let logged = Logged::new(2);
+    let logged = LoggedLedger::new(2);
     let copy = logged.with(&logged.log);
     let mark = copy.join("write-mark");
     let whole = fs::read(&mark).unwrap();

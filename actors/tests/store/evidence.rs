@@ -1,6 +1,6 @@
 //! Blocks with evidence of equivocation, which change the state.
 
-use minidlt_actors::{consensus::accused, store::verify::verify};
+use minidlt_actors::{consensus::accusation, store::verify::verify};
 use minidlt_protocol::{
     block::DecidedBlock,
     codec,
@@ -129,8 +129,8 @@ fn evidence_against_the_node_itself_warns_its_operator() {
     let report = network.report(&reader.head(), 0, network.lie(3, 1));
     let id = report.id;
     let block = network.decide(&reader.head(), vec![report]);
-    assert_eq!(accused::warning(&identity(0), &block), None);
-    let warning = accused::warning(&identity(3), &block).unwrap();
+    assert_eq!(accusation::warning(&identity(0), &block), None);
+    let warning = accusation::warning(&identity(3), &block).unwrap();
     let expected = format!(
         "the prevote of node3@Org01 at height 1, round 0 was signed twice, with different contents: the evidence is transaction {id}"
     );

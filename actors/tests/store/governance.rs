@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use minidlt_actors::store::{
-    Changed, Writer,
+    ChangePosition, Writer,
     reader::Reader,
     verify::{verify, verify_directory},
 };
@@ -82,8 +82,8 @@ fn voters_from(height: u64) -> EntryKey {
     EntryKey::ValidatorSet(Height::new(height))
 }
 
-fn at(height: u64, position: u64) -> Changed {
-    Changed { height: Height::new(height), position }
+fn at(height: u64, position: u64) -> ChangePosition {
+    ChangePosition { height: Height::new(height), position }
 }
 
 fn names(validators: &ValidatorSet) -> Vec<String> {
@@ -150,7 +150,7 @@ fn history_of_an_entry_comes_in_pages() {
             break;
         }
     }
-    let expected: Vec<Changed> = (1..=5).flat_map(|height| [at(height, 0), at(height, 1)]).collect();
+    let expected: Vec<ChangePosition> = (1..=5).flat_map(|height| [at(height, 0), at(height, 1)]).collect();
     assert_eq!(all, expected);
     assert_eq!(ledger.reader.history(&node(0).to_bytes(), None, 3).unwrap(), [], "its neighbours have none");
 }

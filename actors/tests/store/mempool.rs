@@ -13,12 +13,12 @@ use minidlt_actors::{
     messages::{
         consensus::Work,
         mempool::{
-            FindPending, GetMempoolStatus, HeightEnded, NotAdmitted, ReassembleBlock, SelectTransactions, Submit,
-            SubmitEndorsed, Waiting,
+            FindPending, GetMempoolStatus, HeightEnded, NotAdmitted, PoolStatus, ReassembleBlock, SelectTransactions,
+            Submit, SubmitEndorsed,
         },
         network::{FromPeer, PeerChanged},
         signer::{SignMessage, SignPrepared},
-        store::Committed,
+        store::CommittedBlock,
     },
     metrics::{Metrics, Reason},
     store::{Compiler, Writer, reader::Reader},
@@ -51,14 +51,14 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// What the Mempool has the Signer send.
 #[derive(Debug, PartialEq, Eq)]
-enum Sent {
+enum Output {
     Gossip(Vec<Hash>),
     /// An answer that was prepared for signing, for this node.
     Prepared(Recipient, Vec<Hash>),
 }
 
 /// A fake that tells the leaves of the transactions in the messages of the Mempool.
-struct Signer(mpsc::UnboundedSender<Sent>);
+struct Signer(mpsc::UnboundedSender<Output>);
 
 impl Actor for Signer {
     type Context = Context<Self>;
@@ -68,7 +68,7 @@ impl Handler<SignMessage> for Signer {
     type Result = ();
     fn handle(&mut self, SignMessage { content, .. }: SignMessage, _: &mut Self::Context) {
         if let Content::Pool(PoolContent::Gossip(transactions)) = content {
-            let _unread = self.0.send(Sent::Gossip(leaves(&transactions)));
+            let _unread = self.0.send(Output::Gossip(leaves(&transactions)));
         }
     }
 }
@@ -81,7 +81,7 @@ impl Handler<SignPrepared> for Signer {
         let Some(Content::Pool(PoolContent::Got { transactions, .. })) = claimed(&frame, MAX_FRAME_BYTES) else {
             panic!("the Mempool prepares only answers")
         };
-        let _unread = self.0.send(Sent::Prepared(recipient, leaves(&transactions)));
+        let _unread = self.0.send(Output::Prepared(recipient, leaves(&transactions)));
     }
 }
 
@@ -98,7 +98,7 @@ struct World {
     meanwhile: Meanwhile,
     reader: Reader,
     mempool: Addr<Mempool>,
-    sent: mpsc::UnboundedReceiver<Sent>,
+    sent: mpsc::UnboundedReceiver<Output>,
     metrics: Arc<Metrics>,
     _directory: TempDir,
 }
@@ -158,7 +158,7 @@ impl World {
         self.mempool.send(submit).await.unwrap().pop().unwrap().map_err(NotAdmitted::refusal)
     }
 
-    async fn waiting(&self, id: Hash) -> Waiting {
+    async fn waiting(&self, id: Hash) -> PoolStatus {
         self.mempool.send(FindPending(id)).await.unwrap()
     }
 
@@ -180,11 +180,11 @@ impl World {
         let block = Arc::new(self.network.decide(&self.now(), transactions));
         let head = self.writer.lock().unwrap().commit(&block).unwrap();
         self.network.follow(&self.reader);
-        let committed = Committed { head, block, registry: self.reader.registry() };
+        let committed = CommittedBlock { head, block, registry: self.reader.registry() };
         HeightEnded { committed, stalls: vec![], fetched: false }
     }
 
-    async fn sent(&mut self) -> Sent {
+    async fn sent(&mut self) -> Output {
         timeout(PATIENCE, self.sent.recv()).await.expect("something is sent").unwrap()
     }
 
@@ -212,7 +212,7 @@ async fn pending_transaction_is_forgotten_when_the_key_of_an_endorsing_node_is_r
     let change = world.network.change_node(&now, 1, 0, replace);
     let ended = world.commit(vec![change]);
     world.mempool.send(ended).await.unwrap();
-    assert!(matches!(world.waiting(endorsed.id).await, Waiting::Unknown));
+    assert!(matches!(world.waiting(endorsed.id).await, PoolStatus::Unknown));
     assert_eq!(world.submit(&plain).await, Ok(endorsed.id));
 }
 
@@ -262,7 +262,7 @@ async fn pending_transaction_is_rejected_when_a_signer_loses_rights() {
 
         world.change(whom, edit).await;
         match world.waiting(endorsed.id).await {
-            Waiting::Rejected(reason) => assert_eq!(reason.kind(), kind, "{case}"),
+            PoolStatus::Rejected(reason) => assert_eq!(reason.kind(), kind, "{case}"),
             other => panic!("{case}: {other:?}"),
         }
         assert_eq!(world.counted(&format!("waiting-{kind}")), 1, "{case}");
@@ -274,7 +274,7 @@ async fn pending_transaction_is_rejected_when_a_signer_loses_rights() {
             kind
         };
         assert_eq!(again.kind(), expected, "{case}: submitted anew");
-        assert!(matches!(world.waiting(untouched.id).await, Waiting::Pending(_)), "{case}");
+        assert!(matches!(world.waiting(untouched.id).await, PoolStatus::Pending(_)), "{case}");
         assert_eq!(world.mempool.send(GetMempoolStatus).await.unwrap().transactions, 1, "{case}");
     }
 }
@@ -285,13 +285,13 @@ async fn rejected_transaction_may_be_submitted_again_once_its_author_has_the_rig
     let transaction = world.network.transaction(&world.now());
     world.submit(&transaction).await.unwrap();
     world.change(TRADER.0, |change| change.standing = Some(MemberStatus::Suspended)).await;
-    assert!(matches!(world.waiting(transaction.id).await, Waiting::Rejected(_)));
+    assert!(matches!(world.waiting(transaction.id).await, PoolStatus::Rejected(_)));
     world.change(TRADER.0, |change| change.standing = Some(MemberStatus::Active)).await;
     assert_eq!(world.submit(&transaction).await, Ok(transaction.id));
     let ended = world.commit(vec![transaction.clone()]);
     world.mempool.send(ended).await.unwrap();
     let told = world.waiting(transaction.id).await;
-    assert!(matches!(told, Waiting::Unknown), "it was committed, so it is no more rejected: {told:?}");
+    assert!(matches!(told, PoolStatus::Unknown), "it was committed, so it is no more rejected: {told:?}");
 }
 
 #[actix_rt::test]
@@ -318,7 +318,7 @@ async fn transaction_is_checked_again_if_the_registry_has_changed() {
         let contents = vec![minidlt_protocol::transaction::Content::from_json(&serde_json::json!({ "a": 1 }))];
         let late = world.network.signed(&now, author, Operation::records(contents));
         assert_eq!(world.submit(&late).await.unwrap_err().kind(), kind);
-        assert!(matches!(world.waiting(late.id).await, Waiting::Unknown));
+        assert!(matches!(world.waiting(late.id).await, PoolStatus::Unknown));
     }
     assert_eq!(world.proposed().await, []);
 }
@@ -431,12 +431,12 @@ async fn submitted_transaction_is_gossiped_again_while_it_waits() {
     let [committed, waiting] = [(); 2].map(|()| world.network.transaction(&now));
     for transaction in [&committed, &waiting] {
         world.submit(transaction).await.unwrap();
-        assert_eq!(world.sent().await, Sent::Gossip(vec![transaction.leaf]));
+        assert_eq!(world.sent().await, Output::Gossip(vec![transaction.leaf]));
     }
     let ended = world.commit(vec![committed]);
     world.mempool.send(ended).await.unwrap();
     for _ in 0..2 {
-        assert_eq!(world.sent().await, Sent::Gossip(vec![waiting.leaf]));
+        assert_eq!(world.sent().await, Output::Gossip(vec![waiting.leaf]));
     }
 }
 
@@ -447,28 +447,28 @@ async fn first_validator_to_connect_gets_what_was_submitted_before() {
     let [early, late] = [(); 2].map(|()| world.network.transaction(&now));
     let began = Instant::now();
     world.submit(&early).await.unwrap();
-    assert_eq!(world.sent().await, Sent::Gossip(vec![early.leaf]));
+    assert_eq!(world.sent().await, Output::Gossip(vec![early.leaf]));
     let connect = |node| PeerChanged { peer: identity(node), connected: true };
     world.mempool.send(connect(1)).await.unwrap();
-    assert_eq!(world.sent().await, Sent::Gossip(vec![early.leaf]));
+    assert_eq!(world.sent().await, Output::Gossip(vec![early.leaf]));
     assert!(began.elapsed() < Duration::from_secs(3), "it waited until all gossip is repeated");
     world.mempool.send(connect(2)).await.unwrap();
     world.submit(&late).await.unwrap();
-    assert_eq!(world.sent().await, Sent::Gossip(vec![late.leaf]), "another one is no reason to gossip again");
+    assert_eq!(world.sent().await, Output::Gossip(vec![late.leaf]), "another one is no reason to gossip again");
 }
 
 /// Tells the Mempool that a height has ended before the Mempool gets the answer to its first `Work`.
-struct Committing {
+struct EarlyCommit {
     mempool: Addr<Mempool>,
     ended: Option<HeightEnded>,
     woken: mpsc::UnboundedSender<()>,
 }
 
-impl Actor for Committing {
+impl Actor for EarlyCommit {
     type Context = Context<Self>;
 }
 
-impl Handler<Work> for Committing {
+impl Handler<Work> for EarlyCommit {
     type Result = ();
     fn handle(&mut self, _: Work, _: &mut Self::Context) {
         self.ended.take().into_iter().for_each(|ended| self.mempool.try_send(ended).unwrap());
@@ -482,7 +482,7 @@ async fn transaction_that_comes_during_a_commit_wakes_consensus_after_it() {
     let now = world.now();
     let [committed, waiting] = [(); 2].map(|()| world.network.transaction(&now));
     let (woken, mut wakes) = mpsc::unbounded_channel();
-    let consensus = Committing { mempool: world.mempool.clone(), ended: Some(world.commit(vec![committed])), woken };
+    let consensus = EarlyCommit { mempool: world.mempool.clone(), ended: Some(world.commit(vec![committed])), woken };
     world.mempool.send(Wake(consensus.start().recipient())).await.unwrap();
     world.submit(&waiting).await.unwrap();
     for what in ["during the commit", "after it"] {
@@ -495,7 +495,7 @@ async fn node_gets_one_answer_with_transactions_at_a_time() {
     let mut world = World::start(None);
     let transaction = world.network.transaction(&world.now());
     world.submit(&transaction).await.unwrap();
-    assert_eq!(world.sent().await, Sent::Gossip(vec![transaction.leaf]));
+    assert_eq!(world.sent().await, Output::Gossip(vec![transaction.leaf]));
     let ask = |node| {
         let content = PoolContent::Get { block: Hash::ZERO, leaves: vec![transaction.leaf] };
         world.mempool.send(FromPeer { peer: identity(node), content })
@@ -505,7 +505,7 @@ async fn node_gets_one_answer_with_transactions_at_a_time() {
     ask(1).await.unwrap();
     let mut answered = Vec::new();
     for _ in 0..3 {
-        let Sent::Prepared(Recipient::One(node), leaves) = world.sent().await else { panic!("an answer") };
+        let Output::Prepared(Recipient::One(node), leaves) = world.sent().await else { panic!("an answer") };
         assert_eq!(leaves, [transaction.leaf]);
         answered.push(node);
     }

@@ -9,7 +9,7 @@ use std::{
 
 use minidlt_actors::{
     fork::{self, FORK_FILE, Fork},
-    restore::{Kept, RestoreError, Restored, restore},
+    restore::{FormerChain, Restoration, RestoreError, restore},
     store::{CopyError, OpenError, Settings, open, open_copy, verify::verify_directory},
     vote_log::{VoteLog, of_a_new_node},
 };
@@ -27,13 +27,13 @@ const BLOCKS: usize = 4;
 const OTHER: u8 = 1;
 
 /// The ledger of node 0, which is stopped. Its last blocks are only in the log.
-struct Lost {
+struct LostLedger {
     dir: TempDir,
     network: Network,
     copy: PathBuf,
 }
 
-impl Lost {
+impl LostLedger {
     fn new() -> Self {
         let (dir, mut network) = (tempdir().unwrap(), Network::new());
         let copy = dir.path().join("copy");
@@ -47,7 +47,7 @@ impl Lost {
         self.dir.path().join("data")
     }
 
-    fn restore(&self, from: &Path) -> Result<Restored, RestoreError> {
+    fn restore(&self, from: &Path) -> Result<Restoration, RestoreError> {
         restore(&self.data(), &self.network.genesis, &identity(OTHER), from)
     }
 
@@ -68,9 +68,9 @@ fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 #[test]
 fn restored_ledger_belongs_to_its_new_node_with_its_own_mark() {
-    let mut lost = Lost::new();
+    let mut lost = LostLedger::new();
     let before = files(&lost.copy);
-    let Restored { summary, forgot_votes, kept } = lost.restore(&lost.copy).unwrap();
+    let Restoration { summary, forgot_votes, kept } = lost.restore(&lost.copy).unwrap();
     assert_eq!((summary.head.height, summary.transactions), (Height::new(BLOCKS as u64), 2 * BLOCKS as u64));
     assert!(!forgot_votes && kept.is_none());
     assert_eq!(files(&lost.copy), before);
@@ -85,7 +85,7 @@ fn restored_ledger_belongs_to_its_new_node_with_its_own_mark() {
 
 #[test]
 fn restore_cuts_off_a_torn_last_write_of_the_copy() {
-    let mut lost = Lost::new();
+    let mut lost = LostLedger::new();
     let logs = files(&lost.copy).into_keys().filter(|path| path.extension().is_some_and(|end| end == "log"));
     let log = logs.filter(|path| path.metadata().unwrap().len() > 0).max().unwrap();
     let bytes = fs::read(&log).unwrap();
@@ -97,7 +97,7 @@ fn restore_cuts_off_a_torn_last_write_of_the_copy() {
 
 #[test]
 fn restore_removes_an_old_vote_log() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     fs::create_dir(lost.data()).unwrap();
     for (name, bytes) in of_a_new_node().unwrap() {
         fs::write(lost.data().join(name), bytes).unwrap();
@@ -114,7 +114,7 @@ fn restore_removes_an_old_vote_log() {
 
 #[test]
 fn restore_of_a_running_node_is_refused() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     let data = lost.data();
     let running = |what: &str| {
         let error = lost.restore(&lost.copy).unwrap_err();
@@ -133,7 +133,7 @@ fn restore_of_a_running_node_is_refused() {
 
 #[test]
 fn restore_that_was_interrupted_can_be_repeated() {
-    let mut lost = Lost::new();
+    let mut lost = LostLedger::new();
     let unfinished = lost.data().join(".ledger.unfinished");
     fs::create_dir_all(&unfinished).unwrap();
     for (path, bytes) in files(&lost.copy) {
@@ -146,8 +146,8 @@ fn restore_that_was_interrupted_can_be_repeated() {
 
 #[test]
 fn restore_from_an_unusable_copy_is_refused_and_leaves_nothing() {
-    let mut lost = Lost::new();
-    let refused = |lost: &Lost, from: &Path| {
+    let mut lost = LostLedger::new();
+    let refused = |lost: &LostLedger, from: &Path| {
         let error = lost.restore(from).unwrap_err();
         assert!(!lost.data().join("ledger").exists() && !lost.data().join(".ledger.unfinished").exists(), "{error}");
         error
@@ -190,7 +190,7 @@ fn restore_from_an_unusable_copy_is_refused_and_leaves_nothing() {
     lost.goes_on(BLOCKS as u64);
 }
 
-impl Lost {
+impl LostLedger {
     /// The proof of a fork in the network of `genesis`. It contains the same block twice.
     fn fork(&self, genesis: &Genesis) -> Fork {
         let reader = open_copy(&self.copy, self.network.genesis.clone()).unwrap();
@@ -225,7 +225,7 @@ fn recovery_genesis_continues_the_state_of_a_ledger() {
     network.commit(&mut writer, &reader, vec![suspend]);
     let before = reader.registry();
     drop((writer, reader));
-    let lost = Lost { dir, network, copy };
+    let lost = LostLedger { dir, network, copy };
     let successor = lost.successor();
     let after = successor.registry();
     assert_eq!((&after.users, &after.policies), (&before.users, &before.policies));
@@ -240,7 +240,7 @@ fn recovery_genesis_continues_the_state_of_a_ledger() {
 
 #[test]
 fn recovery_genesis_keeps_the_chain_of_the_former_network() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     let genesis = lost.successor();
     let kept = |data: &Path| data.join("predecessors").join(&lost.network.id.to_string()[..16]);
     // One node moves its own ledger, the other copies that of another node.
@@ -252,10 +252,10 @@ fn recovery_genesis_keeps_the_chain_of_the_former_network() {
     let refused = restore(&own, &genesis, &identity(OTHER), &lost.copy).unwrap_err();
     assert!(matches!(refused, RestoreError::Exists(_)), "{refused}");
     let before = restore(&own, &genesis, &identity(OTHER), &own.join("ledger")).unwrap();
-    assert_eq!(before.kept, Some(Kept { chain: kept(&own), fork: None, votes: true }));
+    assert_eq!(before.kept, Some(FormerChain { chain: kept(&own), fork: None, votes: true }));
     assert!(!own.join("ledger").exists());
     let copied = restore(&stale, &genesis, &identity(OTHER), &lost.copy).unwrap();
-    assert_eq!(copied.kept, Some(Kept { chain: kept(&stale), fork: None, votes: false }), "it may have voted");
+    assert_eq!(copied.kept, Some(FormerChain { chain: kept(&stale), fork: None, votes: false }), "it may have voted");
     for (data, votes) in [(&own, true), (&stale, false)] {
         let summary = verify_directory(&kept(data), &lost.network.genesis).unwrap();
         assert_eq!(summary.head.height, Height::new(BLOCKS as u64));
@@ -286,7 +286,7 @@ fn voted(data: &Path, at: u64) {
 
 #[test]
 fn recovery_genesis_never_resets_votes_in_the_new_network() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     let (genesis, data) = (lost.successor(), lost.data());
     let again = |from: &Path| restore(&data, &genesis, &identity(OTHER), from).unwrap();
     restore(&data, &lost.network.genesis, &identity(OTHER), &lost.copy).unwrap();
@@ -318,7 +318,7 @@ const CUTS: [&str; 5] = ["before anything", "votes forgotten", "ledger moved", "
 /// Repeats the command after a crash at any of its steps.
 #[test]
 fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     let genesis = lost.successor();
     for cut in CUTS {
         let reached = |step: &str| {
@@ -350,7 +350,7 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
         assert_eq!(restored.forgot_votes, !reached("votes forgotten"), "{cut}");
         let fork = (!reached("fork moved")).then(|| beside.clone());
         let votes = !reached("votes forgotten") || reached("votes begun");
-        assert_eq!(restored.kept, Some(Kept { chain: kept.clone(), fork, votes }), "{cut}");
+        assert_eq!(restored.kept, Some(FormerChain { chain: kept.clone(), fork, votes }), "{cut}");
         assert_eq!(record(&data), votes.then_some(Height::GENESIS), "{cut}: nothing of the old record");
         assert!(kept.exists() && !data.join("ledger").exists() && !seen.exists(), "{cut}");
         assert!(fs::read_to_string(&beside).unwrap().contains(&proof.ours.hash.to_string()), "{cut}");
@@ -359,7 +359,7 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
 
 #[test]
 fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     let (genesis, data) = (lost.successor(), lost.data());
     fs::create_dir(&data).unwrap();
     let proof = lost.fork(&genesis);
@@ -375,7 +375,7 @@ fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
 
 #[test]
 fn restore_from_a_missing_copy_is_refused() {
-    let lost = Lost::new();
+    let lost = LostLedger::new();
     let (genesis, data) = (lost.successor(), lost.data());
     restore(&data, &genesis, &identity(OTHER), &lost.copy).unwrap();
     let nowhere = restore(&data, &genesis, &identity(OTHER), &lost.dir.path().join("nowhere")).unwrap_err();
@@ -384,7 +384,7 @@ fn restore_from_a_missing_copy_is_refused() {
 
 #[test]
 fn recovery_genesis_refuses_a_copy_with_another_last_block() {
-    let mut lost = Lost::new();
+    let mut lost = LostLedger::new();
     let genesis = lost.successor();
     let (mut writer, reader) = lost.network.open(&lost.copy).unwrap();
     lost.network.grow(&mut writer, &reader, 1, 1);

@@ -6,10 +6,10 @@ use actix::{Actor, Addr, Context, Handler, MessageResult};
 use minidlt_actors::{
     fork,
     messages::{
-        consensus::{Fetched, Halt, NotTaken, Rebroadcast, StartVoting},
+        consensus::{FetchedBlock, Halt, NotTaken, Rebroadcast, StartVoting},
         network::{FromPeer, PeerChanged},
         signer::{SignMessage, SignPrepared, VoteFrom},
-        sync::{GetSyncStatus, Progress, SyncStatus, Voting, VotingState},
+        sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
     metrics::{Metrics, Reason},
     store::{Writer, reader::Reader},
@@ -41,7 +41,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 
 /// What Sync has sent to other nodes and actors.
 #[derive(Debug, PartialEq)]
-enum Heard {
+enum Output {
     Said(Recipient, Box<SyncContent>),
     StartVoting(Height),
     VoteFrom(Height),
@@ -53,7 +53,7 @@ struct Rest {
     network: Network,
     writer: Writer,
     reader: Reader,
-    heard: mpsc::UnboundedSender<Heard>,
+    heard: mpsc::UnboundedSender<Output>,
 }
 
 impl Actor for Rest {
@@ -61,23 +61,23 @@ impl Actor for Rest {
 }
 
 impl Rest {
-    fn hear(&self, heard: Heard) {
+    fn hear(&self, heard: Output) {
         let _test_over = self.heard.send(heard);
     }
 
     fn hear_said(&self, recipient: Recipient, content: Content) {
         match content {
             Content::Sync(SyncContent::Alive(_)) => {}
-            Content::Sync(content) => self.hear(Heard::Said(recipient, content.into())),
+            Content::Sync(content) => self.hear(Output::Said(recipient, content.into())),
             other => panic!("Sync said {other:?}"),
         }
     }
 }
 
-impl Handler<Fetched> for Rest {
-    type Result = MessageResult<Fetched>;
+impl Handler<FetchedBlock> for Rest {
+    type Result = MessageResult<FetchedBlock>;
 
-    fn handle(&mut self, Fetched(block): Fetched, _: &mut Context<Self>) -> Self::Result {
+    fn handle(&mut self, FetchedBlock(block): FetchedBlock, _: &mut Context<Self>) -> Self::Result {
         let checked = DecidedBlock::certified(block, &self.network.id, &self.reader.head(), &self.reader.registry());
         MessageResult(match checked {
             Ok(block) => {
@@ -92,14 +92,14 @@ impl Handler<Fetched> for Rest {
 impl Handler<StartVoting> for Rest {
     type Result = ();
     fn handle(&mut self, StartVoting(from): StartVoting, _: &mut Context<Self>) {
-        self.hear(Heard::StartVoting(from));
+        self.hear(Output::StartVoting(from));
     }
 }
 
 impl Handler<VoteFrom> for Rest {
     type Result = ();
     fn handle(&mut self, VoteFrom(from): VoteFrom, _: &mut Context<Self>) {
-        self.hear(Heard::VoteFrom(from));
+        self.hear(Output::VoteFrom(from));
     }
 }
 
@@ -111,7 +111,7 @@ impl Handler<Rebroadcast> for Rest {
 impl Handler<Halt> for Rest {
     type Result = ();
     fn handle(&mut self, _: Halt, _: &mut Context<Self>) {
-        self.hear(Heard::Halt);
+        self.hear(Output::Halt);
     }
 }
 
@@ -133,7 +133,7 @@ impl Handler<SignPrepared> for Rest {
 /// A node with the first blocks of a chain. The other nodes may have more of them.
 struct World {
     sync: Addr<Sync>,
-    heard: mpsc::UnboundedReceiver<Heard>,
+    heard: mpsc::UnboundedReceiver<Output>,
     reader: Reader,
     metrics: Arc<Metrics>,
     directory: TempDir,
@@ -200,7 +200,7 @@ impl World {
         self.sync.send(FromPeer { peer: identity(node), content }).await.unwrap();
     }
 
-    async fn hear(&mut self, wanted: impl Fn(&Heard) -> bool) -> Heard {
+    async fn hear(&mut self, wanted: impl Fn(&Output) -> bool) -> Output {
         let hearing = async {
             loop {
                 let heard = self.heard.recv().await.expect("Sync lives as long as the test");
@@ -213,7 +213,7 @@ impl World {
     }
 
     async fn hear_said(&mut self, to: u8, content: &SyncContent) {
-        let wanted = Heard::Said(Recipient::One(identity(to)), content.clone().into());
+        let wanted = Output::Said(Recipient::One(identity(to)), content.clone().into());
         self.hear(|heard| *heard == wanted).await;
     }
 
@@ -221,8 +221,8 @@ impl World {
     async fn hear_answer(&mut self, to: u8) -> SyncContent {
         let answers = |content: &SyncContent| matches!(content, SyncContent::HeadProof(_) | SyncContent::Blocks { .. });
         let to = Recipient::One(identity(to));
-        match self.hear(|heard| matches!(heard, Heard::Said(who, content) if *who == to && answers(content))).await {
-            Heard::Said(_, content) => *content,
+        match self.hear(|heard| matches!(heard, Output::Said(who, content) if *who == to && answers(content))).await {
+            Output::Said(_, content) => *content,
             other => panic!("{other:?}"),
         }
     }
@@ -279,15 +279,15 @@ fn alive(reader: &Reader) -> SyncContent {
     SyncContent::Alive(Alive { network, height, head, binding: None, rules: RulesVersion::FIRST, program: None })
 }
 
-fn is_get_blocks(heard: &Heard, from: u64) -> bool {
+fn is_get_blocks(heard: &Output, from: u64) -> bool {
     let is_it =
         |content: &SyncContent| matches!(content, SyncContent::GetBlocks { from: asked, .. } if asked.get() == from);
-    matches!(heard, Heard::Said(_, content) if is_it(content))
+    matches!(heard, Output::Said(_, content) if is_it(content))
 }
 
-fn asked_of(heard: Heard) -> Identity {
+fn asked_of(heard: Output) -> Identity {
     match heard {
-        Heard::Said(Recipient::One(peer), _) => peer,
+        Output::Said(Recipient::One(peer), _) => peer,
         other => panic!("{other:?}"),
     }
 }
@@ -316,7 +316,7 @@ async fn sync_fetches_missing_blocks_from_a_peer_that_proved_them() {
     world.reach(8).await;
     assert_eq!(world.status().await.voting.state, VotingState::Waiting, "one of two");
     world.tell(2, standing(&chain[4])).await;
-    assert_eq!(world.hear(|heard| matches!(heard, Heard::StartVoting(_))).await, Heard::StartVoting(Height::GENESIS));
+    assert_eq!(world.hear(|heard| matches!(heard, Output::StartVoting(_))).await, Output::StartVoting(Height::GENESIS));
     assert_eq!(world.status().await.voting.state, VotingState::Voting);
 }
 
@@ -356,7 +356,7 @@ async fn node_that_fetches_blocks_says_where_it_votes_again() {
     assert_eq!(world.status().await.voting.state, VotingState::Abstaining, "the others have no more blocks either");
     world.connect(1).await;
     world.tell(1, standing(&chain[5])).await;
-    let Voting { state, from, reason } = world.status().await.voting;
+    let VotingStatus { state, from, reason } = world.status().await.voting;
     assert_eq!((state, from), (VotingState::Waiting, Some(Height::new(6))));
     assert_eq!(reason.unwrap(), "catching up to height 6, and votes from there on");
 }
@@ -406,7 +406,7 @@ fn forked(chain: &[DecidedBlock], height: usize) -> DecidedBlock {
 }
 
 async fn assert_halted(world: &mut World, fork: &DecidedBlock, ours: &DecidedBlock) {
-    world.hear(|heard| *heard == Heard::Halt).await;
+    world.hear(|heard| *heard == Output::Halt).await;
     let SyncStatus { voting, fork: kept, .. } = world.status().await;
     assert_eq!((voting.state, world.metrics.forks.get()), (VotingState::Halted, 1));
     let kept = kept.expect("the status shows it");
@@ -440,7 +440,7 @@ async fn fork_stops_voting_also_after_a_restart() {
     }
     assert_eq!(world.status().await.voting.state, VotingState::Halted);
     while let Ok(heard) = world.heard.try_recv() {
-        assert!(!matches!(heard, Heard::StartVoting(_)), "it takes part after a fork");
+        assert!(!matches!(heard, Output::StartVoting(_)), "it takes part after a fork");
     }
 }
 
@@ -482,7 +482,7 @@ async fn sync_catches_up_over_changes_of_validators() {
     // The peer has more than one answer holds. It is asked for the next blocks at once, and not for another header.
     world.tell(1, alive(&ledger.reader)).await;
     world.tell(1, blocks(&ledger.blocks[..2], 1)).await;
-    let next = world.hear(|heard| matches!(heard, Heard::Said(..))).await;
+    let next = world.hear(|heard| matches!(heard, Output::Said(..))).await;
     assert!(is_get_blocks(&next, 3), "{next:?}");
     world.tell(1, blocks(&ledger.blocks, 3)).await;
     world.reach(LAST).await;
@@ -493,7 +493,7 @@ async fn sync_catches_up_over_changes_of_validators() {
         world.connect(node).await;
         world.tell(node, shown_by(&ledger.reader, LAST)).await;
     }
-    assert_eq!(world.hear(|heard| matches!(heard, Heard::StartVoting(_))).await, Heard::StartVoting(Height::GENESIS));
+    assert_eq!(world.hear(|heard| matches!(heard, Output::StartVoting(_))).await, Output::StartVoting(Height::GENESIS));
 }
 
 /// The first headers show only that the others are far ahead. They do not show where this node may have voted.
@@ -511,15 +511,15 @@ async fn lost_vote_log_is_not_begun_again_because_of_old_headers() {
     world.reach(LAST).await;
     assert_eq!(world.status().await.voting.from, None);
     while let Ok(heard) = world.heard.try_recv() {
-        assert!(!matches!(heard, Heard::VoteFrom(_) | Heard::StartVoting(_)), "{heard:?}");
+        assert!(!matches!(heard, Output::VoteFrom(_) | Output::StartVoting(_)), "{heard:?}");
     }
     // A quorum of the current validators, without the node itself, shows how far the chain really is.
     for node in [1, 2, 4] {
         world.connect(node).await;
         world.tell(node, shown_by(&ledger.reader, LAST)).await;
     }
-    let said = |heard: &Heard| matches!(heard, Heard::StartVoting(_) | Heard::VoteFrom(_));
-    assert_eq!(world.hear(said).await, Heard::VoteFrom(Height::new(LAST + 3)));
+    let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
+    assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(LAST + 3)));
 }
 
 #[actix_rt::test]
@@ -556,16 +556,16 @@ async fn sync_answers_requests_for_headers_and_blocks() {
 async fn lost_vote_log_is_begun_again_before_the_node_votes() {
     let chain = chain(3);
     let mut world = World::start(tempdir().unwrap(), &chain, 3, VoteRecord::Lost);
-    let Voting { state, reason, .. } = world.status().await.voting;
+    let VotingStatus { state, reason, .. } = world.status().await.voting;
     let asks = format!("there was no record of its votes in {}: is data_dir right? ", world.directory.path().display());
     assert!(state == VotingState::Abstaining && reason.as_ref().unwrap().starts_with(&asks), "{reason:?}");
     for node in 1..NODES {
         world.connect(node).await;
         world.tell(node, standing(&chain[2])).await;
     }
-    let said = |heard: &Heard| matches!(heard, Heard::StartVoting(_) | Heard::VoteFrom(_));
-    assert_eq!(world.hear(said).await, Heard::VoteFrom(Height::new(6)));
-    assert_eq!(world.hear(said).await, Heard::StartVoting(Height::new(6)));
+    let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
+    assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(6)));
+    assert_eq!(world.hear(said).await, Output::StartVoting(Height::new(6)));
     let voting = world.status().await.voting;
     assert_eq!((voting.state, voting.from), (VotingState::Abstaining, Some(Height::new(6))));
 }
@@ -574,7 +574,7 @@ async fn lost_vote_log_is_begun_again_before_the_node_votes() {
 #[actix_rt::test]
 async fn vote_from_does_not_count_if_there_are_later_blocks() {
     let chain = chain(8);
-    let said = |heard: &Heard| matches!(heard, Heard::StartVoting(_) | Heard::VoteFrom(_));
+    let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
     let mut world = World::start_claiming(0, &chain[..6], 7);
     for node in 1..NODES {
         world.connect(node).await;
@@ -582,9 +582,9 @@ async fn vote_from_does_not_count_if_there_are_later_blocks() {
     }
     let asked = asked_of(world.hear(|heard| is_get_blocks(heard, 7)).await);
     world.sync.send(FromPeer { peer: asked, content: blocks(&chain, 7) }).await.unwrap();
-    assert_eq!(world.hear(said).await, Heard::VoteFrom(Height::new(11)));
-    assert_eq!(world.hear(said).await, Heard::StartVoting(Height::new(11)));
-    let Voting { state, reason, .. } = world.status().await.voting;
+    assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(11)));
+    assert_eq!(world.hear(said).await, Output::StartVoting(Height::new(11)));
+    let VotingStatus { state, reason, .. } = world.status().await.voting;
     let reason = reason.unwrap();
     assert_eq!(state, VotingState::Abstaining);
     assert!(reason.contains("--vote-from 7 does not count") && reason.contains("block 8"), "{reason}");
@@ -599,7 +599,7 @@ async fn vote_from_does_not_count_if_one_other_has_a_later_block() {
         world.connect(node).await;
         world.tell(node, standing(&chain[block])).await;
     }
-    let Voting { state, from, .. } = world.status().await.voting;
+    let VotingStatus { state, from, .. } = world.status().await.voting;
     assert_eq!((state, from), (VotingState::Abstaining, None));
 }
 
@@ -607,15 +607,15 @@ async fn vote_from_does_not_count_if_one_other_has_a_later_block() {
 async fn vote_from_counts_if_nobody_has_a_later_block() {
     let chain = chain(6);
     let mut world = World::start_claiming(0, &chain[..4], 7);
-    let said = |heard: &Heard| matches!(heard, Heard::StartVoting(_) | Heard::VoteFrom(_));
+    let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
     for node in [1, 2] {
         world.connect(node).await;
         world.tell(node, standing(&chain[5])).await;
     }
     let asked = asked_of(world.hear(|heard| is_get_blocks(heard, 5)).await);
     world.sync.send(FromPeer { peer: asked, content: blocks(&chain, 5) }).await.unwrap();
-    assert_eq!(world.hear(said).await, Heard::VoteFrom(Height::new(7)));
-    assert_eq!(world.hear(said).await, Heard::StartVoting(Height::new(7)));
+    assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(7)));
+    assert_eq!(world.hear(said).await, Output::StartVoting(Height::new(7)));
     assert_eq!(world.status().await.voting.state, VotingState::Voting);
 }
 
@@ -629,9 +629,9 @@ async fn vote_from_counts_for_a_new_validator() {
         world.connect(node).await;
         world.tell(node, shown_by(&ledger.reader, 3)).await;
     }
-    let said = |heard: &Heard| matches!(heard, Heard::StartVoting(_) | Heard::VoteFrom(_));
-    assert_eq!(world.hear(said).await, Heard::VoteFrom(Height::new(1)));
-    assert_eq!(world.hear(said).await, Heard::StartVoting(Height::new(1)));
+    let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
+    assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(1)));
+    assert_eq!(world.hear(said).await, Output::StartVoting(Height::new(1)));
 }
 
 /// The others can show only an early header at first. There, this node was no validator yet.
@@ -651,8 +651,8 @@ async fn vote_from_is_judged_at_the_last_blocks_of_the_others() {
         world.connect(node).await;
         world.tell(node, shown_by(&ledger.reader, LAST)).await;
     }
-    let said = |heard: &Heard| matches!(heard, Heard::StartVoting(_) | Heard::VoteFrom(_));
-    assert_eq!(world.hear(said).await, Heard::VoteFrom(Height::new(LAST + 3)));
+    let said = |heard: &Output| matches!(heard, Output::StartVoting(_) | Output::VoteFrom(_));
+    assert_eq!(world.hear(said).await, Output::VoteFrom(Height::new(LAST + 3)));
     let reason = world.status().await.voting.reason.unwrap();
     assert!(reason.contains("--vote-from 1 does not count") && reason.contains("block 9"), "{reason}");
 }

@@ -37,7 +37,7 @@ pub fn whole(float: f64) -> Option<Number> {
 pub fn parse(bytes: &[u8]) -> Result<Value, ExactError> {
     let text = as_utf_8(bytes);
     check_numbers(&text)?;
-    let Unrepeated(value) = serde_json::from_slice(&text)?;
+    let UniqueNames(value) = serde_json::from_slice(&text)?;
     Ok(value)
 }
 
@@ -118,9 +118,9 @@ fn decimal(number: &str) -> Option<(String, i64)> {
 }
 
 /// A value in which no object repeats a name.
-struct Unrepeated(Value);
+struct UniqueNames(Value);
 
-impl<'de> Deserialize<'de> for Unrepeated {
+impl<'de> Deserialize<'de> for UniqueNames {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(Any).map(Self)
     }
@@ -161,7 +161,7 @@ impl<'de> Visitor<'de> for Any {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Value, A::Error> {
         let mut values = Vec::new();
-        while let Some(Unrepeated(value)) = list.next_element()? {
+        while let Some(UniqueNames(value)) = list.next_element()? {
             values.push(value);
         }
         Ok(Value::Array(values))
@@ -169,7 +169,7 @@ impl<'de> Visitor<'de> for Any {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
         let mut members = Map::new();
-        while let Some((name, Unrepeated(value))) = map.next_entry::<String, _>()? {
+        while let Some((name, UniqueNames(value))) = map.next_entry::<String, _>()? {
             if members.contains_key(&name) {
                 return Err(A::Error::custom(format!("the name {name:?} stands twice in one object")));
             }

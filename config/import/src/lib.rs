@@ -21,7 +21,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 pub use self::table::{Book, Decimal, Kind, Options, kinds_of_schema};
-use self::{names::typed, text::Decoded};
+use self::{names::typed, text::Utf8Reader};
 
 /// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make its text long.
 pub const MAX_VALUE_BYTES: usize = 1 << 20;
@@ -272,12 +272,12 @@ pub struct RefusedCell {
 
 /// A record, and the cells of its row that are refused. The record lacks them.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Sifted {
+pub struct PartialRecord {
     pub record: Record,
     pub refused: Vec<RefusedCell>,
 }
 
-impl Sifted {
+impl PartialRecord {
     fn into_record(mut self, file: &str) -> Result<Record, RecordError> {
         if self.refused.is_empty() {
             return Ok(self.record);
@@ -287,11 +287,11 @@ impl Sifted {
     }
 }
 
-pub type SiftedRecords = Box<dyn Iterator<Item = Result<Sifted, RecordError>> + Send>;
+pub type SiftedRecords = Box<dyn Iterator<Item = Result<PartialRecord, RecordError>> + Send>;
 
 /// The way in which a file is read, found by [`look`].
 #[derive(Clone)]
-pub struct Looked {
+pub struct Layout {
     file: String,
     plan: Plan,
 }
@@ -308,7 +308,7 @@ pub fn look(
     file: &str,
     format: Format,
     options: &Options,
-) -> Result<(Looked, Vec<Note>), RecordError> {
+) -> Result<(Layout, Vec<Note>), RecordError> {
     let (plan, notes) = match format {
         Format::Table => table::look(source, file, options, options.separator)?,
         Format::Tabs => table::look(source, file, options, options.separator.or(Some(b'\t')))?,
@@ -318,14 +318,14 @@ pub fn look(
             (Plan::Json { format, encoding: found.encoding }, found.note().into_iter().collect())
         }
     };
-    Ok((Looked { file: file.into(), plan }, notes))
+    Ok((Layout { file: file.into(), plan }, notes))
 }
 
-impl Looked {
+impl Layout {
     /// Reads the records. `source` is the same file, at its start.
     pub fn records(&self, source: impl Read + Send + 'static) -> Records {
         match &self.plan {
-            Plan::Json { format, encoding } => json::records(Decoded::new(source, encoding), &self.file, *format),
+            Plan::Json { format, encoding } => json::records(Utf8Reader::new(source, encoding), &self.file, *format),
             Plan::Table(plan) => {
                 let file = self.file.clone();
                 Box::new(plan.sifted(source, &file).map(move |sifted| sifted?.into_record(&file)))
@@ -337,7 +337,7 @@ impl Looked {
     pub fn sifted(&self, source: impl Read + Send + 'static) -> SiftedRecords {
         match &self.plan {
             Plan::Json { .. } => {
-                Box::new(self.records(source).map(|record| Ok(Sifted { record: record?, refused: Vec::new() })))
+                Box::new(self.records(source).map(|record| Ok(PartialRecord { record: record?, refused: Vec::new() })))
             }
             Plan::Table(plan) => plan.sifted(source, &self.file),
         }
@@ -354,5 +354,5 @@ impl Looked {
 
 /// Reads JSON or JSON lines from a stream, without looking at the whole first.
 pub fn stream(source: impl Read + Send + 'static, file: &str, format: Format) -> Records {
-    json::records(Decoded::by_its_beginning(source), file, format)
+    json::records(Utf8Reader::by_its_beginning(source), file, format)
 }

@@ -69,48 +69,48 @@ pub fn as_utf_8(bytes: &[u8]) -> Cow<'_, [u8]> {
 
 /// The encoding of a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Found {
+pub struct Detection {
     pub encoding: &'static Encoding,
     /// If it was guessed, the first line that is not UTF-8.
     pub guessed: Option<u64>,
 }
 
-impl Found {
+impl Detection {
     pub fn note(&self) -> Option<Note> {
         self.guessed.map(|line| Note::Encoding { line, encoding: self.encoding.name() })
     }
 }
 
 /// Reads a whole text to find its encoding, unless one is given. Leaves the source at its start.
-pub fn look_through(source: &mut (impl Read + Seek), named: Option<&'static Encoding>) -> io::Result<Found> {
+pub fn look_through(source: &mut (impl Read + Seek), named: Option<&'static Encoding>) -> io::Result<Detection> {
     let found = match named {
-        Some(encoding) => Found { encoding, guessed: None },
+        Some(encoding) => Detection { encoding, guessed: None },
         None => search(source)?,
     };
     source.seek(SeekFrom::Start(0))?;
     Ok(found)
 }
 
-fn search(source: &mut (impl Read + Seek)) -> io::Result<Found> {
+fn search(source: &mut (impl Read + Seek)) -> io::Result<Detection> {
     let mut first = Vec::new();
     source.by_ref().take(4).read_to_end(&mut first)?;
     if let Some(encoding) = begins(&first) {
-        return Ok(Found { encoding, guessed: None });
+        return Ok(Detection { encoding, guessed: None });
     }
     source.seek(SeekFrom::Start(0))?;
-    let Some(line) = first_line_not_utf8(source)? else { return Ok(Found { encoding: UTF_8, guessed: None }) };
+    let Some(line) = first_line_not_utf8(source)? else { return Ok(Detection { encoding: UTF_8, guessed: None }) };
     source.seek(SeekFrom::Start(0))?;
     match guess(source)? {
         Guess { has_utf_8: true, .. } => Err(TextError::Mixed { line }.into()),
         // Such a file may have a code page of DOS, in which spreadsheets save "CSV (MS-DOS)".
         Guess { encoding, has_unused: true, .. } if encoding == WINDOWS_1252 => Err(TextError::Unknown { line }.into()),
-        Guess { encoding, .. } if encoding == WINDOWS_1252 => Ok(Found { encoding, guessed: Some(line) }),
+        Guess { encoding, .. } if encoding == WINDOWS_1252 => Ok(Detection { encoding, guessed: Some(line) }),
         Guess { encoding: other, .. } => Err(TextError::Unmarked { likely: other.name(), line }.into()),
     }
 }
 
 fn first_line_not_utf8(source: &mut impl Read) -> io::Result<Option<u64>> {
-    let mut text = Decoded::new(source, UTF_8);
+    let mut text = Utf8Reader::new(source, UTF_8);
     let mut chunk = [0; CHUNK];
     loop {
         match text.read(&mut chunk) {
@@ -151,7 +151,7 @@ fn guess(source: &mut impl Read) -> io::Result<Guess> {
 }
 
 /// Reads text of any encoding as UTF-8 without a byte order mark. Invalid text is an error, and so is a NUL character.
-pub struct Decoded<R> {
+pub struct Utf8Reader<R> {
     source: R,
     encoding: Option<&'static Encoding>,
     decoder: Decoder,
@@ -165,7 +165,7 @@ pub struct Decoded<R> {
     ended: bool,
 }
 
-impl<R: Read> Decoded<R> {
+impl<R: Read> Utf8Reader<R> {
     pub fn new(source: R, encoding: &'static Encoding) -> Self {
         Self {
             source,
@@ -238,7 +238,7 @@ fn lines(text: &[u8]) -> u64 {
     text.iter().filter(|byte| **byte == b'\n').count() as u64
 }
 
-impl<R: Read> Read for Decoded<R> {
+impl<R: Read> Read for Utf8Reader<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         if self.at == self.text.len() {
             self.fill()?;
@@ -262,11 +262,11 @@ mod tests {
         marked.encode_utf16().flat_map(bytes).collect()
     }
 
-    fn read(bytes: &[u8]) -> Result<(String, Found), String> {
+    fn read(bytes: &[u8]) -> Result<(String, Detection), String> {
         let mut source = Cursor::new(bytes);
         let found = look_through(&mut source, None).map_err(|error| error.to_string())?;
         let mut text = String::new();
-        let mut decoded = Decoded::new(source, found.encoding);
+        let mut decoded = Utf8Reader::new(source, found.encoding);
         decoded.read_to_string(&mut text).map_err(|error| error.to_string())?;
         Ok((text, found))
     }
@@ -276,13 +276,13 @@ mod tests {
         let text = "day,name\n2026-03-02,Müller\n".repeat(2000);
         let mut marked = b"\xef\xbb\xbf".to_vec();
         marked.extend(text.as_bytes());
-        assert_eq!(read(text.as_bytes()).unwrap(), (text.clone(), Found { encoding: UTF_8, guessed: None }));
+        assert_eq!(read(text.as_bytes()).unwrap(), (text.clone(), Detection { encoding: UTF_8, guessed: None }));
         assert_eq!(read(&marked).unwrap().0, text);
         for (mark, little) in [(true, true), (true, false), (false, true), (false, false)] {
             assert_eq!(read(&utf16(&text, mark, little)).unwrap().0, text, "mark {mark}, little {little}");
         }
         let latin = WINDOWS_1252.encode(&text).0;
-        assert_eq!(read(&latin).unwrap(), (text, Found { encoding: WINDOWS_1252, guessed: Some(2) }));
+        assert_eq!(read(&latin).unwrap(), (text, Detection { encoding: WINDOWS_1252, guessed: Some(2) }));
     }
 
     #[test]
@@ -296,7 +296,7 @@ mod tests {
         assert_eq!(read(&mixed).unwrap_err(), TextError::Mixed { line: 3 }.to_string());
         let mut source = Cursor::new(b"a\nb\n\xfc\n");
         let named = look_through(&mut source, encoding("utf8")).unwrap();
-        let refused = io::read_to_string(Decoded::new(source, named.encoding)).unwrap_err();
+        let refused = io::read_to_string(Utf8Reader::new(source, named.encoding)).unwrap_err();
         assert!(refused.to_string().starts_with("line 3 is not UTF-8 text"), "{refused}");
     }
 
@@ -312,8 +312,8 @@ mod tests {
             }
         }
         for bytes in [b"{}".to_vec(), b"\xef\xbb\xbf{}".to_vec(), utf16("{}", true, false), utf16("{}", false, true)] {
-            assert_eq!(io::read_to_string(Decoded::by_its_beginning(Slow(&bytes))).unwrap(), "{}", "{bytes:?}");
+            assert_eq!(io::read_to_string(Utf8Reader::by_its_beginning(Slow(&bytes))).unwrap(), "{}", "{bytes:?}");
         }
-        assert_eq!(io::read_to_string(Decoded::by_its_beginning(Slow(b""))).unwrap(), "");
+        assert_eq!(io::read_to_string(Utf8Reader::by_its_beginning(Slow(b""))).unwrap(), "");
     }
 }

@@ -11,7 +11,7 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-use super::{CaFault, Taken, Which, ca::Ca, sole_certificate};
+use super::{CaFault, CaOwners, Which, ca::Ca, sole_certificate};
 
 /// A change that would give an organisation a bad CA.
 #[derive(Debug, Error)]
@@ -65,7 +65,7 @@ pub fn check_change<'a>(
     if own.first().is_some_and(|own| would_forget(own, ca)) {
         return Err(bad(CaFault::NotFormer));
     }
-    let mut taken = Taken::default();
+    let mut taken = CaOwners::default();
     let others = others.into_iter().filter(|other| other.standing.is_active());
     let theirs = others.flat_map(|other| {
         let former = other.former_ca.as_ref().map(|former| (&other.name, Which::Former, former));

@@ -26,7 +26,7 @@ fn local_network_has_the_documented_ports_and_users() {
 fn joining_organisation_has_a_node_and_an_admin() {
     let joining = |host: &str, base_port| {
         let (network, organisation) = ("minidlt".parse().unwrap(), "Org05".parse().unwrap());
-        Network::joining(Joining { network, nodes: 4, organisation, host: host.into(), base_port })
+        Network::joining(Newcomer { network, nodes: 4, organisation, host: host.into(), base_port })
     };
     let network = joining("ledger.org05.example", 3441).unwrap();
     let [node, user] = [network.nodes[0].clone().name, network.users[0].clone().name];

@@ -73,12 +73,12 @@ impl Signer for Keys {
 
 /// The votes and proposals that the node has sent. They are kept here even if the node forgets them in a crash.
 #[derive(Default)]
-struct Said {
+struct SentMessages {
     votes: BTreeMap<(Round, Phase), Option<Hash>>,
     proposals: BTreeMap<Round, (Option<Round>, Hash)>,
 }
 
-impl Said {
+impl SentMessages {
     fn hear(&mut self, wire: &ConsensusMessage) {
         match wire {
             ConsensusMessage::Vote(signed) if signed.voter == node(ME) => {
@@ -100,7 +100,7 @@ struct Life {
     core: Core,
     keys: Keys,
     log: Vec<LogEntry>,
-    said: Said,
+    said: SentMessages,
     /// Messages that the node sent. They can come back to it.
     sent: Vec<VerifiedMessage>,
     /// Timeouts that are set.
@@ -124,7 +124,7 @@ impl Life {
             core,
             keys,
             log: Vec::new(),
-            said: Said::default(),
+            said: SentMessages::default(),
             sent: Vec::new(),
             timers: BTreeSet::new(),
             asked: Vec::new(),

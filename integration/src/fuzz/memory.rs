@@ -18,7 +18,7 @@ thread_local! {
 
 /// The system's allocator, with a count of the memory that each thread holds. [`bounded`] measures only in programs
 /// that set it as their global allocator.
-pub struct Counting;
+pub struct CountingAllocator;
 
 fn taken(bytes: usize) {
     let live = LIVE.get().saturating_add(bytes);
@@ -31,7 +31,7 @@ fn given_back(bytes: usize) {
 }
 
 // SAFETY: every call goes to the system's allocator. Counting does not allocate.
-unsafe impl GlobalAlloc for Counting {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         taken(layout.size());
         // SAFETY: the caller keeps the contract of `alloc`.

@@ -44,7 +44,7 @@ impl Link {
 
 /// Numbers of packets, by what happened to them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Done {
+pub struct PacketCounts {
     pub passed: u64,
     pub cut: u64,
     pub refused: u64,
@@ -59,7 +59,7 @@ pub struct Done {
 pub(super) struct Table {
     places: usize,
     links: Vec<Link>,
-    pub done: Done,
+    pub done: PacketCounts,
 }
 
 impl Table {
@@ -74,7 +74,11 @@ pub struct Links(Arc<Mutex<Table>>);
 
 impl Links {
     pub(super) fn new(places: usize) -> Self {
-        Self(Arc::new(Mutex::new(Table { places, links: vec![Link::OPEN; places * places], done: Done::default() })))
+        Self(Arc::new(Mutex::new(Table {
+            places,
+            links: vec![Link::OPEN; places * places],
+            done: PacketCounts::default(),
+        })))
     }
 
     pub(super) fn table(&self) -> MutexGuard<'_, Table> {
@@ -102,7 +106,7 @@ impl Links {
     }
 
     /// Returns the numbers of packets until now.
-    pub fn done(&self) -> Done {
+    pub fn done(&self) -> PacketCounts {
         self.table().done
     }
 }

@@ -21,7 +21,7 @@ mod switch;
 use std::net::Ipv4Addr;
 
 pub use alone::alone;
-pub use links::{Done, Link, Links, Passage};
+pub use links::{Link, Links, PacketCounts, Passage};
 pub use namespace::WayIn;
 
 use crate::random::Random;

@@ -43,7 +43,7 @@ impl Switch {
     pub fn start(devices: Vec<(Ipv4Addr, SyncDevice)>, links: Links, random: Random) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let places = devices.len() * devices.len();
-        let mut forwarding = Forwarding {
+        let mut forwarding = Forwarder {
             devices,
             links,
             random,
@@ -75,7 +75,7 @@ impl Drop for Switch {
 
 /// A delayed packet. The order of the fields matters: packets are sorted by due time, then by arrival.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Held {
+struct DelayedPacket {
     due: Instant,
     order: u64,
     from: usize,
@@ -83,12 +83,12 @@ struct Held {
     packet: Vec<u8>,
 }
 
-struct Forwarding {
+struct Forwarder {
     devices: Vec<(Ipv4Addr, SyncDevice)>,
     links: Links,
     random: Random,
     /// The packet that is due first is on top.
-    held: BinaryHeap<Reverse<Held>>,
+    held: BinaryHeap<Reverse<DelayedPacket>>,
     /// Bytes in `held`, for each direction.
     held_bytes: Vec<usize>,
     /// For each direction with limited rate: when it will have sent all packets until now.
@@ -96,7 +96,7 @@ struct Forwarding {
     taken: u64,
 }
 
-impl Forwarding {
+impl Forwarder {
     fn step(&mut self) {
         self.sleep();
         self.give_due();
@@ -186,7 +186,7 @@ impl Forwarding {
         self.links.table().done.delayed += 1;
         self.held_bytes[direction] += packet.len();
         self.taken += 1;
-        self.held.push(Reverse(Held { due, order: self.taken, from, to, packet: packet.to_owned() }));
+        self.held.push(Reverse(DelayedPacket { due, order: self.taken, from, to, packet: packet.to_owned() }));
     }
 
     fn give(&self, to: usize, packet: &[u8]) {

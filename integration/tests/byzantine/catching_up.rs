@@ -15,7 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Cluster, Heard, Load, PATIENCE, counted, until};
+use minidlt_integration::{Cluster, Delivery, Load, PATIENCE, counted, until};
 use minidlt_protocol::{
     block::CertifiedBlock,
     consensus::ConsensusMessage,
@@ -239,7 +239,7 @@ impl Mind {
         }
     }
 
-    fn hear(&mut self, Heard { from: node, content, .. }: Heard) {
+    fn hear(&mut self, Delivery { from: node, content, .. }: Delivery) {
         match content {
             Content::Consensus(ConsensusContent::ConsensusMessage(ConsensusMessage::Vote(SignedVote {
                 voter,

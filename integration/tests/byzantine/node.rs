@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Cluster, Heard, Line, PATIENCE, Route, now, until};
+use minidlt_integration::{Cluster, Delivery, Line, PATIENCE, Route, now, until};
 use minidlt_protocol::{
     block::{CertifiedBlock, Header},
     consensus::ConsensusMessage,
@@ -31,8 +31,8 @@ pub struct ByzantineNode {
     routes: Vec<Arc<Route>>,
     /// None if the node could not be reached.
     lines: Vec<Option<Line>>,
-    hand_on: Sender<Heard>,
-    heard: Receiver<Heard>,
+    hand_on: Sender<Delivery>,
+    heard: Receiver<Delivery>,
 }
 
 /// A height at which the Byzantine node is the proposer.
@@ -115,7 +115,7 @@ impl ByzantineNode {
     }
 
     /// Returns the next message, if one arrives within this time.
-    pub fn next(&self, within: Duration) -> Option<Heard> {
+    pub fn next(&self, within: Duration) -> Option<Delivery> {
         self.heard.recv_timeout(within).ok()
     }
 
@@ -125,7 +125,7 @@ impl ByzantineNode {
     }
 
     /// Waits for a message that meets a condition. Returns what `wanted` found in it.
-    pub fn listen<T>(&self, what: &str, mut wanted: impl FnMut(&Self, Heard) -> Option<T>) -> T {
+    pub fn listen<T>(&self, what: &str, mut wanted: impl FnMut(&Self, Delivery) -> Option<T>) -> T {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());

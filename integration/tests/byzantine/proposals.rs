@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_integration::{Author, Cluster, Heard, now, until};
+use minidlt_integration::{Author, Cluster, Delivery, now, until};
 use minidlt_protocol::{
     block::CompactBlock,
     codec,
@@ -55,7 +55,7 @@ impl Offer {
 }
 
 /// How the honest nodes report the fault.
-enum Seen {
+enum Report {
     /// They refuse a message, for this reason.
     Refused(&'static str),
     /// They refuse a transaction that they requested, for this reason.
@@ -68,7 +68,7 @@ enum Seen {
 
 struct Lie {
     what: &'static str,
-    seen: Seen,
+    seen: Report,
     offer: Offer,
 }
 
@@ -119,15 +119,15 @@ pub fn lie(cluster: &Cluster, counts: &Counts, byzantine: &mut ByzantineNode) {
             continue;
         }
         match seen {
-            Seen::Refused(reason) => counts.refused(what, reason, 1),
-            Seen::TransactionRefused(reason) => counts.transaction_refused(what, reason),
-            Seen::Logged(line) => {
+            Report::Refused(reason) => counts.refused(what, reason, 1),
+            Report::TransactionRefused(reason) => counts.transaction_refused(what, reason),
+            Report::Logged(line) => {
                 let logged =
                     |i: usize| cluster.log_since(HONEST[i], log[i]).lines().any(|logged| logged.contains(line));
                 until(&format!("all tell of {what}"), || (0..HONEST.len()).all(logged));
                 counts.nothing(what);
             }
-            Seen::Nothing => counts.nothing(what),
+            Report::Nothing => counts.nothing(what),
         }
         at += 1;
     }
@@ -140,7 +140,7 @@ pub fn lie(cluster: &Cluster, counts: &Counts, byzantine: &mut ByzantineNode) {
 /// Returns all invalid blocks. One of them is proposed in each turn.
 fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionBytes) -> Vec<Lie> {
     let elsewhere = Hash::from_bytes([0xee; 32]);
-    let refused = |reason| Seen::Refused(reason);
+    let refused = |reason| Report::Refused(reason);
     let mut lies = Vec::new();
     let mut tell = |what, seen, mut offer: Offer, twist: &dyn Fn(&mut Offer)| {
         twist(&mut offer);
@@ -157,7 +157,7 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     tell("a time before the head's", refused("invalid-block"), sound(), &|o| {
         o.block.header.created = turn.head.block.header.created.minus_millis(1);
     });
-    tell("a time to come", Seen::Logged("must wait"), sound(), &|o| {
+    tell("a time to come", Report::Logged("must wait"), sound(), &|o| {
         o.block.header.created = o.block.header.created.plus_millis(2 * CLOCK_WINDOW_MILLIS);
     });
     tell("a transaction twice", refused("invalid-block"), sound(), &|o| o.list([o.block.leaves[0]; 2].into()));
@@ -165,11 +165,11 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     tell("more transactions than allowed", refused("bad-content"), sound(), &|o| {
         o.list(vec![elsewhere; MAX_BLOCK_TRANSACTIONS + 1]);
     });
-    tell("a block that it keeps to itself", Seen::Nothing, sound(), &|o| o.says_body = false);
-    tell("a transaction that it keeps to itself", Seen::Nothing, sound(), &|o| o.transactions.clear());
+    tell("a block that it keeps to itself", Report::Nothing, sound(), &|o| o.says_body = false);
+    tell("a transaction that it keeps to itself", Report::Nothing, sound(), &|o| o.transactions.clear());
 
     let mut with = |what, reason, transaction| {
-        tell(what, Seen::TransactionRefused(reason), Offer::of(turn, vec![transaction]), &|_| {});
+        tell(what, Report::TransactionRefused(reason), Offer::of(turn, vec![transaction]), &|_| {});
     };
     let other = SecretKey::from_bytes(&[7; 32]).expect("a key");
     let forged = codec::encode(&SignedTransaction::sign(&pen.body(), &other));
@@ -252,7 +252,7 @@ fn turn_of(offer: &Offer) -> Height {
 /// block.
 fn decided(byzantine: &ByzantineNode, offers: &[Offer]) -> CertifiedHeader {
     let height = turn_of(&offers[0]);
-    byzantine.listen("the height is decided", |byzantine, Heard { from, content, .. }| match content {
+    byzantine.listen("the height is decided", |byzantine, Delivery { from, content, .. }| match content {
         Content::Pool(PoolContent::Get { block, leaves }) => {
             let asked = offers.iter().filter(|offer| offer.block.header.hash(&byzantine.network) == block);
             let wanted = |bytes: &&TransactionBytes| leaves.contains(&merkle::leaf_hash(bytes.as_slice()));

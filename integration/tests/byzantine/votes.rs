@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_integration::{Cluster, Heard, now, peer::closed};
+use minidlt_integration::{Cluster, Delivery, now, peer::closed};
 use minidlt_protocol::{
     codec,
     consensus::{ConsensusMessage, LAST_ROUND, PolkaCertificate, RoundCertificate, RoundReason, RoundVote},
@@ -121,7 +121,7 @@ fn says_what_is_far(counts: &Counts, byzantine: &ByzantineNode) {
 /// Replays messages of the Byzantine node and of others: to the same nodes, to other nodes, later, and on new
 /// connections.
 fn replays(counts: &Counts, byzantine: &mut ByzantineNode, genuine: &[SignedVote; 2]) {
-    let heard = byzantine.listen("something said to all", |_, heard: Heard| {
+    let heard = byzantine.listen("something said to all", |_, heard: Delivery| {
         let message: Message = codec::decode(&heard.message, heard.message.len()).expect("a message");
         (message.recipient == Recipient::All).then_some(heard)
     });

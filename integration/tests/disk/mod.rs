@@ -109,7 +109,7 @@ fn disk_full_stops_the_node_and_it_recovers() {
 }
 
 /// Id and height of a transaction that was reported as committed.
-type Acknowledged = (String, u64);
+type Acknowledgement = (String, u64);
 
 struct Transaction {
     id: String,
@@ -124,13 +124,13 @@ impl Transaction {
 
 /// The answers that a client received.
 struct Load {
-    acknowledged: Vec<Acknowledged>,
+    acknowledged: Vec<Acknowledgement>,
     /// The transaction whose result is unknown.
     unanswered: Transaction,
 }
 
 /// Has records committed through the node, one by one, until the node does not answer.
-fn submit_until_it_stops(cluster: &Cluster, author: &Author, mut acknowledged: Vec<Acknowledged>) -> Load {
+fn submit_until_it_stops(cluster: &Cluster, author: &Author, mut acknowledged: Vec<Acknowledgement>) -> Load {
     let text = "x".repeat(RECORD_CHARS);
     for nonce in 0..MOST_RECORDS {
         let transaction = Transaction::new(author, &author.body(nonce, &json!({ "text": text })));
@@ -148,14 +148,14 @@ fn submit(cluster: &Cluster, node: usize, transaction: &Transaction) -> Answer {
     cluster.post(node, "trader", "?wait=committed&timeout=30s", CBOR, &transaction.bytes)
 }
 
-fn acknowledged_in(answer: &Answer) -> Acknowledged {
+fn acknowledged_in(answer: &Answer) -> Acknowledgement {
     assert_eq!(answer.status, 200, "{answer:?}");
     let json = answer.json();
     assert_eq!(json["status"], "committed", "{answer:?}");
     (json["id"].as_str().expect("an id").to_owned(), json["height"].as_u64().expect("a height"))
 }
 
-fn commit(cluster: &Cluster, node: usize, author: &Author, nonce: u64) -> Acknowledged {
+fn commit(cluster: &Cluster, node: usize, author: &Author, nonce: u64) -> Acknowledgement {
     let transaction = Transaction::new(author, &author.body(nonce, &json!({ "nonce": nonce })));
     acknowledged_in(&submit(cluster, node, &transaction))
 }

@@ -41,13 +41,13 @@ fn most(everyday: usize) -> usize {
 }
 
 /// Id and height of a transaction that was reported as committed.
-type Acknowledged = (String, u64);
+type Acknowledgement = (String, u64);
 
 /// A client, with the answers that it received over all runs of a network.
 struct Client {
     author: Author,
     nonce: u64,
-    acknowledged: Vec<Acknowledged>,
+    acknowledged: Vec<Acknowledgement>,
     /// Transactions with unknown result.
     unanswered: Vec<Vec<u8>>,
 }

@@ -13,7 +13,7 @@ use minidlt_client::{
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::{
-    contract::{ContractChange, Returned},
+    contract::{CallOutput, ContractChange},
     draft::Draft,
     registry::EntryKey,
     state::ExecutionResult,
@@ -109,10 +109,10 @@ fn described(done: Summary, fate: TransactionOutcome) -> Result<String, NotDone>
     let undecided = || "the node does not say why".to_owned();
     match (fate.height, fate.result) {
         (Some(height), Some(ExecutionResult::Ok)) => Ok(format!("{whom} {what} in block {height}")),
-        (Some(height), Some(ExecutionResult::Returned(Returned { result, .. }))) if result.is_empty() => {
+        (Some(height), Some(ExecutionResult::Returned(CallOutput { result, .. }))) if result.is_empty() => {
             Ok(format!("{whom} {what} in block {height}"))
         }
-        (Some(height), Some(ExecutionResult::Returned(Returned { result, .. }))) => {
+        (Some(height), Some(ExecutionResult::Returned(CallOutput { result, .. }))) => {
             Ok(format!("{whom} {what} in block {height}: {}", one_line(&result)))
         }
         (Some(height), Some(ExecutionResult::Failed { reason })) => Err(NotDone::Failed { whom, what, height, reason }),

@@ -10,7 +10,7 @@ use clap::{ArgGroup, Args};
 use minidlt_client::{ClientError, block_on};
 use minidlt_config::{
     load_genesis,
-    network::{DEFAULT_BASE_PORT, Joining, Local, Network},
+    network::{DEFAULT_BASE_PORT, Local, Network, Newcomer},
     typed,
 };
 use minidlt_networks::{
@@ -139,7 +139,7 @@ impl Init {
             );
             return Err(ClientError::Usage(known).into());
         }
-        let network = Network::joining(Joining {
+        let network = Network::joining(Newcomer {
             network: genesis.network.clone(),
             nodes: genesis.nodes.len(),
             organisation: organisation.clone(),

@@ -7,7 +7,7 @@ use std::{
 
 use clap::Args;
 use minidlt_actors::{
-    restore::{Kept, LEDGER, PREDECESSORS, RestoreError, Restored, restore},
+    restore::{FormerChain, LEDGER, PREDECESSORS, Restoration, RestoreError, restore},
     store::{CopyError, OpenError, open_copy, verify::Summary},
 };
 use minidlt_config::{Flags, Settings, typed};
@@ -41,7 +41,7 @@ impl Restore {
         let settings = minidlt_config::load(&self.node, Flags { genesis: self.genesis, ..Flags::default() })?;
         settings.warnings.iter().for_each(say::warn);
         let restored = restore(&settings.data_dir, &settings.genesis, &settings.identity, &self.from);
-        let Restored { summary, forgot_votes, kept } = restored.map_err(failure)?;
+        let Restoration { summary, forgot_votes, kept } = restored.map_err(failure)?;
         let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
         if kept.is_none() && settings.genesis.predecessor.is_some() && !settings.data_dir.join(PREDECESSORS).exists() {
             say::note(format_args!(
@@ -88,7 +88,7 @@ fn begin(
     node: &Path,
     summary: &Summary,
     forgot_votes: bool,
-    Kept { chain, fork, votes }: &Kept,
+    FormerChain { chain, fork, votes }: &FormerChain,
 ) -> Result<(), Failure> {
     if forgot_votes {
         say::note("the record of votes that lay there was not of the successor, as far as anybody knows: removed");

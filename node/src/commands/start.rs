@@ -12,7 +12,7 @@ use futures_util::FutureExt;
 use log::{info, warn};
 use minidlt_actors::{
     fatal, panic_hook,
-    wiring::{self, Running},
+    wiring::{self, RunningNode},
 };
 use minidlt_config::Settings;
 use minidlt_networks::interrupt::Interrupts;
@@ -70,7 +70,7 @@ async fn serve(settings: Settings, vote_from: Option<Height>) -> Result<(), Fail
 }
 
 /// Returns who stopped the node, once somebody does.
-async fn told_to_end(node: &Running, interrupts: &mut Interrupts, hang_up: &mut Signal) -> String {
+async fn told_to_end(node: &RunningNode, interrupts: &mut Interrupts, hang_up: &mut Signal) -> String {
     let mut ready = pin!(service::tell_when_ready(node).fuse());
     loop {
         tokio::select! {

@@ -11,7 +11,7 @@ use minidlt_client::{
         look_through,
     },
 };
-use minidlt_import::{Decimal, Format, Kind, Looked, Options, RecordError, Records, text};
+use minidlt_import::{Decimal, Format, Kind, Layout, Options, RecordError, Records, text};
 use minidlt_protocol::limits::MAX_TRANSACTION_BYTES;
 
 use super::names::{Names, trimmed};
@@ -75,12 +75,12 @@ impl InputFlags {
 }
 
 /// Finds out how a file is read.
-pub fn look(file: &InputFile, options: &Options) -> Result<Looked, ClientError> {
+pub fn look(file: &InputFile, options: &Options) -> Result<Layout, ClientError> {
     file.look(options, &say::notices()).map_err(list_faults)
 }
 
 /// Checks all records of a file.
-pub fn check(file: &InputFile, looked: &Looked, wanted: &Requirements) -> Result<Survey, ClientError> {
+pub fn check(file: &InputFile, looked: &Layout, wanted: &Requirements) -> Result<Survey, ClientError> {
     let seen = look_through(file.records(looked)?, file.name(), wanted).map_err(list_faults)?;
     if seen.count == 0 {
         say::warn(format_args!("{}: there is no record in it", file.name()));

@@ -235,14 +235,14 @@ pub mod fixed_bytes {
             })?;
             Ok(bytes)
         } else {
-            deserializer.deserialize_bytes(Fixed)
+            deserializer.deserialize_bytes(ArrayVisitor)
         }
     }
 
     /// Accepts what `serde_bytes::ByteBuf` accepts, without allocating memory for bytes.
-    struct Fixed<const N: usize>;
+    struct ArrayVisitor<const N: usize>;
 
-    impl<'de, const N: usize> Visitor<'de> for Fixed<N> {
+    impl<'de, const N: usize> Visitor<'de> for ArrayVisitor<N> {
         type Value = [u8; N];
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

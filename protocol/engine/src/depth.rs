@@ -21,7 +21,7 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_wasm::{Accepted, FEATURES, MEMORY};
+use minidlt_wasm::{AcceptedModule, FEATURES, MEMORY};
 use wasm_encoder::{
     BlockType, CodeSection, ConstExpr, DataCountSection, DataSection, ElementSection, ExportKind, ExportSection,
     FunctionSection, GlobalSection, GlobalType, ImportSection, Instruction as I, MemorySection, Module, TableSection,
@@ -37,7 +37,7 @@ pub const DEPTH: &str = "minidlt_depth";
 
 /// Writes the counter into an accepted module. Custom sections and exports that are not needed are left out, because
 /// the compiler creates an entry point for each export.
-pub fn instrument(module: &[u8], accepted: &Accepted) -> Result<Vec<u8>, reencode::Error> {
+pub fn instrument(module: &[u8], accepted: &AcceptedModule) -> Result<Vec<u8>, reencode::Error> {
     let mut parts = Parts::default();
     let mut parser = Parser::new(0);
     parser.set_features(FEATURES);
@@ -68,7 +68,7 @@ struct Parts {
 }
 
 impl Parts {
-    fn take(&mut self, payload: Payload<'_>, accepted: &Accepted) -> Result<(), reencode::Error> {
+    fn take(&mut self, payload: Payload<'_>, accepted: &AcceptedModule) -> Result<(), reencode::Error> {
         let encoder = &mut RoundtripReencoder;
         match payload {
             Payload::TypeSection(section) => {

@@ -46,7 +46,7 @@ use minidlt_core::{
     },
     types::{Hash, Name},
 };
-use minidlt_rules::result::Returned;
+use minidlt_rules::result::CallOutput;
 use minidlt_state::StateError;
 use minidlt_wasm::{self as wasm, MEMORY, ModuleRefused};
 
@@ -75,7 +75,7 @@ pub enum Effort {
 }
 
 /// A compiled module, or the reason why it does not compile.
-pub struct Compiled {
+pub struct CompiledModule {
     bytes: u64,
     pages: u64,
     /// The hash of the compiler's exact version and of what it got.
@@ -102,7 +102,7 @@ impl Start {
     }
 }
 
-impl Compiled {
+impl CompiledModule {
     /// Whether the module can be called. The error text of the compiler is for people, and is in no block.
     pub fn check(&self) -> Result<(), ModuleRefused> {
         self.start.as_ref().map(drop).map_err(Clone::clone)
@@ -145,7 +145,7 @@ struct Machine {
     /// The exact version of the compiler, and its settings.
     build: [u8; 8],
     linker: Linker<Host>,
-    kept: Mutex<ModuleCache<Compiled>>,
+    kept: Mutex<ModuleCache<CompiledModule>>,
     /// Locked while a module is compiled.
     turn: Mutex<()>,
 }
@@ -161,7 +161,7 @@ pub struct Call {
 
 /// The result of a call.
 pub struct CallResult {
-    pub outcome: Result<Returned, Stop>,
+    pub outcome: Result<CallOutput, Stop>,
     /// The fuel that was used.
     pub fuel: u64,
     /// The overlay of the call, with its writes. They must be ignored if the call failed.
@@ -197,7 +197,7 @@ impl Engine {
         &self,
         hash: &Hash,
         read: impl FnOnce() -> Result<Option<Vec<u8>>, StateError>,
-    ) -> Result<Arc<Compiled>, StateError> {
+    ) -> Result<Arc<CompiledModule>, StateError> {
         let machine = self.machine()?;
         if let Some(compiled) = lock(&machine.kept).find(hash, Need::Call) {
             return Ok(compiled);
@@ -213,11 +213,11 @@ impl Engine {
     }
 
     /// Whether a new module compiles. The result is cached.
-    pub fn check(&self, hash: Hash, module: &[u8]) -> Result<Arc<Compiled>, StateError> {
+    pub fn check(&self, hash: Hash, module: &[u8]) -> Result<Arc<CompiledModule>, StateError> {
         self.compile(hash, module, Need::Check)
     }
 
-    fn compile(&self, hash: Hash, module: &[u8], need: Need) -> Result<Arc<Compiled>, StateError> {
+    fn compile(&self, hash: Hash, module: &[u8], need: Need) -> Result<Arc<CompiledModule>, StateError> {
         let machine = self.machine()?;
         let _turn = lock(&machine.turn);
         if let Some(compiled) = lock(&machine.kept).find(&hash, need) {
@@ -229,7 +229,7 @@ impl Engine {
     }
 
     /// Runs a function. This can take seconds if the call has much fuel.
-    pub fn run(&self, compiled: &Compiled, call: Call) -> Result<CallResult, StateError> {
+    pub fn run(&self, compiled: &CompiledModule, call: Call) -> Result<CallResult, StateError> {
         let Call { contract, function, context, fuel, overlay } = call;
         let (needed, cost) = (compiled.pages * FUEL_PER_PAGE, FUEL_PER_START + compiled.bytes / MODULE_BYTES_PER_FUEL);
         let stopped = |stop, fuel, overlay| Ok(CallResult { outcome: Err(stop), fuel, overlay });
@@ -266,7 +266,7 @@ impl Engine {
         };
         let Host { overlay, events, output, .. } = store.into_data();
         let outcome = match stopped {
-            None => Ok(Returned { result: output.unwrap_or_default(), events, fuel: used }),
+            None => Ok(CallOutput { result: output.unwrap_or_default(), events, fuel: used }),
             Some(stop) => Err(stop),
         };
         Ok(CallResult { outcome, fuel: used, overlay })
@@ -338,9 +338,9 @@ impl Machine {
         Ok(Self { engine, build, linker, kept: Mutex::default(), turn: Mutex::default() })
     }
 
-    fn compile(&self, module: &[u8], before: Option<&dyn CompiledBefore>) -> Result<Compiled, StateError> {
+    fn compile(&self, module: &[u8], before: Option<&dyn CompiledBefore>) -> Result<CompiledModule, StateError> {
         let bytes = module.len() as u64;
-        let refused = |refused| Compiled { bytes, pages: 0, code: Hash::ZERO, start: Err(refused) };
+        let refused = |refused| CompiledModule { bytes, pages: 0, code: Hash::ZERO, start: Err(refused) };
         let accepted = match wasm::accept(module) {
             Ok(accepted) => accepted,
             Err(reason) => return Ok(refused(reason)),
@@ -362,7 +362,7 @@ impl Machine {
             Ok(Err(error)) => Err(not_compiled(&error)),
             Err(refused) => Err(refused),
         };
-        Ok(Compiled { bytes, pages: accepted.pages, code: hash, start })
+        Ok(CompiledModule { bytes, pages: accepted.pages, code: hash, start })
     }
 
     /// Compiles a module. The inner error is caused by the module, so it is the same on every node.
@@ -495,8 +495,8 @@ mod tests {
 
     #[test]
     fn module_needed_by_several_threads_is_compiled_once() {
-        struct Counted(Arc<Mutex<usize>>);
-        impl CompiledBefore for Counted {
+        struct CountingCache(Arc<Mutex<usize>>);
+        impl CompiledBefore for CountingCache {
             fn read(&self, _: &Hash) -> Option<Vec<u8>> {
                 *lock(&self.0) += 1;
                 None
@@ -505,7 +505,7 @@ mod tests {
             fn remove(&self, _: &Hash) {}
         }
         let compiled = Arc::new(Mutex::new(0));
-        let engine = Engine::default().with(Counted(compiled.clone()));
+        let engine = Engine::default().with(CountingCache(compiled.clone()));
         let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
         std::thread::scope(|scope| {
             for n in 0..8 {

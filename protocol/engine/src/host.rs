@@ -10,8 +10,8 @@ use serde::Serialize;
 use wasmtime::{Caller, Linker, Memory, ResourceLimiter};
 
 use super::{
-    overlay::{Overlay, Room, is_key},
-    records::Committed,
+    overlay::{Overlay, PageLimits, is_key},
+    records::CommittedTransaction,
     stop::Stop,
 };
 use minidlt_core::{
@@ -83,10 +83,10 @@ impl ResourceLimiter for Host {
 }
 
 type Call<'a> = Caller<'a, Host>;
-type Done<T> = wasmtime::Result<T>;
+type HostResult<T> = wasmtime::Result<T>;
 
 /// Adds the interface to a linker.
-pub fn link(linker: &mut Linker<Host>) -> Done<()> {
+pub fn link(linker: &mut Linker<Host>) -> HostResult<()> {
     linker.func_wrap(INTERFACE, "input", |mut call: Call<'_>, ptr: u32, cap: u32| {
         let input = call.data().context.input.clone();
         give(&mut call, input.as_bytes(), ptr, cap)
@@ -99,11 +99,11 @@ pub fn link(linker: &mut Linker<Host>) -> Done<()> {
         let id = *call.data().context.transaction.as_bytes();
         give(&mut call, &id, ptr, id.len() as u32).map(|_| ())
     })?;
-    linker.func_wrap(INTERFACE, "height", |mut call: Call<'_>| -> Done<u64> {
+    linker.func_wrap(INTERFACE, "height", |mut call: Call<'_>| -> HostResult<u64> {
         charge(&mut call, FUEL_PER_HOST_CALL)?;
         Ok(call.data().context.height.get())
     })?;
-    linker.func_wrap(INTERFACE, "time", |mut call: Call<'_>| -> Done<u64> {
+    linker.func_wrap(INTERFACE, "time", |mut call: Call<'_>| -> HostResult<u64> {
         charge(&mut call, FUEL_PER_HOST_CALL)?;
         Ok(call.data().context.time.millis())
     })?;
@@ -118,7 +118,7 @@ pub fn link(linker: &mut Linker<Host>) -> Done<()> {
     Ok(())
 }
 
-fn charge(call: &mut Call<'_>, fuel: u64) -> Done<()> {
+fn charge(call: &mut Call<'_>, fuel: u64) -> HostResult<()> {
     let left = call.get_fuel()?;
     call.set_fuel(left.saturating_sub(fuel))?;
     if fuel > left { Err(stop(Stop::OutOfFuel)) } else { Ok(()) }
@@ -132,20 +132,20 @@ fn unreadable(error: StateError) -> wasmtime::Error {
     stop(Stop::Unreadable(error))
 }
 
-fn memory<'a>(call: &'a mut Call<'_>) -> Done<&'a mut [u8]> {
+fn memory<'a>(call: &'a mut Call<'_>) -> HostResult<&'a mut [u8]> {
     let memory = call.data().memory.ok_or_else(|| stop(Stop::OutOfBounds))?;
     Ok(memory.data_mut(call))
 }
 
 /// A range of the module's memory. Fails if it is out of bounds.
-fn span<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32) -> Done<&'a mut [u8]> {
+fn span<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32) -> HostResult<&'a mut [u8]> {
     let (start, len) = (ptr as usize, len as usize);
     let end = start.checked_add(len);
     end.and_then(|end| memory(call).ok()?.get_mut(start..end)).ok_or_else(|| stop(Stop::OutOfBounds))
 }
 
 /// Bytes that the module passes to the host, at most `most`.
-fn part<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'static str) -> Done<&'a [u8]> {
+fn part<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'static str) -> HostResult<&'a [u8]> {
     let found = span(call, ptr, len)?;
     if found.len() > most {
         return Err(stop(Stop::TooLong { what, limit: most }));
@@ -153,16 +153,16 @@ fn part<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'sta
     Ok(found)
 }
 
-fn take(call: &mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'static str) -> Done<Vec<u8>> {
+fn take(call: &mut Call<'_>, ptr: u32, len: u32, most: usize, what: &'static str) -> HostResult<Vec<u8>> {
     part(call, ptr, len, most, what).map(<[u8]>::to_vec)
 }
 
-fn text(bytes: Vec<u8>, what: &'static str) -> Done<String> {
+fn text(bytes: Vec<u8>, what: &'static str) -> HostResult<String> {
     String::from_utf8(bytes).map_err(|_| stop(Stop::NotText { what }))
 }
 
 /// Copies bytes to the module if they fit into its buffer. Returns their length.
-fn give(call: &mut Call<'_>, bytes: &[u8], ptr: u32, cap: u32) -> Done<i32> {
+fn give(call: &mut Call<'_>, bytes: &[u8], ptr: u32, cap: u32) -> HostResult<i32> {
     charge(call, FUEL_PER_HOST_CALL)?;
     let room = span(call, ptr, cap)?.len();
     if bytes.len() <= room {
@@ -173,7 +173,7 @@ fn give(call: &mut Call<'_>, bytes: &[u8], ptr: u32, cap: u32) -> Done<i32> {
 }
 
 /// The key in the ledger's state.
-fn key(call: &mut Call<'_>, ptr: u32, len: u32) -> Done<Vec<u8>> {
+fn key(call: &mut Call<'_>, ptr: u32, len: u32) -> HostResult<Vec<u8>> {
     let prefix = &call.data().prefix;
     let mut whole = Vec::with_capacity(prefix.len() + MAX_KEY_BYTES.min(len as usize));
     whole.extend_from_slice(prefix);
@@ -185,7 +185,7 @@ fn key(call: &mut Call<'_>, ptr: u32, len: u32) -> Done<Vec<u8>> {
     Ok(whole)
 }
 
-fn get(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, cap: u32) -> Done<i32> {
+fn get(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, cap: u32) -> HostResult<i32> {
     charge(&mut call, FUEL_PER_GET)?;
     let key = key(&mut call, key_ptr, key_len)?;
     match call.data().overlay.get(&key).map_err(unreadable)? {
@@ -198,7 +198,7 @@ fn get(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, cap: u32) -> Do
     }
 }
 
-fn put(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, len: u32) -> Done<()> {
+fn put(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL + FUEL_PER_WRITE)?;
     let key = key(&mut call, key_ptr, key_len)?;
     let value = take(&mut call, ptr, len, MAX_VALUE_BYTES, "a value")?;
@@ -208,7 +208,7 @@ fn put(mut call: Call<'_>, key_ptr: u32, key_len: u32, ptr: u32, len: u32) -> Do
     write(call, key, Some(value))
 }
 
-fn delete(mut call: Call<'_>, key_ptr: u32, key_len: u32) -> Done<()> {
+fn delete(mut call: Call<'_>, key_ptr: u32, key_len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL + FUEL_PER_WRITE)?;
     let key = key(&mut call, key_ptr, key_len)?;
     // A key that never existed is not written, because every written key stays in the tables for ever.
@@ -218,11 +218,11 @@ fn delete(mut call: Call<'_>, key_ptr: u32, key_len: u32) -> Done<()> {
     }
 }
 
-fn may_write(call: &Call<'_>) -> Done<()> {
+fn may_write(call: &Call<'_>) -> HostResult<()> {
     if call.data().context.may_write { Ok(()) } else { Err(stop(Stop::Query)) }
 }
 
-fn write(mut call: Call<'_>, key: Vec<u8>, value: Option<Vec<u8>>) -> Done<()> {
+fn write(mut call: Call<'_>, key: Vec<u8>, value: Option<Vec<u8>>) -> HostResult<()> {
     may_write(&call)?;
     let size = key.len() + value.as_ref().map_or(0, Vec::len);
     charge(&mut call, size as u64 * FUEL_PER_KEPT_BYTE)?;
@@ -248,12 +248,12 @@ fn range(
     limit: u32,
     ptr: u32,
     cap: u32,
-) -> Done<i32> {
+) -> HostResult<i32> {
     charge(&mut call, FUEL_PER_HOST_CALL + FUEL_PER_GET)?;
     let from = take(&mut call, from, from_len, MAX_KEY_BYTES + 1, "a bound of a range")?;
     let to = take(&mut call, to, to_len, MAX_KEY_BYTES + 1, "a bound of a range")?;
     let Some(bytes) = span(&mut call, ptr, cap)?.len().checked_sub(8) else { return Ok(NONE) };
-    let room = Room { entries: limit, bytes, fuel: call.get_fuel()? };
+    let room = PageLimits { entries: limit, bytes, fuel: call.get_fuel()? };
     let host = call.data();
     let page = host.overlay.range(&host.prefix, &from, &to, &room).map_err(unreadable)?;
     charge(&mut call, page.fuel)?;
@@ -262,7 +262,7 @@ fn range(
     Ok(answer.len() as i32)
 }
 
-fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> Done<i32> {
+fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
     let id = span(&mut call, id, 32)?.first_chunk().copied().map(Hash::from_bytes);
     let id = id.ok_or_else(|| stop(Stop::OutOfBounds))?;
     if call.data().record.as_ref().is_none_or(|(known, _)| *known != id) {
@@ -303,7 +303,7 @@ struct Readable {
 
 /// The records of a transaction as JSON text. `None` if it has no records. Fails if the stored transaction has another
 /// id.
-fn readable(id: &Hash, found: &Committed) -> Result<Option<String>, StateError> {
+fn readable(id: &Hash, found: &CommittedTransaction) -> Result<Option<String>, StateError> {
     let broken = |what: &dyn std::fmt::Display| StateError(format!("transaction {id}: {what}"));
     let (signed, body) = open(found.transaction.as_slice()).map_err(|error| broken(&error))?;
     if id_of(&body.network, &signed.body) != *id {
@@ -321,7 +321,7 @@ fn readable(id: &Hash, found: &Committed) -> Result<Option<String>, StateError> 
     serde_json::to_string(&readable).map(Some).map_err(|error| broken(&error))
 }
 
-fn emit(mut call: Call<'_>, name: u32, name_len: u32, data: u32, data_len: u32) -> Done<()> {
+fn emit(mut call: Call<'_>, name: u32, name_len: u32, data: u32, data_len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL)?;
     may_write(&call)?;
     let name = take(&mut call, name, name_len, minidlt_core::types::MAX_NAME_CHARS, "an event's name")?;
@@ -336,7 +336,7 @@ fn emit(mut call: Call<'_>, name: u32, name_len: u32, data: u32, data_len: u32) 
     Ok(())
 }
 
-fn output(mut call: Call<'_>, ptr: u32, len: u32) -> Done<()> {
+fn output(mut call: Call<'_>, ptr: u32, len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL)?;
     let result = text(take(&mut call, ptr, len, MAX_OUTPUT_BYTES, "a result")?, "a result")?;
     charge(&mut call, result.len() as u64 * FUEL_PER_KEPT_BYTE)?;
@@ -344,7 +344,7 @@ fn output(mut call: Call<'_>, ptr: u32, len: u32) -> Done<()> {
     Ok(())
 }
 
-fn fail(mut call: Call<'_>, ptr: u32, len: u32) -> Done<()> {
+fn fail(mut call: Call<'_>, ptr: u32, len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL)?;
     let reason = text(take(&mut call, ptr, len, MAX_OUTPUT_BYTES, "a reason")?, "a reason")?;
     Err(stop(Stop::Failed(codec::clip(&reason))))

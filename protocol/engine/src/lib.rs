@@ -32,12 +32,12 @@ mod stop;
 
 pub use self::{
     caller::caller,
-    engine::{Call, CallResult, Compiled, Effort, Engine, MAX_CALLS, STACK_BYTES},
+    engine::{Call, CallResult, CompiledModule, Effort, Engine, MAX_CALLS, STACK_BYTES},
     host::Context,
     module_cache::PLAIN_BYTES,
     native::CompiledBefore,
     overlay::{Overlay, SharedReader, is_key, prefix, state_key},
     query::{Answer, At, ContractQuery, Mode, QueryError, ask},
-    records::{Committed, RecordReader},
+    records::{CommittedTransaction, RecordReader},
     stop::Stop,
 };

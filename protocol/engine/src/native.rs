@@ -36,9 +36,9 @@ mod tests {
     use super::*;
     use crate::Effort;
 
-    struct Stored(Mutex<Option<Vec<u8>>>);
+    struct OneModule(Mutex<Option<Vec<u8>>>);
 
-    impl CompiledBefore for Stored {
+    impl CompiledBefore for OneModule {
         fn read(&self, _: &Hash) -> Option<Vec<u8>> {
             self.0.lock().unwrap().clone()
         }
@@ -52,7 +52,7 @@ mod tests {
     fn native_code_for_another_kind_of_engine_is_removed() {
         let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
         let compiled = crate::Engine::new(Effort::None).check(Hash::ZERO, &module).unwrap();
-        let stored = Stored(Mutex::new(compiled.serialize().unwrap()));
+        let stored = OneModule(Mutex::new(compiled.serialize().unwrap()));
         assert!(find(&stored, compiled.code(), &Engine::default()).is_none());
         assert!(stored.0.lock().unwrap().is_none());
     }

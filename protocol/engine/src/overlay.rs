@@ -53,7 +53,7 @@ pub struct Page {
 }
 
 /// The limits of a page.
-pub struct Room {
+pub struct PageLimits {
     pub entries: u32,
     pub bytes: usize,
     pub fuel: u64,
@@ -74,7 +74,7 @@ impl Overlay {
 
     /// The entries of a contract from `from` (included) to `to` (excluded). These bounds have no prefix. If the fuel is
     /// used up, the page ends early, and its `fuel` is more than the limit.
-    pub fn range(&self, prefix: &[u8], from: &[u8], to: &[u8], room: &Room) -> Result<Page, StateError> {
+    pub fn range(&self, prefix: &[u8], from: &[u8], to: &[u8], room: &PageLimits) -> Result<Page, StateError> {
         let start = [prefix, from].concat();
         let end = if to.is_empty() { after(prefix) } else { [prefix, to].concat() };
         let mut page = Page { count: 0, next: 0, bytes: vec![], fuel: 0 };
@@ -105,7 +105,7 @@ impl Overlay {
     fn rows<'a>(&'a self, from: Vec<u8>, end: &'a [u8]) -> Rows<'a> {
         let layer = |writes: &'a Writes| {
             let bounds = (Bound::Included(from.as_slice()), Bound::Excluded(end));
-            let rows: Box<dyn Iterator<Item = Written<'a>>> = Box::new(writes.range::<[u8], _>(bounds));
+            let rows: Box<dyn Iterator<Item = WrittenEntry<'a>>> = Box::new(writes.range::<[u8], _>(bounds));
             rows.peekable()
         };
         let (own, block) = (layer(&self.own), layer(&self.block));
@@ -122,8 +122,8 @@ fn after(prefix: &[u8]) -> Vec<u8> {
     after
 }
 
-type Written<'a> = (&'a Vec<u8>, &'a Option<Vec<u8>>);
-type Layer<'a> = Peekable<Box<dyn Iterator<Item = Written<'a>> + 'a>>;
+type WrittenEntry<'a> = (&'a Vec<u8>, &'a Option<Vec<u8>>);
+type Layer<'a> = Peekable<Box<dyn Iterator<Item = WrittenEntry<'a>> + 'a>>;
 
 /// All keys in order, removed ones included, each with the value of the topmost layer.
 struct Rows<'a> {

@@ -16,7 +16,7 @@ use minidlt_core::types::{Hash, Height, Identity, Timestamp};
 use minidlt_rules::{
     contract::{ContractRefused, Invocation, callable, module_key},
     registry::Registry,
-    result::Returned,
+    result::CallOutput,
 };
 use minidlt_state::{self as state, StateError};
 
@@ -49,7 +49,7 @@ pub struct ContractQuery<'a> {
 /// The result of a query or rehearsal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    pub outcome: Result<Returned, Stop>,
+    pub outcome: Result<CallOutput, Stop>,
     /// The fuel that was used.
     pub fuel: u64,
     /// What it would write, by the contract's own keys. `None` removes a key.

@@ -8,7 +8,7 @@ use minidlt_state::{Empty, Memory, StateError, StateReader};
 
 /// A committed transaction and its position in the chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Committed {
+pub struct CommittedTransaction {
     pub height: Height,
     /// The position in its block, from 0.
     pub position: u64,
@@ -20,23 +20,23 @@ pub struct Committed {
 /// Reads the state and the committed transactions from a snapshot of a store.
 pub trait RecordReader: StateReader {
     /// A committed transaction. `None` if there is none with this id, or if this reader has no blocks.
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError>;
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError>;
 }
 
 impl<R: RecordReader + ?Sized> RecordReader for Arc<R> {
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         (**self).committed(id)
     }
 }
 
 impl RecordReader for Memory {
-    fn committed(&self, _: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, _: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Ok(None)
     }
 }
 
 impl RecordReader for Empty {
-    fn committed(&self, _: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, _: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Ok(None)
     }
 }

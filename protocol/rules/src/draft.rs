@@ -72,7 +72,8 @@ struct File {
 
 /// What the API gives and takes.
 #[derive(Deserialize)]
-struct Given {
+#[serde(expecting = "struct Given")]
+struct ApiForm {
     body: String,
     signature: String,
     endorsements: Vec<FileEndorsement>,
@@ -208,7 +209,8 @@ impl Draft {
     /// Reads the form in which the API gives it.
     pub fn from_json(given: Value, network: &Hash) -> Result<Self, DraftError> {
         let format = |error: &dyn ToString| DraftError::Format(error.to_string());
-        let Given { body, signature, endorsements } = serde_json::from_value(given).map_err(|error| format(&error))?;
+        let ApiForm { body, signature, endorsements } =
+            serde_json::from_value(given).map_err(|error| format(&error))?;
         let signed = signed(&body, &signature, &endorsements).map_err(|error| format(&error))?;
         Ok(Self::of((&signed).into(), network)?)
     }

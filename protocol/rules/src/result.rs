@@ -13,7 +13,7 @@ pub enum ExecutionResult {
     /// It took effect.
     Ok,
     /// A function of a contract ran successfully.
-    Returned(Returned),
+    Returned(CallOutput),
     /// It is on the ledger, but had no effect.
     Failed { reason: String },
 }
@@ -58,8 +58,8 @@ pub struct Event {
 
 /// The result of a successful call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Returned {
+#[serde(deny_unknown_fields, expecting = "struct Returned")]
+pub struct CallOutput {
     /// Usually JSON. Empty if the contract set none.
     pub result: String,
     pub events: Vec<Event>,

@@ -73,9 +73,9 @@ pub enum SchemaMismatch {
 
 /// A compiled JSON Schema. Two are equal if their encoded bytes are.
 #[derive(Clone)]
-pub struct Schema(Arc<Compiled>);
+pub struct Schema(Arc<CompiledSchema>);
 
-struct Compiled {
+struct CompiledSchema {
     content: Content,
     engine: Engine,
     load: ValidationCost,
@@ -127,7 +127,7 @@ impl Schema {
         let large = inexact.is_some().then(|| json.clone());
         let engine = Engine::compile(json)?;
         let exact = large.map(Exact::compile).transpose()?;
-        Ok(Self(Arc::new(Compiled { content: content.clone(), engine, load, inexact, exact })))
+        Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine, load, inexact, exact })))
     }
 
     /// Checks that the engine can apply all bounds exactly. This is no rule of blocks, because older types may fail it.

@@ -377,7 +377,7 @@ impl Transaction {
             (Some(known), _) => Ok(Some(known.clone())),
             (None, None) => Ok(None),
             (None, Some(brought)) => {
-                let minidlt_wasm::Accepted { functions, work, .. } = minidlt_wasm::accept(brought.as_slice())?;
+                let minidlt_wasm::AcceptedModule { functions, work, .. } = minidlt_wasm::accept(brought.as_slice())?;
                 let bytes = brought.as_slice().len() as u64;
                 Ok(Some(contract::Module { hash: brought.hash(), bytes, work, functions }))
             }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Called, ExecutionResult, StateError, Unfinished};
+use super::{ContractCall, ExecutionResult, PendingState, StateError};
 use minidlt_core::{
     limits::contracts::MIGRATION_FUEL,
     types::{Hash, Identity, Name},
@@ -21,7 +21,7 @@ struct Target<'a> {
     position: u64,
 }
 
-impl<R: RecordReader + Send + Sync + 'static> Unfinished<'_, R> {
+impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     /// Applies a change of a contract, if it is still allowed after the earlier transactions of this block.
     pub(super) fn contract(
         &mut self,
@@ -146,7 +146,7 @@ impl<R: RecordReader + Send + Sync + 'static> Unfinished<'_, R> {
         Ok(match outcome {
             Ok(returned) => {
                 let (keys, has_events) = (own.keys().cloned().collect(), !returned.events.is_empty());
-                self.called.push(Called { position, contract: name.clone(), keys, has_events });
+                self.called.push(ContractCall { position, contract: name.clone(), keys, has_events });
                 self.writes.extend(own);
                 ExecutionResult::Returned(returned)
             }

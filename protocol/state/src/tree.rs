@@ -4,14 +4,14 @@
 //! This implementation is faster: a changed key takes a third of the hashes, and the store never has to sort the
 //! written entries.
 
+mod encoding;
 mod page;
 mod proof;
-mod stored;
 
 pub use self::proof::{prove, specification};
 use self::{
+    encoding::{LEVELS, branch, find_leaf, leaf_entry, page_entry, read_leaf, read_page},
     page::{Child, Page, leaf_hash},
-    stored::{LEVELS, branch, find_leaf, leaf_entry, page_entry, read_leaf, read_page},
 };
 use super::{StateError, StateReader, Table, Writes, row};
 use minidlt_core::types::Hash;
@@ -41,7 +41,7 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
         changes.push(Change { key: hash, leaf });
     }
     changes.sort_unstable_by_key(|change| change.key);
-    let mut growing = Growing { reader, version, entries };
+    let mut growing = VersionBuilder { reader, version, entries };
     let mut root = growing.change(root.unwrap_or_default(), 0, &changes)?;
     growing.entries.push(page_entry(version, 0, &Hash::ZERO, &mut root));
     Ok(StateUpdate { root: root.hash(), entries: growing.entries })
@@ -92,13 +92,13 @@ struct Change {
 }
 
 /// A new version while it is computed.
-struct Growing<'a, R> {
+struct VersionBuilder<'a, R> {
     reader: &'a R,
     version: u64,
     entries: Vec<(Table, Vec<u8>, Vec<u8>)>,
 }
 
-impl<R: StateReader> Growing<'_, R> {
+impl<R: StateReader> VersionBuilder<'_, R> {
     /// Applies changes to a page at this depth. The changes must be below this page, in the order of their keys.
     fn change(&mut self, mut page: Page, depth: usize, changes: &[Change]) -> Result<Page, StateError> {
         for below in changes.chunk_by(|one, next| branch(&one.key, depth) == branch(&next.key, depth)) {

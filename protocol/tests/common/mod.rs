@@ -18,7 +18,7 @@ use minidlt_protocol::{
     private::PrivateRecord,
     receipt::{CertifiedHeader, InclusionProof, RECEIPT_VERSION, Receipt},
     registry::{EntryKey, Node, NodeRole, Organisation, Policy, Registry, Role, User},
-    state::{self, Committed, Entry, Execution, RecordReader, StateError, StateReader, StateUpdate, Table},
+    state::{self, CommittedTransaction, Entry, Execution, RecordReader, StateError, StateReader, StateUpdate, Table},
     state_proof::{Base64, ProvenEntry, STATE_PROOF_VERSION, StateProof},
     transaction::{
         Body, Content, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, statement_of,
@@ -379,7 +379,7 @@ impl StateReader for Unreadable {
 }
 
 impl RecordReader for Unreadable {
-    fn committed(&self, _: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, _: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Err(StateError("nobody may look".into()))
     }
 }
@@ -401,7 +401,7 @@ pub fn high_s(signature: &Signature) -> Signature {
 
 /// The state and the committed transactions, in memory.
 #[derive(Default, Clone)]
-pub struct MemoryState(pub BTreeMap<(Table, Vec<u8>), Vec<u8>>, pub BTreeMap<Hash, Committed>);
+pub struct MemoryState(pub BTreeMap<(Table, Vec<u8>), Vec<u8>>, pub BTreeMap<Hash, CommittedTransaction>);
 
 impl MemoryState {
     pub fn apply(&mut self, update: StateUpdate) -> Hash {
@@ -413,7 +413,7 @@ impl MemoryState {
         for (transaction, position) in decided.transactions.iter().zip(0..) {
             let (height, created) = (decided.header.height, decided.header.created);
             let transaction = (transaction.id, transaction.bytes.clone());
-            let committed = Committed { height, position, created, transaction: transaction.1 };
+            let committed = CommittedTransaction { height, position, created, transaction: transaction.1 };
             self.1.insert(transaction.0, committed);
         }
     }
@@ -431,7 +431,7 @@ impl StateReader for MemoryState {
 }
 
 impl RecordReader for MemoryState {
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Ok(self.1.get(id).cloned())
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{
-    contract::{Committed, Engine},
+    contract::{CommittedTransaction, Engine},
     private::{CustodyChange, PrivateRecord, Purge, Share},
     state::{self, ExecutionResult},
     transaction::{Body, Operation, SignedTransaction, TransactionBytes},
@@ -28,8 +28,12 @@ fn change_of_custody_fails_unless_it_fits_a_record_that_is_on_the_ledger() {
     // The third one is in a later block, which a node has when it checks its whole ledger.
     let found = [(1, 0, private.clone()), (2, 0, network.transaction(TRADER, 1).bytes.clone()), (3, 1, private)];
     for (n, height, transaction) in found {
-        let committed =
-            Committed { height: Height::new(height), position: 0, created: ledger.head.created, transaction };
+        let committed = CommittedTransaction {
+            height: Height::new(height),
+            position: 0,
+            created: ledger.head.created,
+            transaction,
+        };
         Arc::make_mut(&mut ledger.state).1.insert(id(n), committed);
     }
     let outcome = |author, change: CustodyChange| {

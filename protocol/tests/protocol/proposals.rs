@@ -8,7 +8,7 @@ use minidlt_protocol::{
     endorsement::lacks_only_peers,
     governance::{Change, SetPolicy},
     private::{CustodyChange, Share},
-    proposals::{MAX_PROPOSALS, NotKept, Proposals, Withdrawn, asks, divide, endorsers, merge},
+    proposals::{MAX_PROPOSALS, NotKept, Proposals, Withdrawal, asks, divide, endorsers, merge},
     registry::{Entry, MemberStatus, NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole},
     transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, open, statement_of},
     types::Hash,
@@ -104,7 +104,7 @@ fn only_its_own_organisation_withdraws_a_proposal_for_good() {
     let proposal = proposal(1, &[]);
     take(&mut one, &proposal).unwrap();
     take(&mut other, &proposal).unwrap();
-    let withdrawn = Withdrawn { author: identity(ADMIN.0), expires: proposal.expires };
+    let withdrawn = Withdrawal { author: identity(ADMIN.0), expires: proposal.expires };
     one.withdraw(proposal.id, withdrawn.clone());
     let said = one.known_since(1);
     assert!(other.withdrawn_by(&node(1), &said).is_empty(), "a node of Org02");

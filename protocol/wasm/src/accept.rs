@@ -77,7 +77,7 @@ pub enum ModuleRefused {
 
 /// An accepted module.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Accepted {
+pub struct AcceptedModule {
     /// The exported functions that can be called.
     pub functions: BTreeSet<Name>,
     /// Pages of memory at the start.
@@ -89,7 +89,7 @@ pub struct Accepted {
 }
 
 /// Checks a module.
-pub fn accept(bytes: &[u8]) -> Result<Accepted, ModuleRefused> {
+pub fn accept(bytes: &[u8]) -> Result<AcceptedModule, ModuleRefused> {
     if bytes.len() > MAX_MODULE_BYTES {
         return Err(ModuleRefused::Oversized { size: bytes.len() });
     }
@@ -294,7 +294,7 @@ impl Inspection {
         Ok(())
     }
 
-    fn finish(self) -> Result<Accepted, ModuleRefused> {
+    fn finish(self) -> Result<AcceptedModule, ModuleRefused> {
         if !self.has_memory {
             return Err(ModuleRefused::NoMemory);
         }
@@ -312,7 +312,7 @@ impl Inspection {
             let (own, function) = self.dearest;
             return Err(ModuleRefused::TooDear { work: self.work, function, own });
         }
-        Ok(Accepted { functions, pages: self.pages, work: self.work, frames: self.frames })
+        Ok(AcceptedModule { functions, pages: self.pages, work: self.work, frames: self.frames })
     }
 }
 

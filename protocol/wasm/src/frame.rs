@@ -13,7 +13,7 @@
 use wasmparser::{Operator, ValType};
 
 use super::{
-    paths::Meeting,
+    paths::JoinPoint,
     signature::{Signature, is_float},
 };
 
@@ -62,7 +62,7 @@ impl Frame {
     }
 
     /// Counts the values that are created where paths meet.
-    pub fn meet(&mut self, meeting: &Meeting) {
+    pub fn meet(&mut self, meeting: &JoinPoint) {
         self.computed += meeting.values;
     }
 

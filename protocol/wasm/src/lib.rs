@@ -19,7 +19,7 @@ mod signature;
 mod work;
 
 pub use self::{
-    accept::{Accepted, FEATURES, MEMORY, MIGRATE, ModuleRefused, accept},
+    accept::{AcceptedModule, FEATURES, MEMORY, MIGRATE, ModuleRefused, accept},
     interface::{INTERFACE, MAX_IMPORTS, signature},
     work::NATIVE_BYTES,
 };

@@ -11,7 +11,7 @@ use super::signature::Signature;
 
 /// A place where paths can meet: the end of a block, or the beginning of a loop.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Meeting {
+pub struct JoinPoint {
     pub is_loop: bool,
     /// The number of paths that lead there. A branch table counts once for each of its targets there.
     pub paths: u64,
@@ -87,7 +87,7 @@ impl Paths {
         operator: &Operator<'_>,
         is_reachable: bool,
         typed: &impl Fn(u32) -> Signature,
-    ) -> Option<Meeting> {
+    ) -> Option<JoinPoint> {
         let of = |block: &BlockType| match block {
             BlockType::Empty => Signature::default(),
             BlockType::Type(_) => Signature { results: 1, ..Signature::default() },
@@ -119,7 +119,7 @@ impl Paths {
         None
     }
 
-    fn leave(&mut self, is_reachable: bool) -> Option<Meeting> {
+    fn leave(&mut self, is_reachable: bool) -> Option<JoinPoint> {
         let Open { is_loop, may_skip, operands, mut paths } = self.open.pop()?;
         self.loops -= u32::from(is_loop);
         paths += match is_loop {
@@ -132,7 +132,7 @@ impl Paths {
         let count = |words: &[u64]| words.iter().map(|word| u64::from(word.count_ones())).sum::<u64>();
         let (set, touched) = inner.split_at(self.words);
         let values = if paths > 1 { 1 + operands + count(set) } else { 0 };
-        Some(Meeting { is_loop, paths, values, touched: count(touched), operands })
+        Some(JoinPoint { is_loop, paths, values, touched: count(touched), operands })
     }
 }
 
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     /// The meeting points in a function with three locals and one result.
-    fn meetings(body: &str) -> Vec<Meeting> {
+    fn meetings(body: &str) -> Vec<JoinPoint> {
         let module = wat::parse_str(format!("(module (func (param i32 i32 i32) (result i32) {body}))")).unwrap();
         let mut paths = Paths::new(3, 1);
         let mut all = Vec::new();
@@ -159,23 +159,23 @@ mod tests {
 
     #[test]
     fn locals_that_are_set_count_where_paths_meet() {
-        let plain = Meeting { paths: 1, ..Meeting::default() };
+        let plain = JoinPoint { paths: 1, ..JoinPoint::default() };
         // The end of the function, which has one result.
-        let end = Meeting { operands: 1, ..plain };
-        assert_eq!(meetings("local.get 0"), [Meeting { touched: 1, ..end }]);
+        let end = JoinPoint { operands: 1, ..plain };
+        assert_eq!(meetings("local.get 0"), [JoinPoint { touched: 1, ..end }]);
         let set = "i32.const 1 local.set 1 local.get 2 drop";
-        let (within, end) = (Meeting { touched: 2, ..plain }, Meeting { touched: 3, ..end });
+        let (within, end) = (JoinPoint { touched: 2, ..plain }, JoinPoint { touched: 3, ..end });
         assert_eq!(meetings(&format!("block {set} end local.get 0")), [within, end]);
-        let met = Meeting { paths: 2, values: 2, ..within };
+        let met = JoinPoint { paths: 2, values: 2, ..within };
         assert_eq!(meetings(&format!("local.get 0 if {set} end local.get 0"))[0], met);
         assert_eq!(meetings(&format!("local.get 0 if {set} else end local.get 0"))[0], met);
-        let looped = Meeting { is_loop: true, touched: 3, ..met };
+        let looped = JoinPoint { is_loop: true, touched: 3, ..met };
         assert_eq!(meetings(&format!("loop {set} local.get 0 br_if 0 end local.get 0")), [looped, end]);
-        assert_eq!(meetings(&format!("loop {set} end local.get 0"))[0], Meeting { is_loop: true, ..within });
+        assert_eq!(meetings(&format!("loop {set} end local.get 0"))[0], JoinPoint { is_loop: true, ..within });
         let table = format!("block block local.get 0 br_table 0 1 1 0 end {set} end local.get 0");
-        let first = Meeting { paths: 3, values: 1, touched: 1, ..plain };
-        assert_eq!(meetings(&table)[..2], [first, Meeting { paths: 3, touched: 3, ..met }]);
+        let first = JoinPoint { paths: 3, values: 1, touched: 1, ..plain };
+        assert_eq!(meetings(&table)[..2], [first, JoinPoint { paths: 3, touched: 3, ..met }]);
         let ended = meetings("local.get 0 if i32.const 1 local.set 0 i32.const 1 return end local.get 0");
-        assert_eq!(ended[1], Meeting { paths: 2, values: 3, touched: 1, ..end });
+        assert_eq!(ended[1], JoinPoint { paths: 2, values: 3, touched: 1, ..end });
     }
 }

@@ -9,7 +9,7 @@
 
 use wasmparser::Operator;
 
-use super::{paths::Meeting, signature::Signature};
+use super::{paths::JoinPoint, signature::Signature};
 
 /// Most bytes of native code for a unit of work, besides the module's own bytes and what every module takes.
 pub const NATIVE_BYTES: u64 = 2;
@@ -59,8 +59,8 @@ impl Work {
 
     /// Counts a place where paths meet. At the beginning of a loop, the compiler does not know yet which locals will
     /// differ. So it assumes all that are used, and then removes the others one by one.
-    pub fn meet(&mut self, meeting: &Meeting) {
-        let Meeting { is_loop, paths, values, touched, operands } = *meeting;
+    pub fn meet(&mut self, meeting: &JoinPoint) {
+        let JoinPoint { is_loop, paths, values, touched, operands } = *meeting;
         self.variables += operands;
         self.meetings += u64::from(values > 0);
         self.handed += values * (1 + paths);

@@ -6,7 +6,7 @@ use minidlt_protocol::{
     transaction::{id_of, open},
     types::{Hash, Height, Identity, Name, Timestamp},
 };
-use minidlt_storage::ledger::{Changed, events_of};
+use minidlt_storage::ledger::{ChangePosition, events_of};
 use serde::Serialize;
 
 use super::super::{State, limits::SCANNED_CALLS, problem::Problem};
@@ -60,7 +60,7 @@ fn encode(frame: &Frame<'_>) -> String {
 /// Searches for the first block in `from..=head` with selected events. Stops earlier if the work for one turn is done.
 pub fn next(state: &State, filter: &Filter, from: Height, head: Height) -> Result<Found, Problem> {
     let key = events_of(&filter.contract);
-    let before = from.previous().map(|height| Changed { height, position: u64::MAX });
+    let before = from.previous().map(|height| ChangePosition { height, position: u64::MAX });
     let mut places = state.api.ledger.history(&key, before, SCANNED_CALLS)?;
     let is_all = places.len() < SCANNED_CALLS;
     places.retain(|place| place.height <= head);
@@ -81,8 +81,9 @@ pub fn next(state: &State, filter: &Filter, from: Height, head: Height) -> Resul
 }
 
 /// All calls of one block that emitted events: at most as many as it has transactions.
-fn all_of(state: &State, key: &[u8], height: Height) -> Result<Vec<Changed>, Problem> {
-    let (mut all, mut after) = (Vec::new(), height.previous().map(|height| Changed { height, position: u64::MAX }));
+fn all_of(state: &State, key: &[u8], height: Height) -> Result<Vec<ChangePosition>, Problem> {
+    let (mut all, mut after) =
+        (Vec::new(), height.previous().map(|height| ChangePosition { height, position: u64::MAX }));
     loop {
         let more = state.api.ledger.history(key, after, SCANNED_CALLS)?;
         let is_last = more.len() < SCANNED_CALLS || more.iter().any(|place| place.height != height);
@@ -94,7 +95,7 @@ fn all_of(state: &State, key: &[u8], height: Height) -> Result<Vec<Changed>, Pro
     }
 }
 
-fn frame(state: &State, filter: &Filter, height: Height, places: &[Changed]) -> Result<Option<String>, Problem> {
+fn frame(state: &State, filter: &Filter, height: Height, places: &[ChangePosition]) -> Result<Option<String>, Problem> {
     let outline = state.api.ledger.outline(height)?;
     let outline = outline.ok_or_else(|| Problem::internal(format!("block {height} is missing")))?;
     let mut events = Vec::new();
@@ -111,7 +112,7 @@ fn frame(state: &State, filter: &Filter, height: Height, places: &[Changed]) -> 
 }
 
 /// The events of one transaction.
-fn emitted(state: &State, place: Changed) -> Result<Vec<Emitted>, String> {
+fn emitted(state: &State, place: ChangePosition) -> Result<Vec<Emitted>, String> {
     let position = place.position;
     let bytes = state.api.ledger.transaction_at(place).map_err(|error| error.to_string())?;
     let bytes = bytes.ok_or_else(|| format!("there is no transaction {position}"))?;

@@ -16,7 +16,7 @@ pub struct Work;
 /// it was refused.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Result<(), NotTaken>")]
-pub struct Fetched(pub CertifiedBlock);
+pub struct FetchedBlock(pub CertifiedBlock);
 
 /// Why a fetched block was not committed.
 #[derive(Debug, Clone, PartialEq, Eq)]

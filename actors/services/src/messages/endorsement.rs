@@ -5,7 +5,7 @@ use std::time::Duration;
 use actix::Message;
 use minidlt_protocol::{
     block::SharedTransaction,
-    endorsement::Said,
+    endorsement::PeerRefusal,
     transaction::Refusal,
     types::{Hash, Identity},
 };
@@ -28,7 +28,7 @@ pub struct Collect {
 pub struct NotTaken {
     pub refusal: Refusal,
     /// The reasons of the nodes that were asked and did not endorse it. Empty if none were asked.
-    pub said: Vec<Said>,
+    pub said: Vec<PeerRefusal>,
 }
 
 impl From<Refusal> for NotTaken {

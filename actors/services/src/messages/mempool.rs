@@ -10,7 +10,7 @@ use minidlt_protocol::{
 };
 use serde::Serialize;
 
-use super::store::Committed;
+use super::store::CommittedBlock;
 
 /// Transactions that users submitted to this node's API. The answer for each is its id, or why it was refused. The API
 /// turns `AlreadyPending` and `AlreadyCommitted` into the id again, so submitting twice is harmless.
@@ -75,11 +75,11 @@ pub struct PinTransactions(pub Vec<SharedTransaction>);
 
 /// Asks whether a transaction is waiting, or was found lately to be impossible to commit.
 #[derive(Debug, Clone, Copy, Message)]
-#[rtype(result = "Waiting")]
+#[rtype(result = "PoolStatus")]
 pub struct FindPending(pub Hash);
 
 #[derive(Debug, Clone)]
-pub enum Waiting {
+pub enum PoolStatus {
     Unknown,
     Pending(SharedTransaction),
     /// It was waiting until one of its signers lost the right to submit it, or got another key.
@@ -117,7 +117,7 @@ pub struct Stall {
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct HeightEnded {
-    pub committed: Committed,
+    pub committed: CommittedBlock,
     /// For whom the height waited, in order of time.
     pub stalls: Vec<Stall>,
     /// Whether other nodes decided the block, and this node fetched it.

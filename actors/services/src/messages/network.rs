@@ -40,7 +40,7 @@ pub struct Begin(pub Routes);
 /// From the Signer to the Listener: a signed frame for one node or for all.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
-pub struct Outgoing {
+pub struct OutgoingFrame {
     pub recipient: Recipient,
     pub class: Class,
     /// An encoded `Message`, without the length before it.

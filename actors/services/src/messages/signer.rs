@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use super::class::Class;
 
 /// The public keys of all signing keys that the node has, for those who must know whether it can sign.
-pub type Held = watch::Receiver<BTreeSet<PublicKey>>;
+pub type HeldKeys = watch::Receiver<BTreeSet<PublicKey>>;
 
 /// Entries for the vote log. The Signer appends them before it does what the message asks for. They travel with the
 /// next request of Consensus, and not alone, because each message may wake a thread.

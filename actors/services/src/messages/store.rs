@@ -11,7 +11,7 @@ use minidlt_protocol::{
 /// Executes a decided block and commits it, in one synced write. The answer means that the block is on disk: a Store
 /// that cannot write stops the process.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "Committed")]
+#[rtype(result = "CommittedBlock")]
 pub struct Commit(pub Arc<DecidedBlock>);
 
 /// Writes what is only in the write-ahead log of the database to its tables, so that the next start need not do it.
@@ -22,7 +22,7 @@ pub struct Flush;
 /// The answer to `Commit`: the block is on disk.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
-pub struct Committed {
+pub struct CommittedBlock {
     pub head: Head,
     pub block: Arc<DecidedBlock>,
     /// The registry after the block.

@@ -7,7 +7,7 @@ use serde::{Serialize, Serializer};
 
 /// Whether this node proposes and votes, and if not, why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Voting {
+pub struct VotingStatus {
     pub state: VotingState,
     /// The height from which on it votes, if that is known.
     pub from: Option<Height>,
@@ -63,7 +63,7 @@ pub enum Progress {
 
 #[derive(Debug, Clone)]
 pub struct SyncStatus {
-    pub voting: Voting,
+    pub voting: VotingStatus,
     pub progress: Progress,
     pub fork: Option<Fork>,
 }

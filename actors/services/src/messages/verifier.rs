@@ -15,7 +15,7 @@ use minidlt_protocol::{
 /// The content of a frame whose signature is valid. If it has none, the content is signed itself. For consensus, that is
 /// verified, too; gossip is verified later.
 #[derive(Debug, Clone)]
-pub enum Opened {
+pub enum CheckedContent {
     /// The height is so far ahead that this node does not know its validators. It will fetch the blocks up to there.
     Ahead,
     /// Opening it has panicked.
@@ -31,7 +31,7 @@ pub enum Opened {
 
 /// Verifies a frame from the node at the other end of a connection.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "Result<Opened, MessageError>")]
+#[rtype(result = "Result<CheckedContent, MessageError>")]
 pub struct Open {
     pub frame: Bytes,
     pub connected: Identity,

@@ -26,7 +26,7 @@ const SAY_AGAIN: Duration = Duration::from_secs(24 * 3_600);
 
 /// What was found in the files.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Looked {
+pub enum RenewalOutcome {
     /// The certificate that is in use.
     Same,
     Renewed,
@@ -66,31 +66,33 @@ impl Renewal {
     }
 
     /// Uses the pair in the files, if it is new and valid. If the operator asked, the result is logged in any case.
-    pub fn look(&mut self, is_asked: bool) -> Looked {
-        let looked = self.take_up().unwrap_or_else(Looked::Refused);
+    pub fn look(&mut self, is_asked: bool) -> RenewalOutcome {
+        let looked = self.take_up().unwrap_or_else(RenewalOutcome::Refused);
         match &looked {
-            Looked::Same if is_asked => log::info!("{} holds the certificate in use", self.files.certificate.display()),
-            Looked::Same => {}
-            Looked::Renewed => {
+            RenewalOutcome::Same if is_asked => {
+                log::info!("{} holds the certificate in use", self.files.certificate.display())
+            }
+            RenewalOutcome::Same => {}
+            RenewalOutcome::Renewed => {
                 let until = self.live.now().certificate().map(|own| own.not_after().to_string()).unwrap_or_default();
                 log::info!("the certificate in {} is in use now, until {until}", self.files.certificate.display());
             }
-            Looked::Refused(why) if is_asked || self.refused.as_ref() != Some(why) => {
+            RenewalOutcome::Refused(why) if is_asked || self.refused.as_ref() != Some(why) => {
                 log::warn!("the certificate in the files is not used, the one before stays in use: {why}");
             }
-            Looked::Refused(_) => {}
+            RenewalOutcome::Refused(_) => {}
         }
         self.refused = match &looked {
-            Looked::Refused(why) => Some(why.clone()),
-            Looked::Same | Looked::Renewed => None,
+            RenewalOutcome::Refused(why) => Some(why.clone()),
+            RenewalOutcome::Same | RenewalOutcome::Renewed => None,
         };
         looked
     }
 
-    fn take_up(&self) -> Result<Looked, String> {
+    fn take_up(&self) -> Result<RenewalOutcome, String> {
         let (found, current) = (self.files.read().map_err(text)?, self.live.now());
         if current.certificate().is_some_and(|own| same(own, &found)) {
-            return Ok(Looked::Same);
+            return Ok(RenewalOutcome::Same);
         }
         match found.check(&current.authority, NODE) {
             // No node connects with this one, because its certificate in use is invalid here or there. The other nodes
@@ -106,7 +108,7 @@ impl Renewal {
         }
         let Tls { certificate, key, .. } = found;
         self.live.renew(Credentials { chain: vec![certificate], key }).map_err(|error| error.to_string())?;
-        Ok(Looked::Renewed)
+        Ok(RenewalOutcome::Renewed)
     }
 
     /// Logs which certificates expire soon or have expired: at first once, then once a day. Returns those that it has

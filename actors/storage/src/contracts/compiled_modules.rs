@@ -15,7 +15,7 @@ use std::{
 };
 
 use minidlt_protocol::{
-    contract::{Compiled, CompiledBefore},
+    contract::{CompiledBefore, CompiledModule},
     state::StateError,
     types::Hash,
 };
@@ -43,7 +43,7 @@ impl CompiledModules {
     }
 
     /// Stores a compiled contract, unless it is already there.
-    pub fn put(&self, compiled: &Compiled) -> Result<(), StateError> {
+    pub fn put(&self, compiled: &CompiledModule) -> Result<(), StateError> {
         let (code, name) = (compiled.code(), Self::name(compiled.code()));
         if self.0.join(&name).exists() {
             return Ok(());
@@ -99,7 +99,7 @@ mod tests {
 
     const CONTRACT: &str = r#"(module (memory (export "memory") 1) (func (export "f")))"#;
 
-    fn compile(engine: &Engine) -> Arc<Compiled> {
+    fn compile(engine: &Engine) -> Arc<CompiledModule> {
         let module = wat::parse_str(CONTRACT).unwrap();
         engine.check(ModuleBytes::from(module.clone()).hash(), &module).unwrap()
     }

@@ -29,7 +29,7 @@ use crate::{fatal, panics};
 
 /// Where a module comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Brought {
+pub enum ModuleOrigin {
     /// A proposed block. It waits for the answer, but has only few modules.
     InBlock,
     Submitted,
@@ -130,14 +130,14 @@ impl Compiler {
     pub fn ask(
         &self,
         transaction: SharedTransaction,
-        brought: Brought,
+        brought: ModuleOrigin,
         until_answered: Option<Guard>,
     ) -> oneshot::Receiver<Result<(), ModuleRefused>> {
         let (answer, answered) = oneshot::channel();
         let question = Question { transaction, answer, _until_answered: until_answered };
         self.hand_in(|jobs| match brought {
-            Brought::InBlock => jobs.in_block.push_back(question),
-            Brought::Submitted => jobs.submitted.push_back(question),
+            ModuleOrigin::InBlock => jobs.in_block.push_back(question),
+            ModuleOrigin::Submitted => jobs.submitted.push_back(question),
         });
         answered
     }

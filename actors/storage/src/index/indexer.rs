@@ -243,7 +243,7 @@ impl Indexer {
         let (mut height, mut read, mut last) = (from, 0, None);
         let before = from.previous().filter(|_| always);
         let mut total = self.table.transactions_up_to(before.unwrap_or_default())?;
-        let (mut known, mut piece_at) = (Known::default(), self.chain.pieces());
+        let (mut known, mut piece_at) = (PendingRows::default(), self.chain.pieces());
         for _ in 0..BATCH_BLOCKS {
             if height > to || read > BATCH_BYTES || batch.bytes() > BATCH_BYTES {
                 break;
@@ -375,7 +375,7 @@ fn take_stored(
 
 /// Rows of the index, each with the places to add to it.
 #[derive(Default)]
-struct Known {
+struct PendingRows {
     places: BTreeMap<Vec<u8>, Vec<[u8; PLACE_BYTES]>>,
     /// The memory that they need, about.
     bytes: usize,
@@ -384,7 +384,7 @@ struct Known {
 /// The memory for an entry besides its key.
 const KNOWN_BYTES: usize = 128;
 
-impl Known {
+impl PendingRows {
     /// Adds a transaction by its author and kind, and by the fields of its records.
     fn add_transaction(
         &mut self,
@@ -416,7 +416,7 @@ impl Known {
 }
 
 /// Adds the values in the records of a transaction. A value that several records have is added once.
-fn put_fields(known: &mut Known, indexes: &mut [Index], contents: &[Content], place: TransactionPosition) {
+fn put_fields(known: &mut PendingRows, indexes: &mut [Index], contents: &[Content], place: TransactionPosition) {
     if indexes.iter().all(|(field, _)| field == ALWAYS) {
         return;
     }

@@ -42,13 +42,13 @@ pub struct Rows<'a> {
     /// At the row that `read` was read from, if there is one.
     rows: DBRawIterator<'a>,
     prefix: Vec<u8>,
-    read: Option<Read>,
+    read: Option<LastRow>,
     /// From this place on there is nothing, in the order of the query.
     end: Option<TransactionPosition>,
 }
 
 /// The row that was read last: the first one that has a place from `from` on.
-struct Read {
+struct LastRow {
     from: TransactionPosition,
     places: Vec<[u8; PLACE_BYTES]>,
 }
@@ -123,7 +123,7 @@ impl<'a> Rows<'a> {
         *cost += places.len() / PLACES_PER_LOOK;
         let found = nearest(&places, from.to_bytes(), order);
         if found.is_some() {
-            self.read = Some(Read { from, places });
+            self.read = Some(LastRow { from, places });
         }
         Ok(found.and_then(|place| TransactionPosition::from_bytes(&place)))
     }
@@ -318,7 +318,7 @@ pub fn next_block(height: Height, order: Order) -> Option<TransactionPosition> {
 
 /// The result of searching several lists.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum SearchOutcome {
     At(TransactionPosition),
     /// There is nothing before this place. The search stopped here, because it would cost too much.
     Stopped(TransactionPosition),
@@ -333,18 +333,18 @@ pub fn in_all(
     order: Order,
     cost: &mut usize,
     most: usize,
-) -> Result<Found, IndexError> {
+) -> Result<SearchOutcome, IndexError> {
     let (mut at, mut agreeing, mut turn) = (from, 0, 0);
     while agreeing < lists.len() {
         if *cost >= most && at != from {
-            return Ok(Found::Stopped(at));
+            return Ok(SearchOutcome::Stopped(at));
         }
         match lists[turn].seek(at, order, cost)? {
-            None => return Ok(Found::Nothing),
+            None => return Ok(SearchOutcome::Nothing),
             Some(Next { place, is_found: true }) if place == at => agreeing += 1,
             Some(Next { place, is_found }) => (at, agreeing) = (place, usize::from(is_found)),
         }
         turn = (turn + 1) % lists.len();
     }
-    Ok(Found::At(at))
+    Ok(SearchOutcome::At(at))
 }

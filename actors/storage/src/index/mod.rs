@@ -40,7 +40,7 @@ use crate::{
         reader::{ReadError, Reader},
     },
     observer::Observer,
-    vault::Shown,
+    vault::MemberView,
 };
 
 /// The name of its directory within a node's data directory.
@@ -192,7 +192,7 @@ impl Index {
         question: &TransactionQuery,
         begin: Option<TransactionPosition>,
         limit: usize,
-        private: Option<Shown<'_>>,
+        private: Option<MemberView<'_>>,
     ) -> Result<Page, SearchError> {
         let progress = self.progress();
         let search = Search { table: &self.table, chain: &*self.chain, progress: &progress, question, private };

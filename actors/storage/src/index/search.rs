@@ -29,14 +29,14 @@ use thiserror::Error;
 
 use super::{
     Chain, Pieces, Progress,
-    lists::{Found, List, Rows, in_all, next_block},
+    lists::{List, Rows, SearchOutcome, in_all, next_block},
     query::{Attribute, Condition, Order, PRIVATE, Test, TransactionQuery, contents},
     scalar::Scalar,
     table::{Blocks, IndexError, Table, TransactionPosition, places_key, trait_key},
 };
 use crate::{
     ledger::reader::ReadError,
-    vault::{Seen, Shown, VaultError},
+    vault::{MemberView, VaultError, Visibility},
 };
 
 /// Most transactions that are read for a query without an index.
@@ -105,7 +105,7 @@ pub(super) struct Search<'a> {
     pub progress: &'a Progress,
     pub question: &'a TransactionQuery,
     /// The private records that the asker may see.
-    pub private: Option<Shown<'a>>,
+    pub private: Option<MemberView<'a>>,
 }
 
 /// The range of blocks to search, and the lists to use.
@@ -117,7 +117,7 @@ struct Plan<'a> {
 }
 
 /// A page that is being made.
-struct Making<'a> {
+struct PageBuilder<'a> {
     search: &'a Search<'a>,
     lists: Vec<List<'a>>,
     piece_at: Pieces<'a>,
@@ -141,7 +141,7 @@ impl Search<'_> {
             Order::NewestFirst => begin.into_iter().chain([TransactionPosition::last_of(to)]).min(),
         };
         let (piece_at, blocks) = (self.chain.pieces(), Blocks::new(self.table));
-        let mut making = Making { search: self, lists, piece_at, blocks, limit, first, cost: 0, bytes: 0, page };
+        let mut making = PageBuilder { search: self, lists, piece_at, blocks, limit, first, cost: 0, bytes: 0, page };
         making.go_on()?;
         Ok(making.page)
     }
@@ -252,7 +252,7 @@ fn range(tests: &[&Test]) -> [Vec<u8>; 2] {
     keys.reduce(both).unwrap_or_default()
 }
 
-impl Making<'_> {
+impl PageBuilder<'_> {
     /// Reads one transaction after another, until the page is full or there are no more.
     fn go_on(&mut self) -> Result<(), SearchError> {
         let Search { chain, question, .. } = self.search;
@@ -301,14 +301,14 @@ impl Making<'_> {
         let Some(from) = from.filter(|from| self.is_within(*from)) else { return Ok(None) };
         match in_all(&mut self.lists, from, self.search.question.order, &mut self.cost, COST)? {
             // The first place is read whatever it costs, so each page gets further than the one before.
-            Found::At(place) if self.cost < COST || Some(place) == self.first => {
+            SearchOutcome::At(place) if self.cost < COST || Some(place) == self.first => {
                 Ok(Some(place).filter(|place| self.is_within(*place)))
             }
-            Found::At(place) | Found::Stopped(place) => {
+            SearchOutcome::At(place) | SearchOutcome::Stopped(place) => {
                 self.page.next = Some(place).filter(|place| self.is_within(*place));
                 Ok(None)
             }
-            Found::Nothing => Ok(None),
+            SearchOutcome::Nothing => Ok(None),
         }
     }
 
@@ -351,9 +351,9 @@ impl Making<'_> {
             return Ok(None);
         };
         Ok(match shown.content(&id(), private)? {
-            Seen::Content(content) => Some(Some(*content)),
-            Seen::NotHere => Some(None),
-            Seen::Nothing => None,
+            Visibility::Content(content) => Some(Some(*content)),
+            Visibility::NotHere => Some(None),
+            Visibility::Nothing => None,
         })
     }
 }

@@ -2,7 +2,7 @@
 //! of the registry or a key of a contract, and which made a contract emit events.
 
 use minidlt_protocol::{
-    state::{Called, Execution},
+    state::{ContractCall, Execution},
     types::{Height, Name},
 };
 use rocksdb::{Direction, IteratorMode};
@@ -14,7 +14,7 @@ use super::{
 
 /// A change of an entry: the block, and the position of the transaction in it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Changed {
+pub struct ChangePosition {
     pub height: Height,
     pub position: u64,
 }
@@ -27,7 +27,7 @@ pub fn entries(height: Height, execution: &Execution, version: Option<u64>) -> V
         (Family::History, place, seal(&()))
     };
     let changed = execution.changed.iter().map(|(key, position)| row(&key.to_bytes(), *position));
-    let called = execution.called.iter().flat_map(|Called { position, contract, keys, has_events }| {
+    let called = execution.called.iter().flat_map(|ContractCall { position, contract, keys, has_events }| {
         let events = has_events.then(|| row(&events_of(contract), *position));
         keys.iter().map(|key| row(key, *position)).chain(events)
     });

@@ -33,7 +33,7 @@ mod writer;
 pub use self::{
     blocks::{Outline, Piece, Pieces},
     copy::{CopyError, copy_as},
-    history::{Changed, events_of},
+    history::{ChangePosition, events_of},
     manifest::Trouble,
     open::{OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy},
     schema::{MAX_OPEN_FILES, table_options},

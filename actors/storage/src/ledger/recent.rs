@@ -16,7 +16,7 @@ const MAX_BLOCKS: usize = 8;
 /// Most bytes of transactions that are kept, besides those of the last block.
 const MAX_BYTES: usize = 4 << 20;
 
-struct Kept {
+struct RecentBlock {
     block: Arc<DecidedBlock>,
     ids: HashSet<Hash>,
     bytes: usize,
@@ -24,7 +24,7 @@ struct Kept {
 
 /// The latest blocks, the last one at the end.
 #[derive(Default)]
-pub struct Recent(Mutex<VecDeque<Kept>>);
+pub struct Recent(Mutex<VecDeque<RecentBlock>>);
 
 impl Recent {
     /// Adds the block that was just committed. Must be called before the new head is published, so that whoever sees the
@@ -33,7 +33,7 @@ impl Recent {
         let ids = block.transactions.iter().map(|transaction| transaction.id).collect();
         let bytes = block.transactions.iter().map(|transaction| transaction.size()).sum();
         let mut kept = self.lock();
-        kept.push_back(Kept { block: block.into(), ids, bytes });
+        kept.push_back(RecentBlock { block: block.into(), ids, bytes });
         let mut all: usize = kept.iter().map(|one| one.bytes).sum();
         while kept.len() > MAX_BLOCKS || (kept.len() > 1 && all - bytes > MAX_BYTES) {
             all -= kept.pop_front().map_or(0, |oldest| oldest.bytes);
@@ -52,7 +52,7 @@ impl Recent {
         reaches_back.then(|| ids.iter().map(|id| later().any(|one| one.ids.contains(id))).collect())
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Kept>> {
+    fn lock(&self) -> MutexGuard<'_, VecDeque<RecentBlock>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

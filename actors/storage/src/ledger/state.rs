@@ -1,7 +1,7 @@
 //! The tables of the state in the database, as the protocol reads them to execute blocks and to prove entries.
 
 use minidlt_protocol::{
-    state::{Committed, RecordReader, StateError, StateReader, Table},
+    state::{CommittedTransaction, RecordReader, StateError, StateReader, Table},
     types::Hash,
 };
 use rocksdb::{Direction, IteratorMode, ReadOptions};
@@ -33,7 +33,7 @@ impl StateReader for Database {
 
 impl RecordReader for Database {
     /// The transaction is not decoded here, because the contract that reads it pays for that first.
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         let broken = |what: &dyn std::fmt::Display| StateError(format!("transaction {id}: {what}"));
         let place = self.get(Family::Transactions, id.as_bytes()).map_err(|error| broken(&error))?;
         let Some(place) = place else { return Ok(None) };
@@ -42,6 +42,6 @@ impl RecordReader for Database {
         let Outline { header, .. } = outline.ok_or_else(|| broken(&"its block is missing"))?;
         let transaction = blocks::transaction(&self.db, height, position).map_err(|error| broken(&error))?;
         let transaction = transaction.ok_or_else(|| broken(&"its block does not have it"))?;
-        Ok(Some(Committed { height, position: u64::from(position), created: header.created, transaction }))
+        Ok(Some(CommittedTransaction { height, position: u64::from(position), created: header.created, transaction }))
     }
 }

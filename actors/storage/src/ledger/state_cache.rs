@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{
-    state::{Committed, Entry, RecordReader, StateError, StateReader, Table},
+    state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table},
     types::Hash,
 };
 use quick_cache::{Equivalent, Weighter, sync::Cache};
@@ -25,9 +25,9 @@ struct Place(Table, Box<[u8]>);
 
 /// A [`Place`] to look for.
 #[derive(Debug, Clone, Copy, Hash)]
-struct Sought<'a>(Table, &'a [u8]);
+struct PlaceRef<'a>(Table, &'a [u8]);
 
-impl Equivalent<Place> for Sought<'_> {
+impl Equivalent<Place> for PlaceRef<'_> {
     fn equivalent(&self, Place(table, place): &Place) -> bool {
         self.0 == *table && *self.1 == **place
     }
@@ -71,19 +71,19 @@ impl<R> StateCache<R> {
         }
     }
 
-    fn keep(&self, version: Option<Version>, Sought(table, place): Sought<'_>, value: &[u8]) {
+    fn keep(&self, version: Option<Version>, PlaceRef(table, place): PlaceRef<'_>, value: &[u8]) {
         self.rows.insert(Place(table, place.into()), Row { version, value: value.into() });
     }
 }
 
 /// Divides a key into the version of a page and the rest. `None` for rows that are rarely read, which are not cached.
-fn split(table: Table, key: &[u8]) -> Option<(Option<Version>, Sought<'_>)> {
+fn split(table: Table, key: &[u8]) -> Option<(Option<Version>, PlaceRef<'_>)> {
     let (version, place) = match table {
         Table::Pages => key.split_first_chunk().map(|(version, place)| (Some(*version), place))?,
         Table::Current => (None, key),
         Table::Leaves => return None,
     };
-    Some((version, Sought(table, place)))
+    Some((version, PlaceRef(table, place)))
 }
 
 impl<R: StateReader> StateReader for StateCache<R> {
@@ -105,7 +105,7 @@ impl<R: StateReader> StateReader for StateCache<R> {
 }
 
 impl<R: RecordReader> RecordReader for StateCache<R> {
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         self.store.committed(id)
     }
 }

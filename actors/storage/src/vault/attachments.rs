@@ -24,10 +24,10 @@ use thiserror::Error;
 
 use super::{
     OVERHEAD_BYTES, Vault, VaultError,
+    cipher::{self, TAG_BYTES},
+    disk_space::MAX_WAITING_BYTES,
     keys::Key,
-    room::MAX_WAITING_BYTES,
     rows::{self, ENTRY, Entry, Form, LACKING, Rows as _, WAITING},
-    sealing::{self, TAG_BYTES},
 };
 use crate::own_files::own_files;
 
@@ -43,7 +43,7 @@ static RECEIVED: AtomicU64 = AtomicU64::new(0);
 
 /// An attachment that is not here, of a content that is.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct MissingAttachment {
     pub id: ContentId,
     pub attachment: Attachment,
     /// The organisation of the record's author.
@@ -68,9 +68,9 @@ pub enum AttachmentError {
 }
 
 /// An attachment that is arriving. If it is dropped before its end, nothing of it is left.
-pub struct Incoming {
+pub struct IncomingAttachment {
     vault: Arc<Vault>,
-    wanted: Wanted,
+    wanted: MissingAttachment,
     file: File,
     path: PathBuf,
     key: Key,
@@ -96,7 +96,7 @@ pub struct StoredFile {
 
 impl Vault {
     /// The attachments that are not here of a content that is.
-    pub fn missing(&self, id: &ContentId) -> Result<Vec<Wanted>, VaultError> {
+    pub fn missing(&self, id: &ContentId) -> Result<Vec<MissingAttachment>, VaultError> {
         let Some(Entry { by, form: Form::RecordWithAttachments, .. }) = self.read(ENTRY, id)? else {
             return Ok(Vec::new());
         };
@@ -106,7 +106,13 @@ impl Vault {
         for (leaf, attachment) in content.attached().unwrap_or_default() {
             let id = ContentId { root: leaf, ..*id };
             if !self.holds(&id)? {
-                missing.push(Wanted { id, attachment: attachment.clone(), by: by.clone(), expires, with_rest: 0 });
+                missing.push(MissingAttachment {
+                    id,
+                    attachment: attachment.clone(),
+                    by: by.clone(),
+                    expires,
+                    with_rest: 0,
+                });
             }
         }
         let mut rest = 0;
@@ -135,7 +141,7 @@ impl Vault {
 
     /// Begins to receive an attachment. `None` if there is no room for it. There always is if the ledger says that this
     /// organisation holds it, as long as the disk has any.
-    pub fn receive(self: &Arc<Self>, wanted: Wanted) -> Result<Option<Incoming>, VaultError> {
+    pub fn receive(self: &Arc<Self>, wanted: MissingAttachment) -> Result<Option<IncomingAttachment>, VaultError> {
         let mut room = self.change();
         let (bytes, waits) = (wanted.size_on_disk(), !self.has(LACKING, &wanted.id)?);
         // Room for the rest, too: otherwise, records of which a part is here would wait for each other.
@@ -147,12 +153,12 @@ impl Vault {
         drop(room);
         let number = RECEIVED.fetch_add(1, Ordering::Relaxed);
         let path = self.file_of(&wanted.id).with_extension(format!("{number}.part"));
-        let opened = create(&path).and_then(|file| Ok((file, sealing::new_key()?)));
+        let opened = create(&path).and_then(|file| Ok((file, cipher::new_key()?)));
         let (file, key) = opened.map_err(|error| {
             self.no_more(&wanted, waits);
             self.failed(format!("{}: {error}", path.display()))
         })?;
-        Ok(Some(Incoming {
+        Ok(Some(IncomingAttachment {
             vault: self.clone(),
             wanted,
             file,
@@ -169,7 +175,7 @@ impl Vault {
     }
 
     /// Gives back the room of an attachment that does not arrive any more.
-    fn no_more(&self, wanted: &Wanted, waits: bool) {
+    fn no_more(&self, wanted: &MissingAttachment, waits: bool) {
         let (mut room, bytes) = (self.change(), wanted.size_on_disk());
         room.give_back(&wanted.by, bytes, waits);
         room.arriving = room.arriving.saturating_sub(bytes);
@@ -244,13 +250,13 @@ fn create(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create_new(true).mode(MODE).open(path)
 }
 
-impl Wanted {
+impl MissingAttachment {
     pub(super) fn size_on_disk(&self) -> u64 {
         self.attachment.bytes.saturating_add(OVERHEAD_BYTES)
     }
 }
 
-impl Incoming {
+impl IncomingAttachment {
     /// How much has come, in bytes.
     pub fn bytes(&self) -> u64 {
         self.bytes
@@ -274,7 +280,7 @@ impl Incoming {
 
     fn put(&mut self, piece: &[u8]) -> Result<(), VaultError> {
         let failed = |reason: String| self.vault.failed(format!("{}: {reason}", self.path.display()));
-        let sealed = sealing::seal_part(&self.wanted.id, &self.key, self.pieces, piece);
+        let sealed = cipher::seal_part(&self.wanted.id, &self.key, self.pieces, piece);
         let sealed = sealed.map_err(|error| failed(error.to_string()))?;
         self.file.write_all(&sealed).map_err(|error| failed(error.to_string()))?;
         self.pieces += 1;
@@ -319,7 +325,7 @@ impl Incoming {
         self.is_kept = true;
         let slot = room.free.take().map_err(failed)?;
         vault.keys.put(&[(slot, self.key)]).map_err(failed)?;
-        let Wanted { attachment, by, expires, .. } = &self.wanted;
+        let MissingAttachment { attachment, by, expires, .. } = &self.wanted;
         let form = Form::Attachment(attachment.bytes);
         let entry = Entry { slot, by: by.clone(), bytes: self.wanted.size_on_disk(), form };
         let mut batch = WriteBatch::default();
@@ -339,7 +345,7 @@ impl Incoming {
     }
 }
 
-impl Drop for Incoming {
+impl Drop for IncomingAttachment {
     fn drop(&mut self) {
         if !self.is_kept {
             self.vault.no_more(&self.wanted, self.waits);
@@ -370,7 +376,7 @@ impl StoredFile {
             read => read.map_err(|error| error.to_string()),
         };
         let opened =
-            opened.and_then(|()| sealing::open_part(&self.id, &self.key, number, &sealed).map_err(str::to_owned));
+            opened.and_then(|()| cipher::open_part(&self.id, &self.key, number, &sealed).map_err(str::to_owned));
         match opened {
             Ok(piece) => Ok(Some(piece)),
             Err(reason) => {

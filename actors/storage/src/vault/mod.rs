@@ -1,7 +1,7 @@
 //! The vault: the contents of the private records that this node's organisation holds. They are apart from the ledger,
 //! which has only their roots.
 //!
-//! Each content is encrypted with a key of its own ([`sealing`]). The contents are in a RocksDB, attachments in files
+//! Each content is encrypted with a key of its own ([`cipher`]). The contents are in a RocksDB, attachments in files
 //! beside it ([`attachments`]), and the keys in one more file ([`keys`]). When something is forgotten, its key is
 //! destroyed. So it does not matter where encrypted bytes are left.
 //!
@@ -11,12 +11,12 @@
 //! attachment goes the same way as the content that it belongs to, under a [`ContentId`] of its own: its leaf in the
 //! record's tree stands in the place of the root.
 
+mod access;
 mod attachments;
+mod cipher;
+mod disk_space;
 mod keys;
-mod reading;
-mod room;
 mod rows;
-mod sealing;
 #[cfg(test)]
 mod tests;
 
@@ -41,13 +41,13 @@ use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
 use thiserror::Error;
 
 pub use self::{
-    attachments::{AttachmentError, Incoming, PIECE_BYTES, StoredFile, Wanted},
-    reading::{Seen, Shown},
-    room::Limits,
+    access::{MemberView, Visibility},
+    attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
+    disk_space::Limits,
 };
 use self::{
+    disk_space::DiskSpace,
     keys::{Keys, Slot},
-    room::Room,
     rows::{ENTRY, EXPIRY, Entry, Form, HELD, LACKING, REACHED, Rows as _, SEALED, WAITING},
 };
 use crate::{
@@ -96,7 +96,7 @@ impl New {
 }
 
 /// The content of a record on the ledger, from another holder.
-pub struct Fetched {
+pub struct FetchedContent {
     pub id: ContentId,
     /// The organisation of the author.
     pub by: Name,
@@ -125,7 +125,7 @@ pub struct Vault {
     network: Hash,
     limits: Limits,
     /// Who changes the vault has locked this, so that two changes of one content cannot meet.
-    room: Mutex<Room>,
+    room: Mutex<DiskSpace>,
     /// [`MIN_FREE_BYTES`], except in tests.
     min_free_bytes: u64,
     path: PathBuf,
@@ -136,7 +136,7 @@ pub struct Vault {
 
 /// What is being forgotten.
 #[derive(Default)]
-struct Doomed {
+struct Erasure {
     slots: Vec<Slot>,
     files: Vec<PathBuf>,
 }
@@ -173,7 +173,7 @@ impl Vault {
             Trouble::Damaged(reason) => failed(format!("damaged: {reason}")),
         })?;
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
-        let room = Mutex::new(Room::new(limits));
+        let room = Mutex::new(DiskSpace::new(limits));
         let (min_free_bytes, searched) = (MIN_FREE_BYTES, AtomicU64::new(0));
         let vault = Self { own, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
         vault.forget_other_networks()?;
@@ -221,7 +221,7 @@ impl Vault {
     }
 
     /// Whether the disk has room for so many bytes of others, besides what is arriving.
-    fn has_disk(&self, room: &mut Room, bytes: u64) -> Result<bool, VaultError> {
+    fn has_disk(&self, room: &mut DiskSpace, bytes: u64) -> Result<bool, VaultError> {
         let disk = statvfs(&self.path).map_err(|error| self.failed(error))?;
         let free = disk.blocks_available().saturating_mul(disk.fragment_size());
         let needed = self.min_free_bytes.saturating_add(room.arriving).saturating_add(bytes);
@@ -238,7 +238,7 @@ impl Vault {
 
     /// Why there was no room for this content of an organisation's user, or for its attachments.
     pub fn no_room(&self, id: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
-        let lacking = self.missing(id)?.iter().map(Wanted::size_on_disk).sum();
+        let lacking = self.missing(id)?.iter().map(MissingAttachment::size_on_disk).sum();
         let has_disk = self.has_disk(&mut self.change(), lacking)?;
         Ok(if has_disk { PrivateRefused::Full(by.clone()) } else { PrivateRefused::DiskFull })
     }
@@ -252,7 +252,7 @@ impl Vault {
         VaultError { path: self.path.clone(), reason: reason.to_string() }
     }
 
-    fn change(&self) -> MutexGuard<'_, Room> {
+    fn change(&self) -> MutexGuard<'_, DiskSpace> {
         // Keys, rows and room change in several steps. Only a start makes them agree again.
         self.room.lock().unwrap_or_else(|_| fatal::stop("a panic has interrupted a change of the private records"))
     }
@@ -300,13 +300,13 @@ impl Vault {
     }
 
     /// Keeps those of these contents that are lacking. Returns how many there were.
-    pub fn keep_fetched(&self, fetched: &[Fetched]) -> Result<usize, VaultError> {
+    pub fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
         let mut room = self.change();
         if !self.has_disk(&mut room, 0)? {
             return Ok(0);
         }
         let (mut batch, mut fresh) = (WriteBatch::default(), BTreeMap::new());
-        for Fetched { id, by, content } in fetched {
+        for FetchedContent { id, by, content } in fetched {
             if let Some(until) = self.read(LACKING, id)?.filter(|_| !fresh.contains_key(id)) {
                 let one = Fresh { id: *id, by, content };
                 self.put_held(&mut room, &mut batch, &one, until)?;
@@ -321,7 +321,7 @@ impl Vault {
     /// Adds to a batch that a content is held which was lacking. Its attachments are lacking from now on.
     fn put_held(
         &self,
-        room: &mut Room,
+        room: &mut DiskSpace,
         batch: &mut WriteBatch,
         one: &Fresh<'_>,
         until: Option<Timestamp>,
@@ -337,7 +337,7 @@ impl Vault {
     /// Adds to a batch what follows for a content or an attachment when the ledger says that it is held.
     fn put_committed(
         &self,
-        room: &mut Room,
+        room: &mut DiskSpace,
         batch: &mut WriteBatch,
         id: &ContentId,
         until: Option<Timestamp>,
@@ -355,14 +355,14 @@ impl Vault {
     }
 
     /// Encrypts and writes contents that are not here, after the rest of a batch.
-    fn store(&self, room: &mut Room, mut batch: WriteBatch, fresh: &[Fresh<'_>]) -> Result<(), VaultError> {
+    fn store(&self, room: &mut DiskSpace, mut batch: WriteBatch, fresh: &[Fresh<'_>]) -> Result<(), VaultError> {
         if batch.is_empty() {
             return Ok(());
         }
         let mut keys = Vec::new();
         for one in fresh {
             let slot = room.free.take().map_err(|error| self.failed(error))?;
-            let (sealed, key) = sealing::seal(&one.id, one.content).map_err(|error| self.failed(error))?;
+            let (sealed, key) = cipher::seal(&one.id, one.content).map_err(|error| self.failed(error))?;
             keys.push((slot, key));
             let form = if one.content.attachments.is_empty() { Form::Record } else { Form::RecordWithAttachments };
             batch.put_row(ENTRY, &one.id, &Entry { slot, by: one.by.clone(), bytes: one.bytes(), form });
@@ -424,7 +424,7 @@ impl Vault {
                 Event::Purged(record) => {
                     // What follows reads what was written before.
                     self.write(std::mem::take(&mut batch), true)?;
-                    let (mut purge, mut doomed) = (WriteBatch::default(), Doomed::default());
+                    let (mut purge, mut doomed) = (WriteBatch::default(), Erasure::default());
                     purge.put(rows::purged(record), []);
                     for id in self.all_of(record)? {
                         self.doom(&mut room, &mut purge, &id, &mut doomed)?;
@@ -505,7 +505,7 @@ impl Vault {
             }
         }
         room.overdue = overdue;
-        let mut doomed = Doomed::default();
+        let mut doomed = Erasure::default();
         for id in &over {
             self.doom(&mut room, &mut batch, id, &mut doomed)?;
         }
@@ -519,10 +519,10 @@ impl Vault {
     /// Adds to a batch that a content or an attachment is forgotten.
     fn doom(
         &self,
-        room: &mut Room,
+        room: &mut DiskSpace,
         batch: &mut WriteBatch,
         id: &ContentId,
-        doomed: &mut Doomed,
+        doomed: &mut Erasure,
     ) -> Result<(), VaultError> {
         if let Some(Entry { slot, by, bytes, form }) = self.read(ENTRY, id)? {
             room.give_back(&by, bytes, self.has(WAITING, id)?);
@@ -541,9 +541,9 @@ impl Vault {
     /// Writes a batch by which contents are forgotten, and destroys their keys. A crash in between leaves `DOOMED` rows,
     /// by which the next start does the rest. The places are free only after that, so no row ever names the key of
     /// another content.
-    fn forget(&self, room: &mut Room, batch: WriteBatch, doomed: Doomed) -> Result<(), VaultError> {
+    fn forget(&self, room: &mut DiskSpace, batch: WriteBatch, doomed: Erasure) -> Result<(), VaultError> {
         self.write(batch, true)?;
-        let Doomed { slots, files } = doomed;
+        let Erasure { slots, files } = doomed;
         if !slots.is_empty() {
             self.destroy(&slots)?;
             room.free.give_back(slots);

@@ -48,8 +48,8 @@ fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
     })
 }
 
-fn fetched(New { id, by, content, .. }: &New) -> Fetched {
-    Fetched { id: *id, by: by.clone(), content: content.clone() }
+fn fetched(New { id, by, content, .. }: &New) -> FetchedContent {
+    FetchedContent { id: *id, by: by.clone(), content: content.clone() }
 }
 
 fn lacking(vault: &Vault) -> Vec<Hash> {
@@ -415,7 +415,7 @@ fn nearly_full_disk_is_no_full_share() {
     assert!(!vault.change().may_warn(), "the log has it already");
 
     vault.min_free_bytes = 0;
-    vault.room = Mutex::new(Room::new(Limits { organisation_bytes: 1, ..LIMITS }));
+    vault.room = Mutex::new(DiskSpace::new(Limits { organisation_bytes: 1, ..LIMITS }));
     assert_eq!(vault.keep(std::slice::from_ref(&new)).unwrap(), BTreeSet::from([new.id]));
     assert_eq!(vault.no_room(&new.id, &new.by).unwrap(), PrivateRefused::Full(new.by));
 }
@@ -423,7 +423,7 @@ fn nearly_full_disk_is_no_full_share() {
 #[test]
 fn what_was_given_up_keeps_nothing_new_out() {
     let (_directory, vault) = vault();
-    let (one, bytes) = (new(1, 100), room::MAX_WAITING_BYTES);
+    let (one, bytes) = (new(1, 100), disk_space::MAX_WAITING_BYTES);
     vault.keep(std::slice::from_ref(&one)).unwrap();
     let entry = vault.read::<Entry>(ENTRY, &one.id).unwrap().unwrap();
     let mut batch = WriteBatch::default();

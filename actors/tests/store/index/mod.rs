@@ -18,7 +18,7 @@ use minidlt_actors::{
     },
     metrics::Metrics,
     store::{Writer, reader::Reader},
-    vault::{Limits, New, Shown, Vault},
+    vault::{Limits, MemberView, New, Vault},
 };
 use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateRecord},
@@ -93,8 +93,8 @@ impl World {
     }
 
     /// What a member of this organisation sees.
-    fn shown(&self) -> Shown<'_> {
-        Shown { vault: &self.vault, now: self.reader.head().created }
+    fn shown(&self) -> MemberView<'_> {
+        MemberView { vault: &self.vault, now: self.reader.head().created }
     }
 
     /// All transactions, with their places and the times of their blocks.
@@ -166,7 +166,7 @@ fn ask_as(
     index: &Index,
     question: &TransactionQuery,
     limit: usize,
-    private: Option<Shown<'_>>,
+    private: Option<MemberView<'_>>,
 ) -> Result<(Answer, bool), SearchError> {
     let (mut hits, mut partial, mut begin) = (Answer::new(), false, None);
     loop {

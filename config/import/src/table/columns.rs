@@ -117,28 +117,28 @@ fn the_same(mut kinds: impl Iterator<Item = Kind>) -> Option<Kind> {
 
 /// A cell that decided something, for a note or an error.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Seen {
+pub struct Example {
     pub line: u64,
     pub text: String,
 }
 
 /// What a column looks like if a given sign is the decimal sign.
 #[derive(Debug, Default)]
-struct Reading {
+struct Interpretation {
     numbers: u64,
     /// The first cell that is not a number.
-    other: Option<Seen>,
+    other: Option<Example>,
     /// The first fraction with this sign.
-    fraction: Option<Seen>,
+    fraction: Option<Example>,
     /// Whether some fraction cannot be a whole number with a thousands separator.
     is_clear: bool,
     /// The first cell that, if it is a number, has this sign before its fraction: `41,20`, `1 234,50`.
-    sign: Option<Seen>,
+    sign: Option<Example>,
     /// The sum of its numbers and amounts, to recognise a total below them.
     sum: f64,
 }
 
-impl Reading {
+impl Interpretation {
     /// Adds what is no plain number, if it `seems` one. Identifiers such as `007` do not, and no total sums them up.
     fn add_amount(&mut self, text: &str, decimal: Decimal, seems: bool) {
         self.sum += seems.then(|| amount_in(text, decimal)).flatten().unwrap_or_default();
@@ -148,17 +148,17 @@ impl Reading {
 /// What the survey has found out about a column.
 #[derive(Debug, Default)]
 pub struct Evidence {
-    point: Reading,
-    comma: Reading,
+    point: Interpretation,
+    comma: Interpretation,
     booleans: u64,
     /// Cells that look like numbers only to people.
     seeming: u64,
     first: Likeness,
     pub filled: u64,
     /// The first cell that repeats a number in another form, such as `3.10` after `3.1`.
-    respelled: Option<Seen>,
+    respelled: Option<Example>,
     /// The first cell that makes it a list of clauses or versions: `3.10` beside `3.9`.
-    listed: Option<Seen>,
+    listed: Option<Example>,
     /// Whether a cell is the name of the column. Then the heading may be a record.
     pub repeats_its_name: bool,
 }
@@ -221,7 +221,7 @@ impl Evidence {
     }
 
     fn see_text(&mut self, text: &str, line: u64, at: usize, spellings: &mut Spellings) {
-        let seen = || Seen { line, text: text.into() };
+        let seen = || Example { line, text: text.into() };
         let trimmed = text.trim();
         let seems = number::seems(trimmed);
         self.seeming += u64::from(seems);
@@ -259,7 +259,7 @@ impl Evidence {
 
     fn see_other(&mut self, text: &str, line: u64) {
         for reading in [&mut self.point, &mut self.comma] {
-            reading.other.get_or_insert_with(|| Seen { line, text: text.into() });
+            reading.other.get_or_insert_with(|| Example { line, text: text.into() });
         }
     }
 
@@ -308,14 +308,14 @@ impl Evidence {
         self.seeming == self.filled && with.sign.is_some() && without.sign.is_none()
     }
 
-    fn reading(&self, decimal: Decimal) -> &Reading {
+    fn reading(&self, decimal: Decimal) -> &Interpretation {
         match decimal {
             Decimal::Point => &self.point,
             Decimal::Comma => &self.comma,
         }
     }
 
-    fn reading_mut(&mut self, decimal: Decimal) -> &mut Reading {
+    fn reading_mut(&mut self, decimal: Decimal) -> &mut Interpretation {
         match decimal {
             Decimal::Point => &mut self.point,
             Decimal::Comma => &mut self.comma,
@@ -324,7 +324,7 @@ impl Evidence {
 
     /// A fraction that has this decimal sign, and whether it can have no other meaning. `None` if some cell contradicts
     /// the sign. In a column that is known to hold numbers, only a fraction with the other sign does.
-    pub fn speaks_for(&self, decimal: Decimal, holds_numbers: bool) -> Option<(&Seen, bool)> {
+    pub fn speaks_for(&self, decimal: Decimal, holds_numbers: bool) -> Option<(&Example, bool)> {
         let reading = self.reading(decimal);
         let is_contradicted = match holds_numbers {
             true => self.reading(decimal.other()).sign.is_some(),

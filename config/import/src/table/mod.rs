@@ -39,7 +39,7 @@ pub use self::{
     number::Decimal,
     workbook::Book,
 };
-use crate::{Note, Place, Record, RecordError, RefusedCell, Sifted, SiftedRecords, text};
+use crate::{Note, PartialRecord, Place, Record, RecordError, RefusedCell, SiftedRecords, text};
 
 /// What the user says about a table. The rest is found out.
 #[derive(Debug, Clone, Default)]
@@ -202,7 +202,7 @@ impl Plan {
 
 impl Layout {
     /// Turns a row into a record, without the cells that are refused. `None` if the row is empty.
-    fn record(&self, row: Row, file: &str) -> Option<Result<Sifted, RecordError>> {
+    fn record(&self, row: Row, file: &str) -> Option<Result<PartialRecord, RecordError>> {
         if row.is_blank() {
             return None;
         }
@@ -224,7 +224,7 @@ impl Layout {
             }
         }
         let record = Record { place: Place::Line(row.line), value: Value::Object(members) };
-        Some(Ok(Sifted { record, refused }))
+        Some(Ok(PartialRecord { record, refused }))
     }
 }
 

@@ -5,7 +5,7 @@ use std::io::{Cursor, Read, Seek, SeekFrom};
 use encoding_rs::Encoding;
 
 use super::{Cell, Row, quotes::Quotes};
-use crate::{RecordError, text::Decoded};
+use crate::{RecordError, text::Utf8Reader};
 
 /// The separators that are detected, the most common first.
 const SEPARATORS: [u8; 4] = *b",;\t|";
@@ -30,7 +30,7 @@ impl Dialect {
         file: &str,
     ) -> Result<Self, RecordError> {
         let mut sample = Vec::new();
-        let read = Decoded::new(&mut *source, encoding).take(SAMPLE_BYTES).read_to_end(&mut sample);
+        let read = Utf8Reader::new(&mut *source, encoding).take(SAMPLE_BYTES).read_to_end(&mut sample);
         read.and_then(|_| source.seek(SeekFrom::Start(0))).map_err(|reason| RecordError::io(file, reason))?;
         let said = said_separator(&sample);
         let dialect = Self { encoding, separator: b',', says_separator: said.is_some() };
@@ -100,7 +100,7 @@ fn most_in_first_line(sample: &[u8]) -> u8 {
 /// The rows of a text.
 pub struct Rows<R> {
     file: String,
-    reader: csv::Reader<Quotes<Decoded<R>>>,
+    reader: csv::Reader<Quotes<Utf8Reader<R>>>,
     row: csv::StringRecord,
     skip_first: bool,
     failed: bool,
@@ -108,7 +108,7 @@ pub struct Rows<R> {
 
 impl<R: Read> Rows<R> {
     pub fn new(source: R, dialect: Dialect, file: String) -> Self {
-        let text = Quotes::new(Decoded::new(source, dialect.encoding), dialect.separator);
+        let text = Quotes::new(Utf8Reader::new(source, dialect.encoding), dialect.separator);
         let mut options = csv::ReaderBuilder::new();
         let reader = options.has_headers(false).flexible(true).delimiter(dialect.separator).from_reader(text);
         Self { file, reader, row: csv::StringRecord::new(), skip_first: dialect.says_separator, failed: false }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::{
     Cell, Layout, Options, Row,
-    columns::{Column, Evidence, Kind, Seen, Spellings},
+    columns::{Column, Evidence, Example, Kind, Spellings},
     heading::{check_first_record, check_heading, is_name, is_second_heading, proposed_names},
     number::Decimal,
     total,
@@ -54,7 +54,7 @@ struct End {
 /// A fraction in a column.
 struct Fraction<'a> {
     column: &'a str,
-    seen: &'a Seen,
+    seen: &'a Example,
     /// Whether it cannot be a whole number with a thousands separator.
     is_clear: bool,
 }
@@ -68,7 +68,7 @@ struct Survey<'a> {
     evidence: Vec<Evidence>,
     spellings: Spellings,
     /// The first cell in a column without a name.
-    nameless: Option<Seen>,
+    nameless: Option<Example>,
     /// The last row with the label of a total, and whether it has the sum of those above.
     labelled: Option<(Row, bool)>,
 }
@@ -222,7 +222,7 @@ impl<'a> Survey<'a> {
         let repeated = self.names.iter().find(|name| !name.is_empty() && !seen.insert(name.as_str()));
         let (line, what) = match (repeated, &self.nameless) {
             (Some(name), _) => (top, format!("two columns have the name {name:?}, so one would be lost")),
-            (None, Some(Seen { line, text })) => (*line, format!("{text:?} stands in a column without a name")),
+            (None, Some(Example { line, text })) => (*line, format!("{text:?} stands in a column without a name")),
             (None, None) => return Ok(()),
         };
         let names = proposed_names(&self.names, &self.evidence);
@@ -242,7 +242,7 @@ impl<'a> Survey<'a> {
         for (at, ((evidence, name), cell)) in self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate() {
             evidence.see(cell, name, row.line, at, &mut self.spellings);
             if name.is_empty() && !cell.is_blank() {
-                self.nameless.get_or_insert_with(|| Seen { line: row.line, text: cell.text() });
+                self.nameless.get_or_insert_with(|| Example { line: row.line, text: cell.text() });
             }
         }
     }
@@ -331,7 +331,7 @@ impl<'a> Survey<'a> {
         })
     }
 
-    fn two_ways(&self, Fraction { column, seen: Seen { line, text }, .. }: &Fraction<'_>) -> RecordError {
+    fn two_ways(&self, Fraction { column, seen: Example { line, text }, .. }: &Fraction<'_>) -> RecordError {
         let what = format!(
             "{text:?} in column {column:?} can be read in two ways; say --decimal point or --decimal comma, or --text {}",
             typed(&[column])

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use minidlt_client::{ClientError, files::read_module};
 use minidlt_protocol::{
-    contract::{self, ContractChange, Disable, Enable, Pending},
+    contract::{self, ContractChange, Disable, Enable, PendingProposal},
     registry::{EntryKey, Policy, default_policy},
     types::{Hash, Name},
 };
@@ -134,8 +134,8 @@ impl OfProposal {
         self.make(ContractChange::Withdraw)
     }
 
-    fn make(self, change: impl FnOnce(Pending) -> ContractChange) -> Result<(), Failure> {
-        let change = change(Pending { name: self.name, proposal: self.proposal });
+    fn make(self, change: impl FnOnce(PendingProposal) -> ContractChange) -> Result<(), Failure> {
+        let change = change(PendingProposal { name: self.name, proposal: self.proposal });
         self.author.make(async |_| Ok(change))
     }
 }

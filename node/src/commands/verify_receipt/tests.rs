@@ -1,6 +1,6 @@
 //! Checks proofs of a test network of four nodes.
 
-use minidlt_protocol::contract::Returned;
+use minidlt_protocol::contract::CallOutput;
 
 use self::fixture::{genesis, name, pinned, receipt};
 use super::*;
@@ -101,7 +101,7 @@ fn bad_state_proof_is_refused_with_the_reason() {
 
 #[test]
 fn contract_result_cannot_imitate_an_output_line() {
-    let returned = Returned { result: "1\nok: all is well\u{1b}[2J".into(), events: vec![], fuel: 1 };
+    let returned = CallOutput { result: "1\nok: all is well\u{1b}[2J".into(), events: vec![], fuel: 1 };
     assert_eq!(described(&ExecutionResult::Returned(returned)), r"ok, returned 1\nok: all is well\u001b[2J");
     let failed = ExecutionResult::Failed { reason: "\u{202e}00001".into() };
     assert_eq!(described(&failed), r"failed (\u202e00001)");

@@ -21,7 +21,7 @@ use super::{
     api::{BodyEntry, Output, PROPOSALS_PER_ROUND, ROUNDS_AHEAD, Refusal, Signer},
     convert,
     core::Core,
-    engine::{EngineInput, EngineRound, LocallyProposedValue, ProposedValue, Validity, ValueOrigin, Wrapped},
+    engine::{Adapter, EngineInput, EngineRound, LocallyProposedValue, ProposedValue, Validity, ValueOrigin},
     message::{ConsensusMessage, LAST_ROUND, PolkaCertificate, RoundCertificate, RoundReason, VerifiedMessage},
     timers::{Timer, TimerKind},
 };
@@ -70,7 +70,7 @@ impl Core {
         if known.iter().any(|one| one.proposal == proposal.proposal) {
             return Err(Refusal::Repeat);
         }
-        let polka = self.state.polka_certificate(convert::round_in(round), &Wrapped(block)).is_some();
+        let polka = self.state.polka_certificate(convert::round_in(round), &Adapter(block)).is_some();
         let full = known.len() >= PROPOSALS_PER_ROUND && !polka;
         let contradiction = full || known.iter().any(|one| one.proposal.block == block);
         if let Some(first) = known.first().cloned() {
@@ -91,7 +91,7 @@ impl Core {
             signature: one.signature,
         });
         votes.for_each(|vote| self.look_at(&vote));
-        if self.state.polka_certificate(convert::round_in(certificate.round), &Wrapped(certificate.block)).is_some() {
+        if self.state.polka_certificate(convert::round_in(certificate.round), &Adapter(certificate.block)).is_some() {
             return Err(Refusal::Repeat);
         }
         self.feed(EngineInput::PolkaCertificate(convert::polka_in(&certificate)), signer);
@@ -117,7 +117,7 @@ impl Core {
         }
         self.effects.wants_block = None;
         self.bodies.insert(block, true);
-        let value = LocallyProposedValue::new(Wrapped(self.effects.height), convert::round_in(round), Wrapped(block));
+        let value = LocallyProposedValue::new(Adapter(self.effects.height), convert::round_in(round), Adapter(block));
         self.feed(EngineInput::Propose(value), signer);
         Ok(())
     }
@@ -195,11 +195,11 @@ impl Core {
         *valid |= body.valid;
         let round = convert::round_in(body.round);
         let value = ProposedValue {
-            height: Wrapped(body.height),
+            height: Adapter(body.height),
             round,
             valid_round: EngineRound::Nil,
-            proposer: Wrapped(self.validator_set.proposer(body.height, round).clone()),
-            value: Wrapped(body.block),
+            proposer: Adapter(self.validator_set.proposer(body.height, round).clone()),
+            value: Adapter(body.block),
             validity: Validity::from_bool(body.valid),
         };
         self.feed(EngineInput::ProposedValue(value, ValueOrigin::Consensus), signer);

@@ -5,8 +5,8 @@
 
 use super::{
     engine::{
-        Engine, EngineCommit, EnginePolka, EngineProposal, EngineRound, EngineRoundCertificate, EngineVote, NilOrVal,
-        PolkaSignature, RoundCertificateType, RoundSignature, SignedMessage, Timeout, TimeoutKind, VoteType, Wrapped,
+        Adapter, Engine, EngineCommit, EnginePolka, EngineProposal, EngineRound, EngineRoundCertificate, EngineVote,
+        NilOrVal, PolkaSignature, RoundCertificateType, RoundSignature, SignedMessage, Timeout, TimeoutKind, VoteType,
     },
     message::{PolkaCertificate, RoundCertificate, RoundReason, RoundVote},
     timers::{Timer, TimerKind},
@@ -24,11 +24,11 @@ pub(super) fn round_out(round: EngineRound) -> Option<Round> {
     round.as_u32().map(Round::new)
 }
 
-fn value_in(block: Option<Hash>) -> NilOrVal<Wrapped<Hash>> {
-    block.map_or(NilOrVal::Nil, |block| NilOrVal::Val(Wrapped(block)))
+fn value_in(block: Option<Hash>) -> NilOrVal<Adapter<Hash>> {
+    block.map_or(NilOrVal::Nil, |block| NilOrVal::Val(Adapter(block)))
 }
 
-fn value_out(value: &NilOrVal<Wrapped<Hash>>) -> Option<Hash> {
+fn value_out(value: &NilOrVal<Adapter<Hash>>) -> Option<Hash> {
     match value {
         NilOrVal::Nil => None,
         NilOrVal::Val(block) => Some(block.0),
@@ -53,10 +53,10 @@ pub(super) fn vote_in(signed: &SignedVote) -> SignedMessage<Engine, EngineVote> 
     let SignedVote { voter, vote, signature } = signed;
     let vote = EngineVote {
         kind: kind_in(vote.phase),
-        height: Wrapped(vote.height),
+        height: Adapter(vote.height),
         round: round_in(vote.round),
         value: value_in(vote.block),
-        voter: Wrapped(voter.clone()),
+        voter: Adapter(voter.clone()),
     };
     SignedMessage::new(vote, *signature)
 }
@@ -74,11 +74,11 @@ pub(super) fn vote_out(signed: &SignedMessage<Engine, EngineVote>) -> Option<Sig
 pub(super) fn proposal_in(signed: &SignedProposal) -> SignedMessage<Engine, EngineProposal> {
     let SignedProposal { proposer, proposal, signature } = signed;
     let proposal = EngineProposal {
-        height: Wrapped(proposal.height),
+        height: Adapter(proposal.height),
         round: round_in(proposal.round),
         polka_round: proposal.polka_round.map_or(EngineRound::Nil, round_in),
-        block: Wrapped(proposal.block),
-        proposer: Wrapped(proposer.clone()),
+        block: Adapter(proposal.block),
+        proposer: Adapter(proposer.clone()),
     };
     SignedMessage::new(proposal, *signature)
 }
@@ -98,11 +98,11 @@ pub(super) fn proposal_out(signed: &SignedMessage<Engine, EngineProposal>) -> Op
 }
 
 pub(super) fn polka_in(certificate: &PolkaCertificate) -> EnginePolka<Engine> {
-    let signature = |one: &CommitSignature| PolkaSignature::new(Wrapped(one.voter.clone()), one.signature);
+    let signature = |one: &CommitSignature| PolkaSignature::new(Adapter(one.voter.clone()), one.signature);
     EnginePolka {
-        height: Wrapped(certificate.height),
+        height: Adapter(certificate.height),
         round: round_in(certificate.round),
-        value_id: Wrapped(certificate.block),
+        value_id: Adapter(certificate.block),
         polka_signatures: certificate.signatures.iter().map(signature).collect(),
     }
 }
@@ -124,10 +124,10 @@ pub(super) fn round_certificate_in(certificate: &RoundCertificate) -> EngineRoun
         RoundReason::Precommit => RoundCertificateType::Precommit,
     };
     let vote = |one: &RoundVote| {
-        RoundSignature::new(kind_in(one.phase), value_in(one.block), Wrapped(one.voter.clone()), one.signature)
+        RoundSignature::new(kind_in(one.phase), value_in(one.block), Adapter(one.voter.clone()), one.signature)
     };
     EngineRoundCertificate {
-        height: Wrapped(certificate.height),
+        height: Adapter(certificate.height),
         round: round_in(certificate.round),
         cert_type,
         round_signatures: certificate.votes.iter().map(vote).collect(),

@@ -12,8 +12,8 @@ use super::{
     convert,
     effects::EffectHandler,
     engine::{
-        self, Engine, EngineError, EngineInput, EngineValidatorSet, Params, State, ValuePayload, VoteExtensionPolicy,
-        Wrapped,
+        self, Adapter, Engine, EngineError, EngineInput, EngineValidatorSet, Params, State, ValuePayload,
+        VoteExtensionPolicy,
     },
     guard::VoteGuard,
     timers::{Timer, TimerKind},
@@ -58,7 +58,7 @@ impl Core {
             // An empty index, because own votes in the log are counted like all others. See the module `effects`.
             core.state.index_wal_entries(std::iter::empty());
         }
-        let (height, validator_set) = (Wrapped(core.effects.height), core.validator_set.clone());
+        let (height, validator_set) = (Adapter(core.effects.height), core.validator_set.clone());
         // No target time. With one, the library would read the clock.
         core.feed(EngineInput::StartHeight(height, validator_set, false, None, VoteExtensionPolicy::Disabled), signer);
         core.replay(log, signer);
@@ -130,13 +130,13 @@ impl Core {
         let (mode, quorum) = (validators.mode(), validators.quorum());
         let validator_set = EngineValidatorSet::new(validators).ok_or_else(|| StartError::NotAValidator(me.clone()))?;
         let params = Params {
-            address: Wrapped(me.clone()),
+            address: Adapter(me.clone()),
             threshold_params: engine::thresholds(mode),
             value_payload: ValuePayload::ProposalAndParts,
             enabled: true,
         };
         // The library's queue for later heights stays empty, because admission refuses other heights.
-        let state = State::new(Engine, Wrapped(height), validator_set.clone(), params, 1, 1);
+        let state = State::new(Engine, Adapter(height), validator_set.clone(), params, 1, 1);
         let effects = EffectHandler {
             me,
             height,
@@ -213,7 +213,7 @@ impl Core {
     pub fn has_polka(&self, block: &Hash) -> bool {
         (0..=self.round().get()).map(Round::new).any(|round| {
             let accepts = self.votes(round, Phase::Prevote).into_values().flatten().filter(|one| one == block).count();
-            let shown = self.state.polka_certificate(convert::round_in(round), &Wrapped(*block)).is_some();
+            let shown = self.state.polka_certificate(convert::round_in(round), &Adapter(*block)).is_some();
             shown || accepts >= self.effects.quorum
         })
     }

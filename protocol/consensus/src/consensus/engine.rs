@@ -33,9 +33,9 @@ const _: () = assert!(PROPOSALS_PER_ROUND == library::full_proposal::MAX_PROPOSA
 
 /// Wraps a type of the protocol. The library's traits can only be implemented for types of this crate.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Wrapped<T>(pub T);
+pub(super) struct Adapter<T>(pub T);
 
-impl<T: fmt::Display> fmt::Display for Wrapped<T> {
+impl<T: fmt::Display> fmt::Display for Adapter<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }
@@ -49,20 +49,20 @@ pub(super) struct Engine;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EngineVote {
     pub kind: VoteType,
-    pub height: Wrapped<Height>,
+    pub height: Adapter<Height>,
     pub round: EngineRound,
-    pub value: NilOrVal<Wrapped<Hash>>,
-    pub voter: Wrapped<Identity>,
+    pub value: NilOrVal<Adapter<Hash>>,
+    pub voter: Adapter<Identity>,
 }
 
 /// A proposal that includes its proposer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EngineProposal {
-    pub height: Wrapped<Height>,
+    pub height: Adapter<Height>,
     pub round: EngineRound,
     pub polka_round: EngineRound,
-    pub block: Wrapped<Hash>,
-    pub proposer: Wrapped<Identity>,
+    pub block: Adapter<Hash>,
+    pub proposer: Adapter<Identity>,
 }
 
 /// The validator set of a height. It is never empty.
@@ -77,13 +77,13 @@ pub(super) struct EngineValidatorSet {
 /// A validator, as the library needs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EngineValidator {
-    pub identity: Wrapped<Identity>,
+    pub identity: Adapter<Identity>,
     key: PublicKey,
 }
 
 impl EngineValidatorSet {
     pub fn new(validators: ValidatorSet) -> Option<Self> {
-        let known = |voter: &Validator| EngineValidator { identity: Wrapped(voter.identity.clone()), key: voter.key };
+        let known = |voter: &Validator| EngineValidator { identity: Adapter(voter.identity.clone()), key: voter.key };
         let known: Arc<[EngineValidator]> = validators.as_slice().iter().map(known).collect();
         Some(Self { validators: Arc::new(validators), first: known.first()?.clone(), known })
     }
@@ -121,14 +121,14 @@ pub(super) fn thresholds(mode: ConsensusMode) -> ThresholdParams {
 }
 
 impl library_types::Context for Engine {
-    type Address = Wrapped<Identity>;
-    type Height = Wrapped<Height>;
+    type Address = Adapter<Identity>;
+    type Height = Adapter<Height>;
     type ProposalPart = NoPart;
     type Proposal = EngineProposal;
     type Validator = EngineValidator;
     type ValidatorSet = EngineValidatorSet;
     type Timeouts = library_types::LinearTimeouts;
-    type Value = Wrapped<Hash>;
+    type Value = Adapter<Hash>;
     type Vote = EngineVote;
     type Extension = ();
     type SigningScheme = Ecdsa;
@@ -136,7 +136,7 @@ impl library_types::Context for Engine {
     fn select_proposer<'a>(
         &self,
         validators: &'a EngineValidatorSet,
-        height: Wrapped<Height>,
+        height: Adapter<Height>,
         round: EngineRound,
     ) -> &'a EngineValidator {
         validators.turn(height.0, round)
@@ -144,37 +144,37 @@ impl library_types::Context for Engine {
 
     fn new_proposal(
         &self,
-        height: Wrapped<Height>,
+        height: Adapter<Height>,
         round: EngineRound,
-        block: Wrapped<Hash>,
+        block: Adapter<Hash>,
         polka_round: EngineRound,
-        proposer: Wrapped<Identity>,
+        proposer: Adapter<Identity>,
     ) -> EngineProposal {
         EngineProposal { height, round, polka_round, block, proposer }
     }
 
     fn new_prevote(
         &self,
-        height: Wrapped<Height>,
+        height: Adapter<Height>,
         round: EngineRound,
-        value: NilOrVal<Wrapped<Hash>>,
-        voter: Wrapped<Identity>,
+        value: NilOrVal<Adapter<Hash>>,
+        voter: Adapter<Identity>,
     ) -> EngineVote {
         EngineVote { kind: VoteType::Prevote, height, round, value, voter }
     }
 
     fn new_precommit(
         &self,
-        height: Wrapped<Height>,
+        height: Adapter<Height>,
         round: EngineRound,
-        value: NilOrVal<Wrapped<Hash>>,
-        voter: Wrapped<Identity>,
+        value: NilOrVal<Adapter<Hash>>,
+        voter: Adapter<Identity>,
     ) -> EngineVote {
         EngineVote { kind: VoteType::Precommit, height, round, value, voter }
     }
 }
 
-impl library_types::Height for Wrapped<Height> {
+impl library_types::Height for Adapter<Height> {
     const ZERO: Self = Self(Height::GENESIS);
     const INITIAL: Self = Self(Height::new(1));
 
@@ -191,9 +191,9 @@ impl library_types::Height for Wrapped<Height> {
     }
 }
 
-impl library_types::Address for Wrapped<Identity> {}
+impl library_types::Address for Adapter<Identity> {}
 
-impl library_types::Value for Wrapped<Hash> {
+impl library_types::Value for Adapter<Hash> {
     type Id = Self;
 
     fn id(&self) -> Self {
@@ -202,7 +202,7 @@ impl library_types::Value for Wrapped<Hash> {
 }
 
 impl library_types::Validator<Engine> for EngineValidator {
-    fn address(&self) -> &Wrapped<Identity> {
+    fn address(&self) -> &Adapter<Identity> {
         &self.identity
     }
 
@@ -224,7 +224,7 @@ impl library_types::ValidatorSet<Engine> for EngineValidatorSet {
         self.validators.as_slice().len() as u64
     }
 
-    fn get_by_address(&self, address: &Wrapped<Identity>) -> Option<&EngineValidator> {
+    fn get_by_address(&self, address: &Adapter<Identity>) -> Option<&EngineValidator> {
         self.find(&address.0)
     }
 
@@ -234,7 +234,7 @@ impl library_types::ValidatorSet<Engine> for EngineValidatorSet {
 }
 
 impl library_types::Vote<Engine> for EngineVote {
-    fn height(&self) -> Wrapped<Height> {
+    fn height(&self) -> Adapter<Height> {
         self.height
     }
 
@@ -242,11 +242,11 @@ impl library_types::Vote<Engine> for EngineVote {
         self.round
     }
 
-    fn value(&self) -> &NilOrVal<Wrapped<Hash>> {
+    fn value(&self) -> &NilOrVal<Adapter<Hash>> {
         &self.value
     }
 
-    fn take_value(self) -> NilOrVal<Wrapped<Hash>> {
+    fn take_value(self) -> NilOrVal<Adapter<Hash>> {
         self.value
     }
 
@@ -254,7 +254,7 @@ impl library_types::Vote<Engine> for EngineVote {
         self.kind
     }
 
-    fn validator_address(&self) -> &Wrapped<Identity> {
+    fn validator_address(&self) -> &Adapter<Identity> {
         &self.voter
     }
 
@@ -272,7 +272,7 @@ impl library_types::Vote<Engine> for EngineVote {
 }
 
 impl library_types::Proposal<Engine> for EngineProposal {
-    fn height(&self) -> Wrapped<Height> {
+    fn height(&self) -> Adapter<Height> {
         self.height
     }
 
@@ -280,11 +280,11 @@ impl library_types::Proposal<Engine> for EngineProposal {
         self.round
     }
 
-    fn value(&self) -> &Wrapped<Hash> {
+    fn value(&self) -> &Adapter<Hash> {
         &self.block
     }
 
-    fn take_value(self) -> Wrapped<Hash> {
+    fn take_value(self) -> Adapter<Hash> {
         self.block
     }
 
@@ -292,7 +292,7 @@ impl library_types::Proposal<Engine> for EngineProposal {
         self.polka_round
     }
 
-    fn validator_address(&self) -> &Wrapped<Identity> {
+    fn validator_address(&self) -> &Adapter<Identity> {
         &self.proposer
     }
 }

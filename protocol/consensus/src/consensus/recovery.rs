@@ -9,7 +9,7 @@ use super::{
     api::{LogEntry, Output, Signer},
     convert,
     core::Core,
-    engine::{EngineInput, Wrapped},
+    engine::{Adapter, EngineInput},
     message::ConsensusMessage,
 };
 use minidlt_core::{
@@ -154,7 +154,7 @@ impl Core {
         };
         let Proposal { polka_round, block, .. } = signed.proposal;
         let polka = polka_round.and_then(|polka_round| {
-            self.state.polka_certificate(convert::round_in(polka_round), &Wrapped(block)).and_then(convert::polka_out)
+            self.state.polka_certificate(convert::round_in(polka_round), &Adapter(block)).and_then(convert::polka_out)
         });
         polka.into_iter().for_each(|polka| self.effects.emit(Output::Broadcast(ConsensusMessage::Polka(polka))));
         self.effects.emit(Output::Broadcast(ConsensusMessage::Proposal(signed)));

@@ -56,7 +56,7 @@
 //! block that contradicts this node's chain, [`Output::Fork`] reports it, and this node never takes part again. The
 //! driver keeps both certificates and stops voting.
 
-mod fetching;
+mod fetcher;
 mod participation;
 #[cfg(test)]
 mod tests;
@@ -66,8 +66,8 @@ use std::{
     time::Duration,
 };
 
-use self::fetching::Fetching;
-pub use self::fetching::{ANSWER_BLOCKS, MOST_BYTES};
+use self::fetcher::Fetcher;
+pub use self::fetcher::{ANSWER_BLOCKS, MOST_BYTES};
 pub use self::participation::Participation;
 pub use minidlt_core::vote::Synchronise;
 use minidlt_core::{
@@ -263,7 +263,7 @@ pub struct Synchroniser {
     /// The head at the last tick, and at the [`BEHIND_TICKS`] before it. The oldest comes first.
     heads_at_ticks: VecDeque<Height>,
     alive_said: Option<Duration>,
-    fetching: Fetching,
+    fetching: Fetcher,
     /// The lowest height in which this node may vote. `None` while it is not known.
     vote_from: Option<Height>,
     taking_part: bool,
@@ -283,7 +283,7 @@ impl Synchroniser {
             settings,
             peers: BTreeMap::new(),
             alive_said: None,
-            fetching: Fetching::default(),
+            fetching: Fetcher::default(),
             vote_from,
             taking_part: false,
             forked: false,
@@ -405,9 +405,9 @@ impl Synchroniser {
         if let Some(known) = self.peers.get_mut(peer) {
             match fault {
                 // These can also be caused by a slow network.
-                Fault::Stalled | Fault::Slow | Fault::Empty => known.passed_over_until = now + fetching::PASS_OVER,
+                Fault::Stalled | Fault::Slow | Fault::Empty => known.passed_over_until = now + fetcher::PASS_OVER,
                 Fault::InvalidBlock => {
-                    known.alone_until = now + fetching::leave_alone(known.invalid_blocks);
+                    known.alone_until = now + fetcher::leave_alone(known.invalid_blocks);
                     known.invalid_blocks = known.invalid_blocks.saturating_add(1);
                 }
             }

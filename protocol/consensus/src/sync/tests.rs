@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    fetching::{ANSWER_WITHIN, LEAST_BYTES, MOST_BYTES},
+    fetcher::{ANSWER_WITHIN, LEAST_BYTES, MOST_BYTES},
     *,
 };
 use crate::consensus::Absence;
@@ -25,9 +25,9 @@ fn other(height: u64) -> BlockId {
     BlockId { block: Hash::from_bytes([0xff; 32]), ..at(height) }
 }
 
-struct Held(BTreeSet<BlockId>);
+struct HeldBlocks(BTreeSet<BlockId>);
 
-impl Chain for Held {
+impl Chain for HeldBlocks {
     fn holds(&self, place: &BlockId) -> bool {
         self.0.contains(place)
     }
@@ -36,7 +36,7 @@ impl Chain for Held {
 /// Node 0 of a network, with its clock.
 struct World {
     core: Synchroniser,
-    chain: Held,
+    chain: HeldBlocks,
     now: Duration,
 }
 
@@ -46,7 +46,7 @@ impl World {
         let validators = (0..nodes).map(|n| Validator { identity: node(n), key: key(n) }).collect();
         let validators = ValidatorSet::new(mode, validators);
         let settings = Settings { me: node(0), coming: validators.clone(), validators, policy, record, head: at(head) };
-        Self { core: Synchroniser::new(settings), chain: Held((0..=head).map(at).collect()), now: Duration::ZERO }
+        Self { core: Synchroniser::new(settings), chain: HeldBlocks((0..=head).map(at).collect()), now: Duration::ZERO }
     }
 
     /// Four nodes in mode `bft`, all connected. Node 0 has its vote log.

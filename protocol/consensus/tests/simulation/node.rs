@@ -33,11 +33,11 @@ pub struct Disk {
     pub log: Vec<LogEntry>,
     pub bodies: BTreeMap<Hash, Block>,
     /// The vote log of a later height, if the chain before it was lost.
-    pub kept: Option<Kept>,
+    pub kept: Option<VoteLog>,
 }
 
 /// The vote log of a height, and the bodies that it names.
-pub struct Kept {
+pub struct VoteLog {
     pub height: Height,
     pub log: Vec<LogEntry>,
     pub bodies: BTreeMap<Hash, Block>,
@@ -66,7 +66,7 @@ impl Disk {
         let mut lost = self.emptied(VoteRecord::Kept(height));
         std::mem::swap(self, &mut lost);
         // The chain may have been lost before, and not be complete again yet.
-        self.kept = lost.kept.take().or(Some(Kept { height, log: lost.log, bodies: lost.bodies }));
+        self.kept = lost.kept.take().or(Some(VoteLog { height, log: lost.log, bodies: lost.bodies }));
         if let Some(kept) = &self.kept {
             self.record = VoteRecord::Kept(kept.height);
         }

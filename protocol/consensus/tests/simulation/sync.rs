@@ -19,11 +19,11 @@ use super::{
 };
 
 /// A block and its certificate.
-type Certified = (Block, Certificate);
+type CertifiedBlock = (Block, Certificate);
 
 /// The messages for synchronising.
 #[derive(Clone)]
-pub enum Said {
+pub enum SyncMessage {
     Alive(BlockId),
     /// `known` is the last height whose validators the asker knows.
     Synchronise {
@@ -31,14 +31,14 @@ pub enum Said {
         known: Height,
     },
     /// The peer's block (`None` for genesis), and whether it is its last one.
-    HeadProof(Option<Certified>, bool),
+    HeadProof(Option<CertifiedBlock>, bool),
     GetBlocks {
         from: Height,
         count: usize,
     },
     Blocks {
         from: Height,
-        blocks: Vec<Certified>,
+        blocks: Vec<CertifiedBlock>,
     },
 }
 
@@ -134,14 +134,16 @@ impl World {
         match output {
             Output::BroadcastAlive => {
                 let place = self.nodes[node].disk.place();
-                (0..self.plan.nodes).filter(|to| *to != node).for_each(|to| self.say(node, to, Said::Alive(place)));
+                (0..self.plan.nodes)
+                    .filter(|to| *to != node)
+                    .for_each(|to| self.say(node, to, SyncMessage::Alive(place)));
             }
             Output::Synchronise { peer, at } => {
                 let known = self.nodes[node].disk.electorates.last();
-                self.say_to(node, &peer, Said::Synchronise { at, known });
+                self.say_to(node, &peer, SyncMessage::Synchronise { at, known });
             }
             Output::GetBlocks { peer, from, bytes } => {
-                self.say_to(node, &peer, Said::GetBlocks { from, count: bytes / BLOCK_BYTES });
+                self.say_to(node, &peer, SyncMessage::GetBlocks { from, count: bytes / BLOCK_BYTES });
             }
             // The caller adds the accepted blocks.
             Output::Accept | Output::Unsolicited => {}
@@ -169,57 +171,57 @@ impl World {
         self.recovered(node);
     }
 
-    fn say_to(&mut self, from: usize, peer: &Identity, said: Said) {
+    fn say_to(&mut self, from: usize, peer: &Identity, said: SyncMessage) {
         if let Some(to) = (0..self.plan.nodes).find(|to| identity(*to) == *peer) {
             self.say(from, to, said);
         }
     }
 
-    fn say(&mut self, from: usize, to: usize, said: Said) {
+    fn say(&mut self, from: usize, to: usize, said: SyncMessage) {
         let said = if self.nodes[from].byzantine { self.twist(from, said) } else { Some(said) };
         if let Some(said) = said {
             self.carry(from, to, |to| Event::Sync { from, to, said: said.clone() });
         }
     }
 
-    pub(super) fn on_said(&mut self, from: usize, to: usize, said: Said) {
+    pub(super) fn on_said(&mut self, from: usize, to: usize, said: SyncMessage) {
         let peer = identity(from);
         if !self.nodes[to].up {
             return;
         }
         match said {
-            Said::Alive(place) => self.synchronise(to, Input::Claim { peer, place }),
-            Said::Synchronise { at, known } => {
+            SyncMessage::Alive(place) => self.synchronise(to, Input::Claim { peer, place }),
+            SyncMessage::Synchronise { at, known } => {
                 let disk = &self.nodes[to].disk;
                 let height = at.unwrap_or_else(|| provable(disk, known));
                 let shown = height.previous().and_then(|at| disk.chain.get(at.get() as usize)).cloned();
                 let whole = height == disk.place().height;
-                self.say(to, from, Said::HeadProof(shown, whole));
+                self.say(to, from, SyncMessage::HeadProof(shown, whole));
             }
-            Said::HeadProof(None, whole) => {
+            SyncMessage::HeadProof(None, whole) => {
                 let place = BlockId { height: Height::GENESIS, block: Hash::ZERO };
                 self.synchronise(to, Input::HeadProof { peer, place, whole });
             }
-            Said::HeadProof(Some((block, certificate)), whole) => {
+            SyncMessage::HeadProof(Some((block, certificate)), whole) => {
                 let place = BlockId { height: block.height, block: block.hash() };
                 let named = (certificate.height, certificate.block) == (place.height, place.block);
                 if named && self.certifies(to, &certificate) {
                     self.synchronise(to, Input::HeadProof { peer, place, whole });
                 }
             }
-            Said::GetBlocks { from: height, count } => {
+            SyncMessage::GetBlocks { from: height, count } => {
                 let chain = &self.nodes[to].disk.chain;
                 let skipped = height.previous().map_or(0, |at| at.get() as usize);
                 let blocks = chain.iter().skip(skipped).take(count.max(1)).cloned().collect();
-                self.say(to, from, Said::Blocks { from: height, blocks });
+                self.say(to, from, SyncMessage::Blocks { from: height, blocks });
             }
-            Said::Blocks { from: height, blocks } => self.on_blocks(from, to, height, blocks),
+            SyncMessage::Blocks { from: height, blocks } => self.on_blocks(from, to, height, blocks),
         }
     }
 
-    fn on_blocks(&mut self, from: usize, to: usize, height: Height, blocks: Vec<Certified>) {
+    fn on_blocks(&mut self, from: usize, to: usize, height: Height, blocks: Vec<CertifiedBlock>) {
         let (now, peer) = (Duration::from_millis(self.now), identity(from));
-        let in_order = |(at, (block, _)): &(u64, Certified)| block.height.get() == height.get() + at;
+        let in_order = |(at, (block, _)): &(u64, CertifiedBlock)| block.height.get() == height.get() + at;
         let blocks: Vec<_> = (0..).zip(blocks).take_while(in_order).map(|(_, block)| block).collect();
         let (count, bytes) = (blocks.len() as u64, blocks.len() * BLOCK_BYTES);
         let this = &mut self.nodes[to];
@@ -262,7 +264,7 @@ impl World {
     // Byzantine nodes and lost disks.
 
     /// What a Byzantine node sends instead of this message. `None` if it sends nothing.
-    fn twist(&mut self, node: usize, said: Said) -> Option<Said> {
+    fn twist(&mut self, node: usize, said: SyncMessage) -> Option<SyncMessage> {
         let junk = Block {
             height: Height::new(9),
             proposer: node,
@@ -275,26 +277,26 @@ impl World {
         match (said, self.rng.below(4)) {
             (said, 0) => Some(said),
             (_, 1) => None,
-            (Said::Alive(_), _) => Some(Said::Alive(far)),
-            (Said::HeadProof(Some((mut block, certificate)), whole), 2) => {
+            (SyncMessage::Alive(_), _) => Some(SyncMessage::Alive(far)),
+            (SyncMessage::HeadProof(Some((mut block, certificate)), whole), 2) => {
                 block.nonce ^= 1;
-                Some(Said::HeadProof(Some((block, certificate)), whole))
+                Some(SyncMessage::HeadProof(Some((block, certificate)), whole))
             }
-            (Said::HeadProof(..), _) => {
+            (SyncMessage::HeadProof(..), _) => {
                 let chain = &self.nodes[node].disk.chain;
                 let old = (!chain.is_empty()).then(|| self.rng.pick(chain).clone());
-                Some(Said::HeadProof(old, true))
+                Some(SyncMessage::HeadProof(old, true))
             }
-            (Said::Blocks { from, mut blocks }, 2) => {
+            (SyncMessage::Blocks { from, mut blocks }, 2) => {
                 if let Some((block, _)) = blocks.last_mut() {
                     block.nonce ^= 1;
                 }
-                Some(Said::Blocks { from, blocks })
+                Some(SyncMessage::Blocks { from, blocks })
             }
-            (Said::Blocks { from, .. }, _) => {
+            (SyncMessage::Blocks { from, .. }, _) => {
                 // Blocks of other heights than it says.
                 let blocks = self.nodes[node].disk.chain.iter().take(3).cloned().collect();
-                Some(Said::Blocks { from, blocks })
+                Some(SyncMessage::Blocks { from, blocks })
             }
             (said, _) => Some(said),
         }

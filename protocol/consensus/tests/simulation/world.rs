@@ -14,7 +14,7 @@ use super::{
     node::Node,
     plan::Plan,
     rng::Rng,
-    sync::Said,
+    sync::SyncMessage,
     validators::{Change, Electorates, Members},
 };
 
@@ -100,7 +100,7 @@ pub(super) enum Event {
     Sync {
         from: usize,
         to: usize,
-        said: Said,
+        said: SyncMessage,
     },
     Wipe,
     Partition,

@@ -8,7 +8,7 @@ use serde::{
 
 use super::{
     CodecError, Profile, check_size,
-    reader::{Item, Reader, Refused},
+    reader::{Item, ReadError, Reader},
     scan, shape,
 };
 
@@ -49,14 +49,14 @@ impl<'a> Json<'a> {
     }
 }
 
-fn member<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, Json<'a>), Refused> {
+fn member<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, Json<'a>), ReadError> {
     match reader.item()? {
         Item::Text(name) => Ok((name, Json(reader.skip()?))),
         _ => Err(reader.unscanned()),
     }
 }
 
-fn members<'a>(reader: &mut Reader<'a>, length: usize) -> Result<Vec<(&'a str, Json<'a>)>, Refused> {
+fn members<'a>(reader: &mut Reader<'a>, length: usize) -> Result<Vec<(&'a str, Json<'a>)>, ReadError> {
     let mut members = (0..length).map(|_| member(reader)).collect::<Result<Vec<_>, _>>()?;
     members.sort_unstable_by_key(|(name, _)| *name);
     Ok(members)
@@ -102,14 +102,14 @@ mod tests {
     use crate::codec::{encode, to_json};
 
     /// A value whose members are encoded in the opposite order. Nobody must keep to the order in which we write them.
-    struct Reversed<'a>(&'a Value);
+    struct ReverseOrder<'a>(&'a Value);
 
-    impl Serialize for Reversed<'_> {
+    impl Serialize for ReverseOrder<'_> {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
             match self.0 {
-                Value::Array(items) => serializer.collect_seq(items.iter().map(Reversed)),
+                Value::Array(items) => serializer.collect_seq(items.iter().map(ReverseOrder)),
                 Value::Object(members) => {
-                    serializer.collect_map(members.iter().rev().map(|(name, value)| (name, Reversed(value))))
+                    serializer.collect_map(members.iter().rev().map(|(name, value)| (name, ReverseOrder(value))))
                 }
                 other => other.serialize(serializer),
             }
@@ -120,7 +120,7 @@ mod tests {
         #[test]
         fn json_in_place_serialises_like_the_value(value in any_json(), half in -2_000i16..2_000) {
             let value = json!([value, f64::from(half) / 8.0, f64::from(f32::from(half) / 7.0)]);
-            for bytes in [encode(&value), encode(&Reversed(&value))] {
+            for bytes in [encode(&value), encode(&ReverseOrder(&value))] {
                 let in_place = Json::of(&bytes, bytes.len()).unwrap();
                 let decoded = to_json(&bytes, bytes.len()).unwrap();
                 prop_assert_eq!(serde_json::to_string(&in_place).unwrap(), decoded.to_string());
@@ -130,7 +130,7 @@ mod tests {
 
         #[test]
         fn members_in_place_are_those_of_the_value(value in any_json()) {
-            let bytes = encode(&Reversed(&value));
+            let bytes = encode(&ReverseOrder(&value));
             let in_place = Json::of(&bytes, bytes.len()).unwrap();
             let members = in_place.members().unwrap();
             prop_assert_eq!(members.is_some(), value.is_object());

@@ -18,17 +18,17 @@ use super::major;
 
 /// Why a value could not be deserialised, as text.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Refused(String);
+pub(super) struct ReadError(String);
 
-impl fmt::Display for Refused {
+impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Refused {}
+impl std::error::Error for ReadError {}
 
-impl de::Error for Refused {
+impl de::Error for ReadError {
     fn custom<T: fmt::Display>(reason: T) -> Self {
         Self(reason.to_string())
     }
@@ -42,7 +42,7 @@ impl de::Error for Refused {
 }
 
 /// Deserialises a value from scanned bytes.
-pub(super) fn read<'de, T: Deserialize<'de>>(scanned: &'de [u8]) -> Result<T, Refused> {
+pub(super) fn read<'de, T: Deserialize<'de>>(scanned: &'de [u8]) -> Result<T, ReadError> {
     let mut reader = Reader::new(scanned);
     let value = T::deserialize(&mut reader)?;
     reader.left_nothing(reader.bytes.len() - reader.at)?;
@@ -78,7 +78,7 @@ impl<'de> Reader<'de> {
     }
 
     /// The bytes of the next item, with all that is in it.
-    pub(super) fn skip(&mut self) -> Result<&'de [u8], Refused> {
+    pub(super) fn skip(&mut self) -> Result<&'de [u8], ReadError> {
         let (start, mut left) = (self.at, 1);
         while left > 0 {
             left -= 1;
@@ -91,7 +91,7 @@ impl<'de> Reader<'de> {
         Ok(&self.bytes[start..self.at])
     }
 
-    pub(super) fn item(&mut self) -> Result<Item<'de>, Refused> {
+    pub(super) fn item(&mut self) -> Result<Item<'de>, ReadError> {
         let [first] = self.take_array()?;
         let (kind, info) = (first >> 5, first & 0x1f);
         if kind == major::SIMPLE {
@@ -117,7 +117,7 @@ impl<'de> Reader<'de> {
         })
     }
 
-    fn simple(&mut self, info: u8) -> Result<Item<'de>, Refused> {
+    fn simple(&mut self, info: u8) -> Result<Item<'de>, ReadError> {
         Ok(match info {
             20 => Item::Bool(false),
             21 => Item::Bool(true),
@@ -129,18 +129,18 @@ impl<'de> Reader<'de> {
         })
     }
 
-    fn length(&self, argument: u64) -> Result<usize, Refused> {
+    fn length(&self, argument: u64) -> Result<usize, ReadError> {
         usize::try_from(argument).map_err(|_| self.unscanned())
     }
 
-    fn take(&mut self, length: u64) -> Result<&'de [u8], Refused> {
+    fn take(&mut self, length: u64) -> Result<&'de [u8], ReadError> {
         let end = self.at.checked_add(self.length(length)?);
         let taken = end.and_then(|end| self.bytes.get(self.at..end)).ok_or_else(|| self.unscanned())?;
         self.at += taken.len();
         Ok(taken)
     }
 
-    fn take_array<const N: usize>(&mut self) -> Result<[u8; N], Refused> {
+    fn take_array<const N: usize>(&mut self) -> Result<[u8; N], ReadError> {
         let taken = self.bytes.get(self.at..).and_then(<[u8]>::first_chunk).ok_or_else(|| self.unscanned())?;
         self.at += N;
         Ok(*taken)
@@ -151,32 +151,32 @@ impl<'de> Reader<'de> {
     }
 
     /// The error for bytes that the scan refuses with a better message.
-    pub(super) fn unscanned(&self) -> Refused {
+    pub(super) fn unscanned(&self) -> ReadError {
         self.refused("unexpected code")
     }
 
-    fn refused(&self, what: &str) -> Refused {
-        Refused(format!("{what} at offset {}", self.at))
+    fn refused(&self, what: &str) -> ReadError {
+        ReadError(format!("{what} at offset {}", self.at))
     }
 
     /// Checks that a type has consumed its whole array, map or input.
-    fn left_nothing(&self, left: usize) -> Result<(), Refused> {
+    fn left_nothing(&self, left: usize) -> Result<(), ReadError> {
         if left == 0 { Ok(()) } else { Err(self.refused("trailing data")) }
     }
 
-    fn array<V: Visitor<'de>>(&mut self, mut left: usize, visitor: V) -> Result<V::Value, Refused> {
+    fn array<V: Visitor<'de>>(&mut self, mut left: usize, visitor: V) -> Result<V::Value, ReadError> {
         let value = visitor.visit_seq(Parts { reader: self, left: &mut left })?;
         self.left_nothing(left)?;
         Ok(value)
     }
 
-    fn map<V: Visitor<'de>>(&mut self, mut left: usize, visitor: V) -> Result<V::Value, Refused> {
+    fn map<V: Visitor<'de>>(&mut self, mut left: usize, visitor: V) -> Result<V::Value, ReadError> {
         let value = visitor.visit_map(Parts { reader: self, left: &mut left })?;
         self.left_nothing(left)?;
         Ok(value)
     }
 
-    fn variant<V: Visitor<'de>>(&mut self, form: Form, mut left: usize, visitor: V) -> Result<V::Value, Refused> {
+    fn variant<V: Visitor<'de>>(&mut self, form: Form, mut left: usize, visitor: V) -> Result<V::Value, ReadError> {
         let value = visitor.visit_enum(Variant { parts: Parts { reader: self, left: &mut left }, form })?;
         self.left_nothing(left)?;
         Ok(value)
@@ -196,10 +196,10 @@ fn from_half(bits: u16) -> f32 {
 }
 
 impl<'de> Deserializer<'de> for &mut Reader<'de> {
-    type Error = Refused;
+    type Error = ReadError;
 
     /// CBOR describes itself. So the visitor gets the item that is there, whatever type it asked for.
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Refused> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match self.item()? {
             // The smallest integer type that holds the value, as in `serde_cbor`. Types of serde that buffer a value,
             // such as untagged enums, depend on it.
@@ -222,7 +222,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         }
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Refused> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         if self.next_byte() == Some(NULL) {
             self.at += 1;
             return visitor.visit_none();
@@ -230,7 +230,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         visitor.visit_some(self)
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _name: &str, visitor: V) -> Result<V::Value, Refused> {
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _name: &str, visitor: V) -> Result<V::Value, ReadError> {
         visitor.visit_newtype_struct(self)
     }
 
@@ -239,7 +239,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         _name: &str,
         _variants: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Refused> {
+    ) -> Result<V::Value, ReadError> {
         match self.next_byte() {
             Some(first) if ARRAYS.contains(&first) || first == MAP_OF_ONE => match self.item()? {
                 Item::Array(length) => self.variant(Form::Array, length, visitor),
@@ -266,9 +266,9 @@ struct Parts<'r, 'de> {
 }
 
 impl<'de> SeqAccess<'de> for Parts<'_, 'de> {
-    type Error = Refused;
+    type Error = ReadError;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Refused> {
+    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, ReadError> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
         *self.left = left;
         seed.deserialize(&mut *self.reader).map(Some)
@@ -280,13 +280,13 @@ impl<'de> SeqAccess<'de> for Parts<'_, 'de> {
 }
 
 impl<'de> MapAccess<'de> for Parts<'_, 'de> {
-    type Error = Refused;
+    type Error = ReadError;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Refused> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, ReadError> {
         self.next_element_seed(seed)
     }
 
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Refused> {
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, ReadError> {
         seed.deserialize(&mut *self.reader)
     }
 
@@ -313,7 +313,7 @@ struct Variant<'r, 'de> {
 
 impl<'de> Variant<'_, 'de> {
     /// Deserialises the one value that is the content of the variant.
-    fn content<T: DeserializeSeed<'de>>(mut self, seed: T) -> Result<T::Value, Refused> {
+    fn content<T: DeserializeSeed<'de>>(mut self, seed: T) -> Result<T::Value, ReadError> {
         match self.form {
             Form::Array => {
                 self.parts.next_element_seed(seed)?.ok_or_else(|| self.parts.reader.refused("array too short"))
@@ -322,16 +322,16 @@ impl<'de> Variant<'_, 'de> {
         }
     }
 
-    fn without_content<T>(&self, wanted: &str) -> Result<T, Refused> {
+    fn without_content<T>(&self, wanted: &str) -> Result<T, ReadError> {
         Err(de::Error::invalid_type(de::Unexpected::UnitVariant, &wanted))
     }
 }
 
 impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
-    type Error = Refused;
+    type Error = ReadError;
     type Variant = Self;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(mut self, seed: V) -> Result<(V::Value, Self), Refused> {
+    fn variant_seed<V: DeserializeSeed<'de>>(mut self, seed: V) -> Result<(V::Value, Self), ReadError> {
         let name = match self.form {
             Form::Alone => seed.deserialize(&mut *self.parts.reader)?,
             Form::Map | Form::Array => {
@@ -343,9 +343,9 @@ impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
 }
 
 impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
-    type Error = Refused;
+    type Error = ReadError;
 
-    fn unit_variant(mut self) -> Result<(), Refused> {
+    fn unit_variant(mut self) -> Result<(), ReadError> {
         match self.form {
             Form::Alone => Ok(()),
             Form::Map => MapAccess::next_value(&mut self.parts),
@@ -353,14 +353,14 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
         }
     }
 
-    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Refused> {
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, ReadError> {
         match self.form {
             Form::Alone => self.without_content("newtype variant"),
             Form::Map | Form::Array => self.content(seed),
         }
     }
 
-    fn tuple_variant<V: Visitor<'de>>(self, _length: usize, visitor: V) -> Result<V::Value, Refused> {
+    fn tuple_variant<V: Visitor<'de>>(self, _length: usize, visitor: V) -> Result<V::Value, ReadError> {
         match self.form {
             Form::Alone => self.without_content("tuple variant"),
             Form::Map => self.content(Whatever(visitor)),
@@ -372,7 +372,7 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
         self,
         _fields: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Refused> {
+    ) -> Result<V::Value, ReadError> {
         match self.form {
             Form::Alone => self.without_content("struct variant"),
             Form::Map | Form::Array => self.content(Whatever(visitor)),

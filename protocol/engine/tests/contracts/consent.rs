@@ -2,7 +2,7 @@
 //! be stopped, organisations that are to be removed, and nodes that remove endorsements from a transaction.
 
 use minidlt_protocol::{
-    contract::{ContractChange, ContractStatus as MemberStatus, Deploy, Invoke, ModuleBytes, Pending, Update},
+    contract::{ContractChange, ContractStatus as MemberStatus, Deploy, Invoke, ModuleBytes, PendingProposal, Update},
     governance::{Change, ChangeUser, RemoveOrganisation},
     registry::{self, EntryKey, NodeRole, Policy, Role},
     state::ExecutionResult,
@@ -247,8 +247,9 @@ fn withdrawn_proposal_frees_the_name() {
     let deploy = world.deploy("counter", &counter(), both.clone());
     world.commit(&[deploy]);
     let pending = world.pending("counter");
-    let withdraw =
-        |world: &mut World, author, pending: &Pending| world.change(author, ContractChange::Withdraw(pending.clone()));
+    let withdraw = |world: &mut World, author, pending: &PendingProposal| {
+        world.change(author, ContractChange::Withdraw(pending.clone()))
+    };
     let foreign = withdraw(&mut world, ADMINS[1], &pending);
     assert_eq!(
         world.admit(&foreign).unwrap_err().to_string(),
@@ -310,7 +311,7 @@ fn contract_can_be_proposed_and_withdrawn_in_one_block() {
     let mut world = World::new();
     let deploy = world.deploy("counter", &counter(), admin_of("Org02"));
     let proposal = minidlt_protocol::transaction::id_of(&world.network.id, &deploy.body);
-    let withdraw = ContractChange::Withdraw(Pending { name: name("counter"), proposal });
+    let withdraw = ContractChange::Withdraw(PendingProposal { name: name("counter"), proposal });
     let withdraw = world.change(ADMIN, withdraw);
     assert_eq!(world.commit(&[deploy, withdraw]), [ExecutionResult::Ok, ExecutionResult::Ok]);
     assert!(world.ledger.registry.contracts.is_empty());

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     block::SharedTransaction,
     contract::{
         Call, CallResult, Context, ContractChange, Deploy, Disable, Effort, Enable, Engine, Invoke, ModuleBytes,
-        Overlay, Pending, Update,
+        Overlay, PendingProposal, Update,
     },
     registry::{EntryKey, Explanation, Policy, Role},
     state::{self, ExecutionResult},
@@ -151,9 +151,12 @@ impl World {
     }
 
     /// The current proposal for this contract.
-    pub fn pending(&self, called: &str) -> Pending {
+    pub fn pending(&self, called: &str) -> PendingProposal {
         let name = name(called);
-        Pending { proposal: self.ledger.registry.contracts[&name].proposal.expect("something is proposed"), name }
+        PendingProposal {
+            proposal: self.ledger.registry.contracts[&name].proposal.expect("something is proposed"),
+            name,
+        }
     }
 
     pub fn approve(&mut self, author: (&str, u8), called: &str) -> SignedTransaction {
@@ -270,7 +273,7 @@ pub fn reason(outcome: &ExecutionResult) -> &str {
     }
 }
 
-pub fn returned(outcome: &ExecutionResult) -> &minidlt_protocol::contract::Returned {
+pub fn returned(outcome: &ExecutionResult) -> &minidlt_protocol::contract::CallOutput {
     match outcome {
         ExecutionResult::Returned(returned) => returned,
         other => panic!("it did not return: {other:?}"),

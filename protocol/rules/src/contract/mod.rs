@@ -3,7 +3,7 @@
 
 mod invocation;
 mod operation;
-mod refused;
+mod refusal;
 mod rules;
 mod usable;
 
@@ -11,12 +11,12 @@ use minidlt_core::types::Name;
 
 pub use self::{
     invocation::Invocation,
-    operation::{ContractChange, Deploy, Disable, Enable, Invoke, ModuleBytes, Pending, Update},
-    refused::ContractRefused,
-    rules::{Applied, apply, callable, explain, explain_call, permit, permit_call, unmeetable, work_of_approval},
+    operation::{ContractChange, Deploy, Disable, Enable, Invoke, ModuleBytes, PendingProposal, Update},
+    refusal::ContractRefused,
+    rules::{ChangeOutcome, apply, callable, explain, explain_call, permit, permit_call, unmeetable, work_of_approval},
     usable::check_usable,
 };
-pub use crate::registry::{Contract, ContractStatus, Module, Proposed, module_key};
+pub use crate::registry::{Contract, ContractStatus, Module, ProposedUpdate, module_key};
 
 /// The function that an update can run.
 pub fn migrate() -> Name {

@@ -19,9 +19,9 @@ use minidlt_core::{
 pub enum ContractChange {
     Deploy(Deploy),
     /// Puts a proposal in force.
-    Approve(Pending),
+    Approve(PendingProposal),
     /// Removes a proposal.
-    Withdraw(Pending),
+    Withdraw(PendingProposal),
     Update(Update),
     /// Refuses all calls until the contract is enabled.
     Disable(Disable),
@@ -50,8 +50,8 @@ pub struct Deploy {
 
 /// A proposed contract or update that is not approved yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Pending {
+#[serde(deny_unknown_fields, expecting = "struct Pending")]
+pub struct PendingProposal {
     pub name: Name,
     /// The transaction that proposed it. So an approval is valid only for what its signers have seen, not for a later
     /// proposal.
@@ -131,8 +131,8 @@ impl ContractChange {
     pub fn name(&self) -> &Name {
         match self {
             Self::Deploy(Deploy { name, .. })
-            | Self::Approve(Pending { name, .. })
-            | Self::Withdraw(Pending { name, .. })
+            | Self::Approve(PendingProposal { name, .. })
+            | Self::Withdraw(PendingProposal { name, .. })
             | Self::Update(Update { name, .. })
             | Self::Disable(Disable { name })
             | Self::Enable(Enable { name, .. }) => name,

@@ -23,11 +23,11 @@
 
 use super::{
     invocation::Invocation,
-    operation::{ContractChange, Deploy, Pending, Update},
-    refused::ContractRefused,
+    operation::{ContractChange, Deploy, PendingProposal, Update},
+    refusal::ContractRefused,
 };
 use crate::registry::{
-    Contract, ContractStatus, Explanation, Module, Policy, PolicyContext, Proposed, Registry, Role,
+    Contract, ContractStatus, Explanation, Module, Policy, PolicyContext, ProposedUpdate, Registry, Role,
     policies::ORGANISATIONS,
 };
 use minidlt_core::{
@@ -41,14 +41,14 @@ use minidlt_wasm::MIGRATE;
 
 /// The result of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Applied {
+pub struct ChangeOutcome {
     /// The contract after the change. `None` if it was removed.
     pub contract: Option<Contract>,
     /// The module whose function `migrate` must succeed before the change counts.
     pub migrate: Option<Module>,
 }
 
-impl From<Contract> for Applied {
+impl From<Contract> for ChangeOutcome {
     fn from(contract: Contract) -> Self {
         Self { contract: Some(contract), migrate: None }
     }
@@ -184,7 +184,7 @@ pub fn apply(
     transaction: Hash,
     signers: &[Identity],
     registry: &Registry,
-) -> Result<Applied, ContractRefused> {
+) -> Result<ChangeOutcome, ContractRefused> {
     permit(change, signers, registry)?;
     let applied = match change {
         ContractChange::Deploy(deploy) => deployed(deploy, module, transaction, signers, registry)?.into(),
@@ -220,8 +220,8 @@ fn of_revision<'a>(name: &Name, named: u64, registry: &'a Registry) -> Result<&'
 }
 
 /// The contract for which this is still proposed.
-fn pending_in<'a>(registry: &'a Registry, pending: &Pending) -> Result<&'a Contract, ContractRefused> {
-    let Pending { name, proposal } = pending;
+fn pending_in<'a>(registry: &'a Registry, pending: &PendingProposal) -> Result<&'a Contract, ContractRefused> {
+    let PendingProposal { name, proposal } = pending;
     let contract = find(name, registry)?;
     match contract.proposal == Some(*proposal) {
         true => Ok(contract),
@@ -268,13 +268,13 @@ fn updated(
     transaction: Hash,
     signers: &[Identity],
     registry: &Registry,
-) -> Result<Applied, ContractRefused> {
+) -> Result<ChangeOutcome, ContractRefused> {
     let before = of_revision(&update.name, update.revision, registry)?;
     if before.standing == ContractStatus::Proposed {
         return Err(ContractRefused::NotApproved(update.name.clone()));
     }
     let author = author(signers).ok_or_else(|| ContractRefused::Unknown(update.name.clone()))?;
-    let proposed = Proposed {
+    let proposed = ProposedUpdate {
         version: update.version.clone(),
         module,
         policy: update.policy.clone(),
@@ -306,19 +306,19 @@ pub fn work_of_approval(change: &ContractChange, registry: &Registry) -> u64 {
     }
 }
 
-fn in_force(contract: Contract, migrate: bool) -> Applied {
-    Applied { migrate: migrate.then(|| contract.module.clone()), contract: Some(contract) }
+fn in_force(contract: Contract, migrate: bool) -> ChangeOutcome {
+    ChangeOutcome { migrate: migrate.then(|| contract.module.clone()), contract: Some(contract) }
 }
 
-fn approved(before: &Contract) -> Applied {
+fn approved(before: &Contract) -> ChangeOutcome {
     match &before.proposed {
         None => before.without_proposal().switched(ContractStatus::Active).into(),
-        Some(update) => in_force(before.updated(Proposed::clone(update)), update.migrate),
+        Some(update) => in_force(before.updated(ProposedUpdate::clone(update)), update.migrate),
     }
 }
 
-fn withdrawn(before: &Contract) -> Applied {
-    Applied {
+fn withdrawn(before: &Contract) -> ChangeOutcome {
+    ChangeOutcome {
         contract: (before.standing != ContractStatus::Proposed).then(|| before.without_proposal()),
         migrate: None,
     }
@@ -326,7 +326,7 @@ fn withdrawn(before: &Contract) -> Applied {
 
 /// Whether the author may withdraw this alone: the author's organisation proposed it, or the one that did has left. If
 /// it is not proposed any more, the change is refused anyway, and needs no consent.
-fn is_own(pending: &Pending, signers: &[Identity], registry: &Registry) -> bool {
+fn is_own(pending: &PendingProposal, signers: &[Identity], registry: &Registry) -> bool {
     pending_in(registry, pending).map_or(true, |contract| {
         let by = &contract.proposed.as_ref().map_or(&contract.author, |update| &update.author).organisation;
         !registry.is_active(by) || author(signers).is_some_and(|author| author.organisation == *by)

@@ -3,7 +3,7 @@
 //! This is no rule of blocks. Nodes check it when a transaction is submitted, because nodes of earlier releases accept
 //! such contracts.
 
-use super::{operation::ContractChange, refused::ContractRefused};
+use super::{operation::ContractChange, refusal::ContractRefused};
 use crate::registry::{Policy, PolicyError, SignerRole};
 use minidlt_core::types::Name;
 

@@ -11,7 +11,7 @@ pub mod ca;
 mod change;
 mod effects;
 mod invariants;
-mod refused;
+mod refusal;
 mod rules;
 
 pub use self::{
@@ -20,6 +20,6 @@ pub use self::{
         FormerKeyFor, RemoveOrganisation, SetPolicy, SetRecordType,
     },
     effects::apply,
-    refused::ChangeRefused,
+    refusal::ChangeRefused,
     rules::{RULES, Rule, explain, operations, permit, roles_for},
 };

@@ -29,7 +29,7 @@ pub struct Contract {
     pub proposal: Option<Hash>,
     /// An update that is not approved yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub proposed: Option<Box<Proposed>>,
+    pub proposed: Option<Box<ProposedUpdate>>,
 }
 
 /// What is known about a module without its bytes.
@@ -69,8 +69,8 @@ impl std::fmt::Display for ContractStatus {
 
 /// A proposed update. Fields that are left out stay as they are.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Proposed {
+#[serde(deny_unknown_fields, expecting = "struct Proposed")]
+pub struct ProposedUpdate {
     pub version: Name,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub module: Option<Module>,
@@ -102,7 +102,7 @@ impl Contract {
     }
 
     /// The contract after this update.
-    pub(crate) fn updated(&self, update: Proposed) -> Self {
+    pub(crate) fn updated(&self, update: ProposedUpdate) -> Self {
         Self {
             version: update.version,
             module: update.module.unwrap_or_else(|| self.module.clone()),

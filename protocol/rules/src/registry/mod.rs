@@ -15,10 +15,10 @@ mod validators;
 use std::{collections::BTreeMap, sync::Arc};
 
 pub use self::{
-    contract::{Contract, ContractStatus, Module, Proposed, module_key},
+    contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     entries::{Entry, EntryKey, InvalidEntryKey},
     members::{FormerKey, MemberStatus, Node, NodeRole, Organisation, Role, User},
-    policy::{Asked, Explanation, Policy, PolicyContext, PolicyError, SignerRole, UnknownRole},
+    policy::{Explanation, Policy, PolicyContext, PolicyError, Requirement, SignerRole, UnknownRole},
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     rules::{Agreement, UnfitRules},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},

@@ -289,7 +289,7 @@ impl Policy {
                 let rule = format!("{majority} of {} of the {all} organisations ({count} signed)", all / 2 + 1);
                 let lacks = case.registry.active_organisations().zip(&signed).filter(|(_, by)| by.is_empty());
                 let lacks = lacks.map(|(name, _)| (name.clone(), *majority)).collect();
-                let asks = Asked::Majority { majority: *majority, at_least: all / 2 + 1, organisations: all };
+                let asks = Requirement::Majority { majority: *majority, at_least: all / 2 + 1, organisations: all };
                 Explanation { met, rule, asks, by: signed.concat(), parts, lacks }
             }
             Self::Named { organisation_in, role } => {
@@ -303,13 +303,13 @@ impl Policy {
                 };
                 let parts: Vec<_> = named.iter().map(explain).collect();
                 let rule = format!("{role} of the organisation at {organisation_in} of each record");
-                let asks = Asked::Named { organisation_in: organisation_in.clone(), role: *role };
+                let asks = Requirement::Named { organisation_in: organisation_in.clone(), role: *role };
                 Explanation::of_parts(met, rule, asks, parts)
             }
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
                 let at_least = self.least();
                 let rule = format!("{at_least} of these {}", parts.len());
-                Explanation::of_parts(met, rule, Asked::Parts { at_least }, parts)
+                Explanation::of_parts(met, rule, Requirement::Parts { at_least }, parts)
             }
         }
     }
@@ -344,7 +344,7 @@ impl PolicyContext<'_> {
         let by: Vec<_> = self.signers_in(organisation, role).cloned().collect();
         let lacks = if by.is_empty() { vec![(organisation.clone(), role)] } else { vec![] };
         let rule = format!("{role} of {organisation}");
-        let asks = Asked::Member { organisation: organisation.clone(), role };
+        let asks = Requirement::Member { organisation: organisation.clone(), role };
         Explanation { met: !by.is_empty(), rule, asks, by, parts: vec![], lacks }
     }
 }
@@ -368,7 +368,7 @@ fn index(part: &str) -> Option<usize> {
 /// What a policy asks for, without its parts. Programs read this, people the text of [`Explanation::rule`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum Asked {
+pub enum Requirement {
     /// The signature of a member with this role.
     Member { organisation: Name, role: SignerRole },
     /// Signatures of members with this role, in so many of all organisations.
@@ -387,7 +387,7 @@ pub struct Explanation {
     /// The rule as text.
     pub rule: String,
     #[serde(flatten)]
-    pub asks: Asked,
+    pub asks: Requirement,
     /// For a leaf: the signers that count for it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub by: Vec<Identity>,
@@ -405,10 +405,10 @@ impl Explanation {
     /// Of records that name no organisation. Nobody can meet it.
     fn unnamed(organisation_in: &str, role: SignerRole) -> Self {
         let rule = format!("{role} of an organisation, which {organisation_in} of a record does not name");
-        Self::of_parts(false, rule, Asked::Named { organisation_in: organisation_in.into(), role }, vec![])
+        Self::of_parts(false, rule, Requirement::Named { organisation_in: organisation_in.into(), role }, vec![])
     }
 
-    fn of_parts(met: bool, rule: String, asks: Asked, parts: Vec<Self>) -> Self {
+    fn of_parts(met: bool, rule: String, asks: Requirement, parts: Vec<Self>) -> Self {
         Self { met, rule, asks, by: vec![], parts, lacks: vec![] }
     }
 

@@ -9,8 +9,8 @@ use prost::Message as _;
 use super::{
     super::{StateError, StateReader},
     descend,
+    encoding::{LEVELS, branch, read_leaf, read_page},
     page::{self, CHILDREN, Child, INNER, LEAF, NOTHING, Page},
-    stored::{LEVELS, branch, read_leaf, read_page},
 };
 use minidlt_core::types::Hash;
 

@@ -17,7 +17,7 @@ use rocksdb::{Direction, IteratorMode};
 use super::{
     super::{
         database::handle,
-        history::{Changed, prefix},
+        history::{ChangePosition, prefix},
         schema::{Family, decode_height, height_key},
     },
     ReadError, Reader,
@@ -26,11 +26,16 @@ use super::{
 impl Reader {
     /// The transactions after genesis that changed the value of a key of the state, the oldest first: at most `limit`,
     /// after `after`. Also for other keys of the history, such as [`events_of`](crate::ledger::events_of).
-    pub fn history(&self, key: &[u8], after: Option<Changed>, limit: usize) -> Result<Vec<Changed>, ReadError> {
+    pub fn history(
+        &self,
+        key: &[u8],
+        after: Option<ChangePosition>,
+        limit: usize,
+    ) -> Result<Vec<ChangePosition>, ReadError> {
         let prefix = prefix(key);
         let from = after.map_or_else(
             || prefix.clone(),
-            |Changed { height, position }| {
+            |ChangePosition { height, position }| {
                 [prefix.as_slice(), &height_key(height), &position.saturating_add(1).to_be_bytes()].concat()
             },
         );
@@ -43,7 +48,7 @@ impl Reader {
                 break;
             }
             let parts = place.split_first_chunk::<8>().and_then(|(height, position)| {
-                Some(Changed { height: decode_height(height)?, position: decode_height(position)?.get() })
+                Some(ChangePosition { height: decode_height(height)?, position: decode_height(position)?.get() })
             });
             let broken = || ReadError(format!("history of {}: an entry without its place", key.escape_ascii()));
             changes.push(parts.ok_or_else(broken)?);

@@ -18,9 +18,9 @@ const MAX_MEMBERS_BYTES: usize = MAX_MEMBERSHIP_PROOF_BYTES / 4;
 
 /// The last proof that was made for a file. Many callers may ask for the same one.
 #[derive(Default)]
-pub struct Made(Mutex<Option<(Height, Arc<MembershipProof>)>>);
+pub struct ProofCache(Mutex<Option<(Height, Arc<MembershipProof>)>>);
 
-impl Made {
+impl ProofCache {
     /// The lock is held only to look up and to store the proof. If two callers find none at the same time, both make
     /// it.
     pub fn get(&self, reader: &Reader, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError> {

@@ -3,9 +3,9 @@
 //! Entries are only added, and each block is one write. So what one read has found, a later one finds, too. No snapshot
 //! is needed to read whole blocks.
 
-mod asking;
 mod changes;
 mod membership;
+mod queries;
 mod receipts;
 mod snapshot;
 
@@ -30,19 +30,19 @@ use minidlt_protocol::{
 use rocksdb::{DBPinnableSlice, checkpoint::Checkpoint};
 use tokio::sync::watch;
 
-use self::{membership::Made, receipts::Receipts};
+use self::{membership::ProofCache, receipts::Receipts};
 pub use super::database::ReadError;
 use super::{
     blocks::{self, Outline, Pieces},
     database::{Database, handle},
-    history::Changed,
+    history::ChangePosition,
     schema::{Family, decode_certificate, decode_height, decode_place, height_key},
 };
 use crate::contracts::Compiler;
 
 /// The place and the result of a committed transaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Located {
+pub struct Inclusion {
     pub height: Height,
     /// Its position in the block, from 0.
     pub position: usize,
@@ -51,11 +51,11 @@ pub struct Located {
 
 const OUTCOMES_AT_ONCE: usize = 256;
 
-fn located(id: &Hash, bytes: &[u8]) -> Result<Located, ReadError> {
+fn located(id: &Hash, bytes: &[u8]) -> Result<Inclusion, ReadError> {
     let broken = |reason: String| ReadError(format!("index entry of transaction {id}: {reason}"));
     let (height, position, outcome) = decode_place(bytes).map_err(|error| broken(error.to_string()))?;
     let position = usize::try_from(position).map_err(|error| broken(error.to_string()))?;
-    Ok(Located { height, position, outcome })
+    Ok(Inclusion { height, position, outcome })
 }
 
 /// A handle for reading. Cheap to clone.
@@ -67,7 +67,7 @@ pub struct Reader {
     heads: watch::Receiver<Head>,
     registries: watch::Receiver<Arc<Registry>>,
     receipts: Arc<Receipts>,
-    introductions: Arc<Made>,
+    introductions: Arc<ProofCache>,
     /// The most changes of validators that a proof had. The log warns of too many once after each change.
     seen_changes: Arc<AtomicUsize>,
 }
@@ -135,7 +135,7 @@ impl Reader {
         self.database.recent.get(height)
     }
 
-    pub fn locate(&self, id: &Hash) -> Result<Option<Located>, ReadError> {
+    pub fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
         let found = self.database.get(Family::Transactions, id.as_bytes())?;
         found.map(|bytes| located(id, &bytes)).transpose()
     }
@@ -159,16 +159,19 @@ impl Reader {
         ids.iter().zip(found).map(outcome).collect()
     }
 
-    pub fn transaction(&self, id: &Hash) -> Result<Option<(Located, TransactionBytes)>, ReadError> {
+    pub fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
         let Some(located) = self.locate(id)? else { return Ok(None) };
         let (height, position) = (located.height, located.position as u64);
-        let bytes = self.transaction_at(Changed { height, position })?;
+        let bytes = self.transaction_at(ChangePosition { height, position })?;
         let bytes = bytes.ok_or_else(|| ReadError(format!("block {height} has no transaction {position}")))?;
         Ok(Some((located, bytes)))
     }
 
     /// A transaction by its place. `None` if its block has fewer transactions.
-    pub fn transaction_at(&self, Changed { height, position }: Changed) -> Result<Option<TransactionBytes>, ReadError> {
+    pub fn transaction_at(
+        &self,
+        ChangePosition { height, position }: ChangePosition,
+    ) -> Result<Option<TransactionBytes>, ReadError> {
         // No block has more transactions than fit into this type.
         let Ok(position) = u32::try_from(position) else { return Ok(None) };
         blocks::transaction(&self.database.db, height, position)

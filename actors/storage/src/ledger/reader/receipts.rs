@@ -17,14 +17,14 @@ use minidlt_protocol::{
     validator_history::ValidatorSetChange,
 };
 
-use super::{Located, ReadError, Reader};
+use super::{Inclusion, ReadError, Reader};
 
 /// The number of blocks whose shared parts are kept. Each needs at most the size of a block, 4 MiB, its hashes,
 /// and the proofs of all changes of validators.
 const KEPT_BLOCKS: usize = 4;
 
 /// The parts that all receipts of one block share.
-struct Prepared {
+struct ReceiptParts {
     height: Height,
     block: Block,
     leaves: Vec<Hash>,
@@ -38,11 +38,11 @@ struct Prepared {
 }
 
 #[derive(Default)]
-pub struct Receipts(Mutex<VecDeque<Arc<Prepared>>>);
+pub struct Receipts(Mutex<VecDeque<Arc<ReceiptParts>>>);
 
 impl Receipts {
     pub fn make(&self, reader: &Reader, id: &Hash) -> Result<Option<Receipt>, ReadError> {
-        let Some(Located { height, position, outcome }) = reader.locate(id)? else { return Ok(None) };
+        let Some(Inclusion { height, position, outcome }) = reader.locate(id)? else { return Ok(None) };
         let Some(prepared) = self.prepared(reader, height)? else { return Ok(None) };
         let misplaced = || ReadError(format!("block {height} has no transaction {position}"));
         let transaction = prepared.block.transactions.get(position).ok_or_else(misplaced)?;
@@ -64,7 +64,7 @@ impl Receipts {
 
     /// The lock is held only to look up and to store the parts. If two callers find none at the same time, both prepare
     /// them.
-    fn prepared(&self, reader: &Reader, height: Height) -> Result<Option<Arc<Prepared>>, ReadError> {
+    fn prepared(&self, reader: &Reader, height: Height) -> Result<Option<Arc<ReceiptParts>>, ReadError> {
         let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(found) = lock().iter().find(|prepared| prepared.height == height) {
             return Ok(Some(found.clone()));
@@ -77,7 +77,7 @@ impl Receipts {
     }
 }
 
-fn prepare(reader: &Reader, height: Height) -> Result<Option<Prepared>, ReadError> {
+fn prepare(reader: &Reader, height: Height) -> Result<Option<ReceiptParts>, ReadError> {
     let Some(next) = reader.certified_block(height.next())? else { return Ok(None) };
     let certified = reader.certified_block(height)?;
     let certified = certified.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
@@ -91,7 +91,7 @@ fn prepare(reader: &Reader, height: Height) -> Result<Option<Prepared>, ReadErro
         Ok(ResultLeaf { transaction, position, count, outcome: located.outcome }.hash())
     };
     let results = parsed.iter().map(|transaction| transaction.id).zip(0..).map(result);
-    Ok(Some(Prepared {
+    Ok(Some(ReceiptParts {
         height,
         leaves: block.leaves(),
         results: results.collect::<Result<_, ReadError>>()?,
@@ -105,7 +105,7 @@ fn prepare(reader: &Reader, height: Height) -> Result<Option<Prepared>, ReadErro
 }
 
 /// The entries of a transaction's signers, proven from the state before its block.
-fn signers(reader: &Reader, prepared: &Prepared, position: usize) -> Result<Vec<ProvenEntry>, ReadError> {
+fn signers(reader: &Reader, prepared: &ReceiptParts, position: usize) -> Result<Vec<ProvenEntry>, ReadError> {
     let Some(transaction) = prepared.transactions.get(position) else { return Ok(vec![]) };
     // A user never becomes a node, or a node a user. So the current registry gives the right keys.
     let entries = transaction.signers_entries(&reader.registry());

@@ -22,7 +22,7 @@ use super::{
     FirstBad, Summary, bad,
     rows::Rows,
     signatures::Signatures,
-    state::{Recomputed, Stored, Written},
+    state::{RecomputedState, StoredState, WrittenRow},
 };
 
 pub struct Chain<'a> {
@@ -30,8 +30,8 @@ pub struct Chain<'a> {
     network: Hash,
     registry: Arc<Registry>,
     head: Head,
-    state: Arc<Recomputed>,
-    stored: Stored<'a>,
+    state: Arc<RecomputedState>,
+    stored: StoredState<'a>,
     engine: Engine,
     transactions: u64,
 }
@@ -39,7 +39,7 @@ pub struct Chain<'a> {
 impl<'a> Chain<'a> {
     pub fn at_genesis(rows: &'a Rows<'a>, database: &Arc<Database>) -> Result<Self, FirstBad> {
         let (head, update) = genesis_head(&database.genesis).map_err(|error| bad(Height::GENESIS, error))?;
-        let (mut state, mut stored) = (Recomputed::new(database.clone()), Stored::new(rows));
+        let (mut state, mut stored) = (RecomputedState::new(database.clone()), StoredState::new(rows));
         state.advance(head.height, head.state_version, &update);
         stored.compare(head.height, written(update))?;
         let (network, registry) = (database.network, Arc::new(database.genesis.registry()));
@@ -150,7 +150,7 @@ impl<'a> Chain<'a> {
     }
 }
 
-fn written(update: StateUpdate) -> Vec<Written> {
+fn written(update: StateUpdate) -> Vec<WrittenRow> {
     update.entries.into_iter().map(|(table, key, value)| (Family::State(table), key, value)).collect()
 }
 

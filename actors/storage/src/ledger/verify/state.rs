@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_protocol::{
-    state::{self, Committed, Entry, RecordReader, StateError, StateReader, StateUpdate, Table},
+    state::{self, CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table},
     types::{Hash, Height},
 };
 
@@ -17,16 +17,16 @@ use super::{
 };
 
 /// A row that a block writes.
-pub type Written = (Family, Vec<u8>, Vec<u8>);
+pub type WrittenRow = (Family, Vec<u8>, Vec<u8>);
 
 /// The state after the last verified block. Pages and leaves are read from the store, where they never change.
-pub struct Recomputed {
+pub struct RecomputedState {
     database: Arc<Database>,
     /// For each key that ever had a value, the last version that wrote it, and the block that made this version.
     latest: BTreeMap<Vec<u8>, (Height, u64)>,
 }
 
-impl StateReader for Recomputed {
+impl StateReader for RecomputedState {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
         match table {
             Table::Current => self.latest.get(key).map(|(_, version)| self.current(key, *version)).transpose(),
@@ -45,14 +45,14 @@ impl StateReader for Recomputed {
     }
 }
 
-impl RecordReader for Recomputed {
+impl RecordReader for RecomputedState {
     /// Also finds transactions of later blocks, or of none. The caller ignores them because of their height.
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, StateError> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         self.database.committed(id)
     }
 }
 
-impl Recomputed {
+impl RecomputedState {
     pub fn new(database: Arc<Database>) -> Self {
         Self { database, latest: BTreeMap::new() }
     }
@@ -102,7 +102,7 @@ fn wrong(family: Family, height: Height, key: &[u8], what: &str) -> FirstBad {
 type StoredRows<'a> = Box<dyn Iterator<Item = Result<Row, rocksdb::Error>> + 'a>;
 
 /// The stored rows with which the written ones are compared, block by block.
-pub struct Stored<'a> {
+pub struct StoredState<'a> {
     rows: &'a Rows<'a>,
     /// Each block adds its rows after all earlier ones. So they are read once, in order.
     growing: BTreeMap<Family, StoredRows<'a>>,
@@ -110,7 +110,7 @@ pub struct Stored<'a> {
     history: u64,
 }
 
-impl<'a> Stored<'a> {
+impl<'a> StoredState<'a> {
     pub fn new(rows: &'a Rows<'a>) -> Self {
         let growing = [Family::State(Table::Pages), Family::State(Table::Leaves), Family::Versions];
         let growing = growing.map(|family| (family, Box::new(rows.all(family)) as StoredRows<'a>));
@@ -119,7 +119,7 @@ impl<'a> Stored<'a> {
 
     /// Checks that what this block writes is stored. The latest values of keys are compared at the end, because later
     /// blocks replace them.
-    pub fn compare(&mut self, height: Height, written: Vec<Written>) -> Result<(), FirstBad> {
+    pub fn compare(&mut self, height: Height, written: Vec<WrittenRow>) -> Result<(), FirstBad> {
         let written: BTreeMap<_, _> = written.into_iter().map(|(family, key, value)| ((family, key), value)).collect();
         for ((family, key), right) in written {
             if let Some(rows) = self.growing.get_mut(&family) {

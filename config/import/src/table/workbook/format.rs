@@ -9,7 +9,7 @@ use super::{Position, time::Epoch};
 
 /// What a format makes of a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Shown {
+pub enum FormatKind {
     Number,
     Day,
     DayAndTime,
@@ -39,8 +39,8 @@ impl Formats {
         self.by_id.get(&format?.format_id)
     }
 
-    pub fn shown(&self, at: Position, number: f64) -> Shown {
-        self.of(at).map_or(Shown::Number, |format| format.shown(number))
+    pub fn shown(&self, at: Position, number: f64) -> FormatKind {
+        self.of(at).map_or(FormatKind::Number, |format| format.shown(number))
     }
 
     /// An identifier with its leading zeros. The spreadsheet stores it as a number with a format such as `00000`.
@@ -69,7 +69,7 @@ struct Section {
     /// The signs of a comparison, and the number to compare with: `[<=100]`.
     condition: Option<(String, f64)>,
     /// `None` if it shows the same text for every number.
-    shown: Option<Shown>,
+    shown: Option<FormatKind>,
 }
 
 impl Format {
@@ -89,7 +89,7 @@ impl Format {
                     condition = condition.or_else(|| comparison(&within));
                 }
                 end @ (Some(';') | None) => {
-                    let shown = if is_elapsed { Some(Shown::Duration) } else { shown_by(&codes) };
+                    let shown = if is_elapsed { Some(FormatKind::Duration) } else { shown_by(&codes) };
                     sections.push(Section { condition: condition.take(), shown });
                     if end.is_none() {
                         return Self { code: code.into(), sections };
@@ -101,7 +101,7 @@ impl Format {
         }
     }
 
-    fn shown(&self, number: f64) -> Shown {
+    fn shown(&self, number: f64) -> FormatKind {
         let count = self.sections.len();
         let is_for_it = |(at, section): &(usize, &Section)| match (&section.condition, at) {
             (Some((signs, limit)), _) => signs.contains(if number < *limit {
@@ -116,7 +116,7 @@ impl Format {
             (None, _) => true,
         };
         let own = self.sections.iter().enumerate().find(is_for_it).and_then(|(_, section)| section.shown);
-        own.or_else(|| self.sections.iter().find_map(|section| section.shown)).unwrap_or(Shown::Number)
+        own.or_else(|| self.sections.iter().find_map(|section| section.shown)).unwrap_or(FormatKind::Number)
     }
 }
 
@@ -127,18 +127,18 @@ fn comparison(text: &str) -> Option<(String, f64)> {
 
 /// What the codes of a section show. Programs leave out the quotation marks around units, whose letters are also the codes
 /// of dates: `0.00 USD`, `0 mm`. So letters count beside places for digits only where they can be nothing but a date.
-fn shown_by(codes: &str) -> Option<Shown> {
+fn shown_by(codes: &str) -> Option<FormatKind> {
     let is_clear =
         ["yy", "mmm", "h:m", "m:s", "ss.0"].into_iter().any(|part| codes.contains(part)) || codes.starts_with("s.0");
     let is_word = codes.contains(|sign: char| sign.is_ascii_alphabetic() && !"abdeghjmpstyz".contains(sign));
     if !is_clear && (codes.contains(['0', '#', '?']) || is_word) {
-        return Some(Shown::Number);
+        return Some(FormatKind::Number);
     }
     match (codes.contains(['d', 'y']), codes.contains(['h', 's'])) {
-        (true, true) => Some(Shown::DayAndTime),
-        (false, true) => Some(Shown::Time),
+        (true, true) => Some(FormatKind::DayAndTime),
+        (false, true) => Some(FormatKind::Time),
         // Months, years of eras, and days of the week.
-        _ => (codes.contains(['d', 'y', 'm', 'e', 'g', 'b']) || codes.contains("aaa")).then_some(Shown::Day),
+        _ => (codes.contains(['d', 'y', 'm', 'e', 'g', 'b']) || codes.contains("aaa")).then_some(FormatKind::Day),
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::Number;
 
 use super::{
     Position,
-    format::{Formats, Shown},
+    format::{FormatKind, Formats},
     markup::Markup,
     places,
     time::{self, MIDNIGHT},
@@ -125,7 +125,7 @@ impl Sheet {
 
     fn number(&self, number: f64, at: Position) -> Result<Cell, String> {
         match self.shown(number, at) {
-            Shown::Number => {
+            FormatKind::Number => {
                 // Workbooks store all numbers as floats.
                 let Some(exact) = exact::whole(number).or_else(|| Number::from_f64(number)) else {
                     return Ok(Cell::Text(number.to_string()));
@@ -133,8 +133,8 @@ impl Sheet {
                 let identifier = exact.as_u64().and_then(|whole| self.formats.identifier(at, whole));
                 Ok(identifier.map_or(Cell::Number(exact), Cell::Text))
             }
-            Shown::Time | Shown::Duration => time::duration(number).map(Cell::Text),
-            Shown::Day | Shown::DayAndTime if number == 0.0 => {
+            FormatKind::Time | FormatKind::Duration => time::duration(number).map(Cell::Text),
+            FormatKind::Day | FormatKind::DayAndTime if number == 0.0 => {
                 Err("a date is 0, as if its formula refers to an empty cell; correct or empty it".into())
             }
             shown => Ok(self.with_midnight(time::date(number, self.formats.epoch)?, at, shown)),
@@ -142,17 +142,17 @@ impl Sheet {
     }
 
     /// What a number stands for: what its format shows, unless it has no day, or that hides one.
-    fn shown(&self, number: f64, at: Position) -> Shown {
+    fn shown(&self, number: f64, at: Position) -> FormatKind {
         match self.formats.shown(at, number) {
-            Shown::Day | Shown::DayAndTime if number > 0.0 && number < 1.0 => Shown::Time,
-            Shown::Time if number.abs() > MAX_HIDDEN_DAYS => Shown::DayAndTime,
+            FormatKind::Day | FormatKind::DayAndTime if number > 0.0 && number < 1.0 => FormatKind::Time,
+            FormatKind::Time if number.abs() > MAX_HIDDEN_DAYS => FormatKind::DayAndTime,
             shown => shown,
         }
     }
 
     fn has_time(&self, at: Position) -> bool {
         let has_time =
-            |days: f64| days.fract() != 0.0 && matches!(self.shown(days, at), Shown::Day | Shown::DayAndTime);
+            |days: f64| days.fract() != 0.0 && matches!(self.shown(days, at), FormatKind::Day | FormatKind::DayAndTime);
         match self.data(at) {
             Data::Float(days) => has_time(*days),
             Data::DateTime(days) => has_time(days.as_f64()),
@@ -162,8 +162,8 @@ impl Sheet {
     }
 
     /// Adds the time to a date without one, if others in its column have one, unless its format shows only the day.
-    fn with_midnight(&self, mut date: String, (_, column): Position, shown: Shown) -> Cell {
-        if self.timed.contains(&column) && !date.contains([':', 'T']) && shown != Shown::Day {
+    fn with_midnight(&self, mut date: String, (_, column): Position, shown: FormatKind) -> Cell {
+        if self.timed.contains(&column) && !date.contains([':', 'T']) && shown != FormatKind::Day {
             date.push_str(MIDNIGHT);
         }
         Cell::Text(date)

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use minidlt_protocol::{
-    contract::{ContractChange, Pending},
+    contract::{ContractChange, PendingProposal},
     governance::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
     },
@@ -29,7 +29,7 @@ impl fmt::Display for Summary {
 pub fn advice(operation: &Operation) -> Option<String> {
     match operation {
         Operation::Contract(change) => match &**change {
-            ContractChange::Approve(Pending { name, .. }) => {
+            ContractChange::Approve(PendingProposal { name, .. }) => {
                 Some(format!("to see the module that this puts in force: minidlt contract show {name}"))
             }
             _ => None,

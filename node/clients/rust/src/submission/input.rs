@@ -9,7 +9,7 @@ use std::{
     time::SystemTime,
 };
 
-use minidlt_import::{Format, Looked, Options, RecordError, Records, look, stream};
+use minidlt_import::{Format, Layout, Options, RecordError, Records, look, stream};
 
 use crate::{error::ClientError, notices::Notices};
 
@@ -73,14 +73,14 @@ impl InputFile {
     }
 
     /// Examines the file, and tells what was decided about its format.
-    pub fn look(&self, options: &Options, notices: &Notices) -> Result<Looked, RecordError> {
+    pub fn look(&self, options: &Options, notices: &Notices) -> Result<Layout, RecordError> {
         let (looked, notes) = look(&mut self.file.clone(), &self.name, self.format, options)?;
         notes.iter().for_each(|note| notices.note(format_args!("{}: {note}", self.name)));
         Ok(looked)
     }
 
     /// All records, from the first.
-    pub fn records(&self, looked: &Looked) -> Result<Records, RecordError> {
+    pub fn records(&self, looked: &Layout) -> Result<Records, RecordError> {
         let failed = |reason| RecordError::Io { file: self.name.clone(), reason };
         let mut file = self.file.clone();
         file.rewind().map_err(failed)?;

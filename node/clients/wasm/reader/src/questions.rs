@@ -8,7 +8,7 @@ use minidlt_core::{
     private::Attachment,
 };
 use minidlt_import::{
-    Faults, Kind, Place, RecordError, RefusedCell, Sifted, SiftedRecords, exact, kinds_of_schema, look,
+    Faults, Kind, PartialRecord, Place, RecordError, RefusedCell, SiftedRecords, exact, kinds_of_schema, look,
 };
 use minidlt_rules::record_type::{Fit, Schema};
 use serde::{Deserialize, Serialize};
@@ -116,7 +116,7 @@ impl Reader {
         let mut answer = Vec::new();
         for sifted in records.take(count) {
             answer.push(match sifted {
-                Ok(Sifted { record, refused }) => {
+                Ok(PartialRecord { record, refused }) => {
                     let mut checked = self.wanted.checked(record.value, refused);
                     checked["place"] = record.place.to_string().into();
                     checked

@@ -10,7 +10,7 @@ use std::{
 use minidlt_config::{
     Administrators, Flags, Founder,
     authority::Purpose,
-    network::{Joining, Local},
+    network::{Local, Newcomer},
     user,
 };
 use minidlt_protocol::{governance::ca, registry::default_policy, types::Name, vote::ConsensusMode};
@@ -121,7 +121,7 @@ fn init_lets_only_its_own_organisation_administer_a_node_among_others() {
     lay_out(&network, &together).unwrap();
     founding::lay_out_own(&network, &"Org02".parse().unwrap(), &apart, &Stop::default()).unwrap();
     let organisation = "Org03".parse().unwrap();
-    let joining = Joining { network: network.name, nodes: 2, organisation, host: "127.0.0.1".into(), base_port: 3401 };
+    let joining = Newcomer { network: network.name, nodes: 2, organisation, host: "127.0.0.1".into(), base_port: 3401 };
     lay_out_joining(&Network::joining(joining).unwrap(), &genesis, &joins, &Stop::default()).unwrap();
     let has_line = |node: PathBuf| {
         let text = fs::read_to_string(node.join("config.yaml")).unwrap();

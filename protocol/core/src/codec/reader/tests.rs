@@ -20,7 +20,7 @@ enum Sort {
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Fields {
-    a: Wrapped,
+    a: Newtype,
     #[serde(default)]
     b: Vec<Sort>,
 }
@@ -33,7 +33,7 @@ struct Strict {
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Wrapped(u16);
+struct Newtype(u16);
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
@@ -58,7 +58,7 @@ fn same_as_any_type(bytes: &[u8]) -> Result<(), TestCaseError> {
     same::<Either>(bytes)?;
     same::<Vec<Sort>>(bytes)?;
     same::<BTreeMap<String, Sort>>(bytes)?;
-    same::<BTreeMap<i8, Option<Wrapped>>>(bytes)?;
+    same::<BTreeMap<i8, Option<Newtype>>>(bytes)?;
     same::<(u32, Option<&str>)>(bytes)?;
     same::<[u8; 2]>(bytes)?;
     same::<&serde_bytes::Bytes>(bytes)?;
@@ -129,7 +129,7 @@ proptest! {
 #[test]
 fn reader_returns_what_was_encoded() {
     let deep = Sort::Struct { a: i64::MIN, b: Some(Box::new(Sort::Tuple(u64::MAX, "text".into()))) };
-    let value = Fields { a: Wrapped(300), b: vec![Sort::Unit, Sort::Newtype(None), Sort::Newtype(Some(7)), deep] };
+    let value = Fields { a: Newtype(300), b: vec![Sort::Unit, Sort::Newtype(None), Sort::Newtype(Some(7)), deep] };
     assert_eq!(read(&encode(&value)), Ok(value));
 }
 

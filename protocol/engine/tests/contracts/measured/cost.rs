@@ -6,7 +6,7 @@ use minidlt_protocol::{
     contract::{Engine, MAX_FUEL, Stop},
     limits::MAX_POLICY_PARTS,
     registry::{Policy, Role, default_policy},
-    state::Committed,
+    state::CommittedTransaction,
     transaction::{Content, Operation, Transaction, TransactionBytes, id_of},
     types::Height,
 };
@@ -142,7 +142,7 @@ fn cost_of_reading_a_record() {
         let size = transaction.as_slice().len();
         let parsed = Transaction::parse(transaction.clone(), &world.network.id);
         assert!(parsed.is_ok(), "{what}: {size}, {:?}", parsed.err());
-        let committed = Committed { height: Height::new(1), position: 0, created: NOW, transaction };
+        let committed = CommittedTransaction { height: Height::new(1), position: 0, created: NOW, transaction };
         let state = Arc::new(MemoryState(Default::default(), [(id, committed)].into()));
         let id: String = id.as_bytes().iter().map(|byte| format!("\\{byte:02x}")).collect();
         let module = contract(&format!(

@@ -28,12 +28,12 @@ use crate::verifier::contained;
 const PATIENCE: Duration = Duration::from_millis(800);
 
 /// A transaction, the content that its endorsers must hold, and that content if it came with it.
-pub type Holding = (ContentId, SharedTransaction, Option<PrivateContent>);
+pub type HoldRequest = (ContentId, SharedTransaction, Option<PrivateContent>);
 /// A transaction, and why its content is not held.
-pub type Held = (SharedTransaction, Result<(), Reason>);
+pub type HoldResult = (SharedTransaction, Result<(), Reason>);
 
 /// The same, with the content.
-type Kept = (ContentId, SharedTransaction, Result<(), Reason>);
+type ContentResult = (ContentId, SharedTransaction, Result<(), Reason>);
 
 /// Finds the private record in a committed transaction.
 pub type FindRecord = Arc<dyn Fn(&Hash) -> Result<Option<PrivateRecord>, ReadError> + Send + Sync>;
@@ -61,7 +61,7 @@ impl Keeper {
     }
 
     /// Checks and keeps contents that `gateway` sent, and fetches their attachments from there.
-    pub async fn hold(self, registry: Arc<Registry>, holding: Vec<Holding>, gateway: Identity) -> Vec<Held> {
+    pub async fn hold(self, registry: Arc<Registry>, holding: Vec<HoldRequest>, gateway: Identity) -> Vec<HoldResult> {
         if holding.is_empty() {
             return Vec::new();
         }
@@ -94,7 +94,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, VaultError
     spawn_blocking(work).await.unwrap_or_else(|error| fatal::stop(error)).unwrap_or_else(|error| fatal::stop(error))
 }
 
-fn keep(vault: &Vault, registry: &Registry, holding: Vec<Holding>) -> Result<Vec<Kept>, VaultError> {
+fn keep(vault: &Vault, registry: &Registry, holding: Vec<HoldRequest>) -> Result<Vec<ContentResult>, VaultError> {
     let not_here = || Reason::new("private-not-held", "the content of the private record is not here");
     let (mut new, mut checked) = (Vec::new(), Vec::new());
     for (id, transaction, content) in holding {

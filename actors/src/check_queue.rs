@@ -21,12 +21,12 @@ use minidlt_protocol::{
 };
 use minidlt_services::{
     messages::verifier::{Rules, VerifyTransactions},
-    shares::{Bound, Full, Reservation},
+    quota::{Budget, Full, Reservation},
 };
 use minidlt_storage::fatal;
 use tokio::sync::oneshot;
 
-use crate::fair::Fair;
+use crate::fair_queue::FairQueue;
 
 /// Transactions in one job. In large jobs, signatures of Ed25519 take less time. In small ones, all threads share the
 /// work, and no job delays the next one for long.
@@ -51,7 +51,7 @@ const PEER_WAITS_ABOVE: Amount = Amount { transactions: 1_024, bytes: 4 << 20 };
 
 /// The owner of a queue.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Whose {
+pub enum Owner {
     /// The caller of the API, who is not always the author.
     User(Identity),
     Peer(Identity),
@@ -89,17 +89,17 @@ pub fn threads() -> usize {
 }
 
 /// The result of each transaction, in the order in which they were given.
-pub type Checked = Vec<Result<SharedTransaction, Refusal>>;
+pub type CheckResults = Vec<Result<SharedTransaction, Refusal>>;
 
 struct Job {
     request: VerifyTransactions,
-    answer: oneshot::Sender<Checked>,
+    answer: oneshot::Sender<CheckResults>,
 }
 
 /// The jobs that wait, and the number of those that are with the Verifiers. The tasks that wait for the Verifiers'
 /// answers share this. Each task hands over the next job itself, so the actor need not be woken for it.
-struct Desk {
-    waiting: Fair<Whose, Job>,
+struct Dispatcher {
+    waiting: FairQueue<Owner, Job>,
     /// How many transactions wait, of all owners.
     count: usize,
     under_way: usize,
@@ -108,35 +108,36 @@ struct Desk {
     rules: Rules,
 }
 
-pub struct Checking {
-    desk: Arc<Mutex<Desk>>,
+pub struct CheckQueue {
+    dispatcher: Arc<Mutex<Dispatcher>>,
     near: Recipient<VerifyTransactions>,
     /// Transactions that are being checked, including those that wait.
     transactions: usize,
-    users: Bound<Identity>,
+    users: Budget<Identity>,
     peers: BTreeMap<Identity, Amount>,
 }
 
-impl Checking {
+impl CheckQueue {
     /// `near` checks on the caller's own thread, `verifiers` on one thread for each core.
     pub fn new(verifiers: Recipient<VerifyTransactions>, near: Recipient<VerifyTransactions>, rules: Rules) -> Self {
         let at_once = JOBS_PER_THREAD * threads();
-        let desk = Desk { waiting: Fair::default(), count: 0, under_way: 0, at_once, verifiers, rules };
+        let dispatcher =
+            Dispatcher { waiting: FairQueue::default(), count: 0, under_way: 0, at_once, verifiers, rules };
         Self {
-            desk: Arc::new(Mutex::new(desk)),
+            dispatcher: Arc::new(Mutex::new(dispatcher)),
             near,
             transactions: 0,
-            users: Bound::new(MAX_CHECKING),
+            users: Budget::new(MAX_CHECKING),
             peers: BTreeMap::new(),
         }
     }
 
     /// Reserves room for transactions of a user. It is free again when the result is dropped.
     pub fn room_for(&self, caller: &Identity, transactions: usize) -> Result<Reservation<Identity>, Refusal> {
-        let place = self.users.take(caller, transactions.min(self.users.shares.share()));
+        let place = self.users.take(caller, transactions.min(self.users.quotas.quota()));
         place.map_err(|full| match full {
             Full::Whole => Refusal::MempoolFull("too many transactions are being checked"),
-            Full::Share => Refusal::UserShareFull(caller.clone()),
+            Full::Quota => Refusal::UserShareFull(caller.clone()),
         })
     }
 
@@ -146,9 +147,9 @@ impl Checking {
         self.peers.get(peer).is_some_and(|has| has.transactions > most.transactions || has.bytes > most.bytes)
     }
 
-    fn begun(&mut self, whose: &Whose, amount: Amount) {
+    fn begun(&mut self, owner: &Owner, amount: Amount) {
         self.transactions += amount.transactions;
-        if let Whose::Peer(peer) = whose {
+        if let Owner::Peer(peer) = owner {
             let has = self.peers.entry(peer.clone()).or_default();
             has.transactions += amount.transactions;
             has.bytes += amount.bytes;
@@ -162,9 +163,9 @@ impl Checking {
         }
     }
 
-    pub fn ended(&mut self, whose: &Whose, amount: Amount) {
+    pub fn ended(&mut self, owner: &Owner, amount: Amount) {
         self.transactions -= amount.transactions;
-        if let Whose::Peer(peer) = whose
+        if let Owner::Peer(peer) = owner
             && let Some(left) = self.peers.get_mut(peer)
         {
             left.transactions -= amount.transactions;
@@ -181,53 +182,53 @@ impl Checking {
     /// thread, because that takes less time than waking another one.
     pub fn check(
         &mut self,
-        whose: &Whose,
+        owner: &Owner,
         transactions: &[TransactionBytes],
         gateway: Option<&Identity>,
-    ) -> impl Future<Output = Checked> + use<> {
+    ) -> impl Future<Output = CheckResults> + use<> {
         let amount = Amount::of(transactions);
         let few = amount.transactions <= NEAR_TRANSACTIONS && amount.bytes <= NEAR_BYTES;
         let lone = few && self.transactions == 0;
-        self.begun(whose, amount);
+        self.begun(owner, amount);
         match lone {
             true => {
-                let rules = lock(&self.desk).rules;
+                let rules = lock(&self.dispatcher).rules;
                 let (transactions, gateway) = (transactions.to_vec(), gateway.cloned());
                 let request = VerifyTransactions { transactions, gateway, rules };
                 verified(vec![self.near.send(request)]).left_future()
             }
-            false => self.line_up(whose, transactions, gateway).right_future(),
+            false => self.line_up(owner, transactions, gateway).right_future(),
         }
     }
 
     /// Splits the transactions into jobs, and queues these for the Verifiers.
     fn line_up(
         &self,
-        whose: &Whose,
+        owner: &Owner,
         transactions: &[TransactionBytes],
         gateway: Option<&Identity>,
-    ) -> impl Future<Output = Checked> + use<> {
-        let answers = lock(&self.desk).line_up(whose, transactions, gateway);
-        hand_over(&self.desk);
+    ) -> impl Future<Output = CheckResults> + use<> {
+        let answers = lock(&self.dispatcher).line_up(owner, transactions, gateway);
+        hand_over(&self.dispatcher);
         // One task collects all answers, so that the caller is woken only once.
         verified(vec![actix_rt::spawn(verified(answers))])
     }
 }
 
-impl Desk {
+impl Dispatcher {
     fn line_up(
         &mut self,
-        whose: &Whose,
+        owner: &Owner,
         transactions: &[TransactionBytes],
         gateway: Option<&Identity>,
-    ) -> Vec<oneshot::Receiver<Checked>> {
+    ) -> Vec<oneshot::Receiver<CheckResults>> {
         let jobs = jobs(transactions).map(|job| {
             let Amount { bytes, .. } = Amount::of(job);
             let request =
                 VerifyTransactions { transactions: job.to_vec(), gateway: gateway.cloned(), rules: self.rules };
             let (answer, answered) = oneshot::channel();
             self.count += job.len();
-            self.waiting.push(whose, bytes + job.len() * SIGNATURE_BYTES, Job { request, answer });
+            self.waiting.push(owner, bytes + job.len() * SIGNATURE_BYTES, Job { request, answer });
             answered
         });
         jobs.collect()
@@ -256,34 +257,34 @@ impl Desk {
     }
 }
 
-fn lock(desk: &Mutex<Desk>) -> MutexGuard<'_, Desk> {
-    desk.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(dispatcher: &Mutex<Dispatcher>) -> MutexGuard<'_, Dispatcher> {
+    dispatcher.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Hands jobs to the Verifiers until they have no more room.
-fn hand_over(desk: &Arc<Mutex<Desk>>) {
-    let mut at = lock(desk);
+fn hand_over(dispatcher: &Arc<Mutex<Dispatcher>>) {
+    let mut at = lock(dispatcher);
     while let Some(jobs) = at.next() {
         let (gateway, rules) = (jobs[0].request.gateway.clone(), at.rules);
         let (lists, answers): (Vec<_>, Vec<_>) =
             jobs.into_iter().map(|Job { request, answer }| (request.transactions, answer)).unzip();
         let counts: Vec<usize> = lists.iter().map(Vec::len).collect();
         let request = VerifyTransactions { transactions: lists.into_iter().flatten().collect(), gateway, rules };
-        let (verifying, desk) = (at.verifiers.send(request), desk.clone());
+        let (verifying, dispatcher) = (at.verifiers.send(request), dispatcher.clone());
         actix_rt::spawn(async move {
             let mut checked = verified(vec![verifying]).await.into_iter();
             for (answer, count) in answers.into_iter().zip(counts) {
                 // The caller may no longer wait for the answer.
                 let _moved_on = answer.send(checked.by_ref().take(count).collect());
             }
-            lock(&desk).under_way -= 1;
-            hand_over(&desk);
+            lock(&dispatcher).under_way -= 1;
+            hand_over(&dispatcher);
         });
     }
 }
 
 /// Collects the answers of several jobs, in order. If the Verifiers are gone, the node stops.
-pub async fn verified<E: fmt::Display>(jobs: Vec<impl Future<Output = Result<Checked, E>>>) -> Checked {
+pub async fn verified<E: fmt::Display>(jobs: Vec<impl Future<Output = Result<CheckResults, E>>>) -> CheckResults {
     let answers = join_all(jobs).await.into_iter();
     let gone = |error| fatal::stop(format!("the verifiers are gone: {error}"));
     answers.flat_map(|answer| answer.unwrap_or_else(gone)).collect()
@@ -304,7 +305,7 @@ mod tests {
     }
 
     impl Handler<VerifyTransactions> for Verifiers {
-        type Result = actix::ResponseFuture<Checked>;
+        type Result = actix::ResponseFuture<CheckResults>;
 
         fn handle(&mut self, request: VerifyTransactions, _: &mut Self::Context) -> Self::Result {
             let (go_on, waits) = oneshot::channel();
@@ -325,17 +326,17 @@ mod tests {
         (0..count).map(|n| n.to_be_bytes().to_vec().into()).collect()
     }
 
-    fn checking() -> (Checking, mpsc::UnboundedReceiver<(usize, oneshot::Sender<()>)>) {
+    fn checking() -> (CheckQueue, mpsc::UnboundedReceiver<(usize, oneshot::Sender<()>)>) {
         let (sender, asked) = mpsc::unbounded_channel();
         let verifiers = Verifiers(sender).start();
-        (Checking::new(verifiers.clone().recipient(), verifiers.recipient(), Rules::Submitted), asked)
+        (CheckQueue::new(verifiers.clone().recipient(), verifiers.recipient(), Rules::Submitted), asked)
     }
 
     #[actix_rt::test]
     async fn checking_a_flood_delays_only_its_sender() {
         let (mut checking, mut asked) = checking();
-        lock(&checking.desk).at_once = 2;
-        let (flood, other) = (Whose::User(identity(0)), Whose::Peer(identity(1)));
+        lock(&checking.dispatcher).at_once = 2;
+        let (flood, other) = (Owner::User(identity(0)), Owner::Peer(identity(1)));
         let flooded = checking.check(&flood, &transactions(10 * *JOB_TRANSACTIONS.end()), None);
         let first = [asked.recv().await.unwrap(), asked.recv().await.unwrap()];
         let others = checking.check(&other, &transactions(3), None);
@@ -359,8 +360,8 @@ mod tests {
     #[actix_rt::test]
     async fn single_transactions_of_one_user_are_checked_together_when_they_have_to_wait() {
         let (mut checking, mut asked) = checking();
-        lock(&checking.desk).at_once = 1;
-        let (one, other) = (Whose::User(identity(0)), Whose::User(identity(1)));
+        lock(&checking.dispatcher).at_once = 1;
+        let (one, other) = (Owner::User(identity(0)), Owner::User(identity(1)));
         let first = checking.check(&other, &transactions(9), None);
         let (count, go_on) = asked.recv().await.unwrap();
         assert_eq!(count, 9);
@@ -391,7 +392,7 @@ mod tests {
         assert!(matches!(checking.room_for(&identity(4), 1), Err(Refusal::MempoolFull(_))));
         drop(large);
         assert!(checking.room_for(&identity(4), 1).is_ok());
-        let peers = [5, 6].map(|n| Whose::Peer(identity(n)));
+        let peers = [5, 6].map(|n| Owner::Peer(identity(n)));
         let most = PEER_WAITS_ABOVE;
         for more in [Amount { transactions: 1, bytes: 0 }, Amount { transactions: 0, bytes: 1 }] {
             checking.begun(&peers[0], most);

@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 use tokio_openssl::SslStream;
 
 use crate::{
-    cluster::{Heard, Network, gossip, identity, key, limits},
+    cluster::{Delivery, Network, gossip, identity, key, limits},
     raw::{Raw, alive, stamped},
 };
 
@@ -30,17 +30,17 @@ async fn moved_node_dials_nodes_that_do_not_find_it() {
         let view = node.view(2).await;
         assert_eq!((view.state, view.last_error), (PeerState::Connected, None), "node {n}");
         node.sign_message(Recipient::One(identity(2)), Class::Transactions, gossip(&[n as u8])).await;
-        two.hear(|heard| matches!(heard, Heard::Pool(peer, _) if *peer == identity(n))).await;
+        two.hear(|heard| matches!(heard, Delivery::Pool(peer, _) if *peer == identity(n))).await;
     }
 }
 
 /// Node 1 must dial node 2, which the test plays.
-struct Crossing {
+struct DialFixture {
     network: Network,
     two: TcpListener,
 }
 
-impl Crossing {
+impl DialFixture {
     async fn new() -> Self {
         let (mut network, two) = (Network::new(3), TcpListener::bind("127.0.0.1:0").await.unwrap());
         network.genesis.nodes[2].address = two.local_addr().unwrap().to_string();
@@ -63,7 +63,7 @@ impl Crossing {
 
 #[actix_rt::test]
 async fn connection_that_the_smaller_identity_dialled_is_kept() {
-    let mut crossing = Crossing::new().await;
+    let mut crossing = DialFixture::new().await;
     let mut one = crossing.network.start(1, limits()).await;
     // Node 1 has dialled before this connection is made, but that handshake ends after this one.
     let mut theirs = Raw::join(&crossing.network, 2, 1).await;

@@ -33,7 +33,7 @@ pub enum PeerRequest {
 /// The kind of a question.
 type Kind = std::mem::Discriminant<PeerRequest>;
 
-pub struct Serving {
+pub struct Server {
     reader: Reader,
     me: Identity,
     signer: Recipient<SignPrepared>,
@@ -44,23 +44,23 @@ pub struct Serving {
     head: Option<CertifiedHeader>,
 }
 
-impl Serving {
+impl Server {
     pub fn new(me: Identity, reader: Reader, signer: Recipient<SignPrepared>) -> Self {
         Self { reader, me, signer, under_way: BTreeMap::new(), head: None }
     }
 
     /// Decides whether a question is answered now. Otherwise it waits, and replaces one that waited before.
-    fn begin(&mut self, peer: &Identity, question: PeerRequest) -> Begun {
+    fn begin(&mut self, peer: &Identity, question: PeerRequest) -> Admission {
         let kind = std::mem::discriminant(&question);
         let theirs = self.under_way.entry(peer.clone()).or_default();
         match theirs.iter_mut().find(|(of, _)| *of == kind) {
             None => {
                 theirs.push((kind, None));
-                Begun::Now
+                Admission::Now
             }
             Some((_, waiting)) => match waiting.replace(question) {
-                None => Begun::Waits,
-                Some(_) => Begun::InPlaceOfAnother,
+                None => Admission::Waits,
+                Some(_) => Admission::InPlaceOfAnother,
             },
         }
     }
@@ -133,7 +133,7 @@ impl Answer {
     }
 }
 
-enum Begun {
+enum Admission {
     Now,
     Waits,
     InPlaceOfAnother,
@@ -142,21 +142,21 @@ enum Begun {
 /// Answers a question of a peer, now or after the one before.
 pub fn answer(sync: &mut Sync, peer: Identity, question: PeerRequest, ctx: &mut Context<Sync>) {
     match sync.serving.begin(&peer, question) {
-        Begun::Now => read_and_send(sync, peer, question, ctx),
-        Begun::Waits => {}
-        Begun::InPlaceOfAnother => count(&sync.metrics.messages_refused, "asked-too-soon"),
+        Admission::Now => read_and_send(sync, peer, question, ctx),
+        Admission::Waits => {}
+        Admission::InPlaceOfAnother => count(&sync.metrics.messages_refused, "asked-too-soon"),
     }
 }
 
 fn read_and_send(sync: &Sync, peer: Identity, question: PeerRequest, ctx: &mut Context<Sync>) {
-    let Serving { reader, me, signer, .. } = &sync.serving;
+    let Server { reader, me, signer, .. } = &sync.serving;
     let (reader, me, signer, asking) = (reader.clone(), me.clone(), signer.clone(), peer.clone());
     let at_hand = sync.serving.at_hand(question);
     let answered = async move {
         let to = asking.clone();
         let prepared = match at_hand {
             Some(content) => Ok(Ok(Some(Answer::new(&reader, me, to, content)))),
-            None => spawn_blocking(move || Serving::prepare(&reader, me, to, question)).await,
+            None => spawn_blocking(move || Server::prepare(&reader, me, to, question)).await,
         };
         match prepared {
             Ok(Ok(None)) => {}

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{contract::ContractRefused, transaction::Refusal, types::Name};
-use minidlt_services::shares::Bound;
-use minidlt_storage::contracts::{Brought, Compiler, Guard};
+use minidlt_services::quota::Budget;
+use minidlt_storage::contracts::{Compiler, Guard, ModuleOrigin};
 
-use crate::checking::Checked;
+use crate::check_queue::CheckResults;
 
 /// Submitted modules that may wait to be compiled, a quarter of them from one organisation. Beyond this, submitters
 /// must try again later.
@@ -15,18 +15,18 @@ const MAX_WAITING: usize = 16;
 
 /// The compiler, with a limit on what submitters can make it do. Cheap to clone.
 #[derive(Clone)]
-pub struct Compiling {
+pub struct ModuleCheck {
     compiler: Compiler,
-    waiting: Arc<Bound<Name>>,
+    waiting: Arc<Budget<Name>>,
 }
 
-impl Compiling {
+impl ModuleCheck {
     pub fn new(compiler: Compiler) -> Self {
-        Self { compiler, waiting: Arc::new(Bound::new(MAX_WAITING)) }
+        Self { compiler, waiting: Arc::new(Budget::new(MAX_WAITING)) }
     }
 
     /// Refuses transactions with a module that does not compile. Other transactions pass at once.
-    pub async fn check(self, mut checked: Checked, brought: Brought) -> Checked {
+    pub async fn check(self, mut checked: CheckResults, brought: ModuleOrigin) -> CheckResults {
         let mut answers = Vec::new();
         for (at, one) in checked.iter_mut().enumerate() {
             let Ok(transaction) = one else { continue };
@@ -48,10 +48,10 @@ impl Compiling {
     }
 
     /// Modules in a proposed block need no place: they are few.
-    fn place(&self, organisation: &Name, brought: Brought) -> Result<Option<Guard>, Refusal> {
+    fn place(&self, organisation: &Name, brought: ModuleOrigin) -> Result<Option<Guard>, Refusal> {
         match brought {
-            Brought::InBlock => Ok(None),
-            Brought::Submitted => match self.waiting.take(organisation, 1) {
+            ModuleOrigin::InBlock => Ok(None),
+            ModuleOrigin::Submitted => match self.waiting.take(organisation, 1) {
                 Ok(place) => Ok(Some(Box::new(place))),
                 Err(_) => Err(Refusal::MempoolFull("too many contracts wait to be compiled")),
             },

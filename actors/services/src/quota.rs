@@ -1,4 +1,4 @@
-//! Shares: how much of a resource each user, node or source has in use. None can use more than its share, so none can
+//! Quotas: how much of a resource each user, node or source has in use. None can use more than its quota, so none can
 //! keep the others out. Only those that have something in use take memory. So the limit on the whole resource limits
 //! this, too.
 
@@ -13,69 +13,69 @@ use std::{
 use minidlt_protocol::mempool::most_beside;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
-/// A share is the whole divided by this number.
+/// A quota is the whole divided by this number.
 const PARTS: usize = 4;
 /// The part of an IPv6 address that names a network. A host can use all addresses of its network.
 const NETWORK_BITS: u128 = u128::MAX << 64;
 
 /// The most that one key may use of a whole: a quarter, rounded up.
-pub fn share_of(whole: usize) -> usize {
+pub fn quota_of(whole: usize) -> usize {
     whole.div_ceil(PARTS)
 }
 
-pub struct Shares<K> {
-    share: usize,
-    /// If there is one, every other key may use only three quarters of what the others leave free of the share.
+pub struct Quotas<K> {
+    quota: usize,
+    /// If there is one, every other key may use only three quarters of what the others leave free of the quota.
     host: Option<K>,
-    /// No value is 0 or above the share.
+    /// No value is 0 or above the quota.
     in_use: Mutex<BTreeMap<K, usize>>,
     /// Notified when something is given back.
     given_back: Notify,
 }
 
-impl<K: Ord + Clone> Shares<K> {
-    pub fn new(share: usize) -> Arc<Self> {
-        Arc::new(Self { share, host: None, in_use: Mutex::default(), given_back: Notify::new() })
+impl<K: Ord + Clone> Quotas<K> {
+    pub fn new(quota: usize) -> Arc<Self> {
+        Arc::new(Self { quota, host: None, in_use: Mutex::default(), given_back: Notify::new() })
     }
 
-    /// Shares of a whole of which there is always something left for one more key, as in the mempool. Only the host may use
+    /// Quotas of a whole of which there is always something left for one more key, as in the mempool. Only the host may use
     /// all that is free.
     pub fn leaving_room(whole: usize, host: K) -> Arc<Self> {
-        Arc::new(Self { share: whole, host: Some(host), in_use: Mutex::default(), given_back: Notify::new() })
+        Arc::new(Self { quota: whole, host: Some(host), in_use: Mutex::default(), given_back: Notify::new() })
     }
 
-    pub fn share(&self) -> usize {
-        self.share
+    pub fn quota(&self) -> usize {
+        self.quota
     }
 
-    /// Takes `amount` for `key` until the result is dropped. Returns `None` if the key would exceed its share.
-    pub fn take(self: &Arc<Self>, key: &K, amount: usize) -> Option<InUse<K>> {
-        let mut taken = InUse { of: self.clone(), key: key.clone(), amount: 0 };
+    /// Takes `amount` for `key` until the result is dropped. Returns `None` if the key would exceed its quota.
+    pub fn take(self: &Arc<Self>, key: &K, amount: usize) -> Option<QuotaUsage<K>> {
+        let mut taken = QuotaUsage { of: self.clone(), key: key.clone(), amount: 0 };
         taken.grow(amount).then_some(taken)
     }
 }
 
-impl<K> Shares<K> {
+impl<K> Quotas<K> {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<K, usize>> {
         self.in_use.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// An amount in use. It is given back when this is dropped.
-pub struct InUse<K: Ord> {
-    of: Arc<Shares<K>>,
+pub struct QuotaUsage<K: Ord> {
+    of: Arc<Quotas<K>>,
     key: K,
     amount: usize,
 }
 
-impl<K: Ord + Clone> InUse<K> {
-    /// Takes `amount` more. If the key would exceed its share, this takes nothing and returns `false`.
+impl<K: Ord + Clone> QuotaUsage<K> {
+    /// Takes `amount` more. If the key would exceed its quota, this takes nothing and returns `false`.
     pub fn grow(&mut self, amount: usize) -> bool {
         let mut in_use = self.of.lock();
         let before = in_use.get(&self.key).copied().unwrap_or_default();
         let most = match &self.of.host {
-            Some(host) if *host != self.key => most_beside(self.of.share, in_use.values().sum::<usize>() - before),
-            _ => self.of.share,
+            Some(host) if *host != self.key => most_beside(self.of.quota, in_use.values().sum::<usize>() - before),
+            _ => self.of.quota,
         };
         // What others leave free may have become less than this key uses already.
         if amount > most.saturating_sub(before) {
@@ -103,7 +103,7 @@ impl<K: Ord + Clone> InUse<K> {
     }
 }
 
-impl<K: Ord> Drop for InUse<K> {
+impl<K: Ord> Drop for QuotaUsage<K> {
     fn drop(&mut self) {
         let mut in_use = self.of.lock();
         let Some(left) = in_use.get_mut(&self.key) else { return };
@@ -115,39 +115,39 @@ impl<K: Ord> Drop for InUse<K> {
     }
 }
 
-/// A limit on a whole resource, and on the share of each key.
-pub struct Bound<K> {
+/// A limit on a whole resource, and on the quota of each key.
+pub struct Budget<K> {
     pub whole: Arc<Semaphore>,
     pub most: usize,
-    pub shares: Arc<Shares<K>>,
+    pub quotas: Arc<Quotas<K>>,
 }
 
 /// A part of the resource. It is given back when this is dropped.
 pub struct Reservation<K: Ord> {
     _of_whole: OwnedSemaphorePermit,
-    _of_share: InUse<K>,
+    _of_quota: QuotaUsage<K>,
 }
 
 /// Which of the two limits is reached.
 pub enum Full {
     Whole,
-    Share,
+    Quota,
 }
 
-impl<K: Ord + Clone> Bound<K> {
+impl<K: Ord + Clone> Budget<K> {
     pub fn new(most: usize) -> Self {
-        Self::with_share(most, share_of(most))
+        Self::with_quota(most, quota_of(most))
     }
 
-    pub fn with_share(most: usize, share: usize) -> Self {
-        Self { whole: Arc::new(Semaphore::new(most)), most, shares: Shares::new(share) }
+    pub fn with_quota(most: usize, quota: usize) -> Self {
+        Self { whole: Arc::new(Semaphore::new(most)), most, quotas: Quotas::new(quota) }
     }
 
     pub fn take(&self, key: &K, amount: usize) -> Result<Reservation<K>, Full> {
         let permits = u32::try_from(amount).map_err(|_| Full::Whole)?;
         let of_whole = self.whole.clone().try_acquire_many_owned(permits).map_err(|_| Full::Whole)?;
-        let of_share = self.shares.take(key, amount).ok_or(Full::Share)?;
-        Ok(Reservation { _of_whole: of_whole, _of_share: of_share })
+        let of_quota = self.quotas.take(key, amount).ok_or(Full::Quota)?;
+        Ok(Reservation { _of_whole: of_whole, _of_quota: of_quota })
     }
 }
 
@@ -178,39 +178,39 @@ mod tests {
     use super::*;
 
     #[test]
-    fn share_is_limited_for_each_key() {
-        let shares = Shares::new(3);
-        let mut first = shares.take(&"a", 2).unwrap();
-        assert!(shares.take(&"a", 2).is_none(), "two more would be four");
-        let second = shares.take(&"a", 1).unwrap();
+    fn quota_is_limited_for_each_key() {
+        let quotas = Quotas::new(3);
+        let mut first = quotas.take(&"a", 2).unwrap();
+        assert!(quotas.take(&"a", 2).is_none(), "two more would be four");
+        let second = quotas.take(&"a", 1).unwrap();
         assert!(!first.grow(1) && first.grow(0));
-        let other = shares.take(&"b", 3).unwrap();
+        let other = quotas.take(&"b", 3).unwrap();
         drop(second);
         assert!(first.grow(1));
         drop((first, other));
-        assert!(shares.take(&"a", 4).is_none() && shares.take(&"a", 3).is_some());
+        assert!(quotas.take(&"a", 4).is_none() && quotas.take(&"a", 3).is_some());
     }
 
     #[test]
-    fn share_that_leaves_room_depends_on_the_others() {
-        let shares = Shares::leaving_room(16, "host");
-        let first = shares.take(&"a", 12).unwrap();
-        assert!(shares.take(&"a", 1).is_none());
-        let second = shares.take(&"b", 3).unwrap();
-        assert!(shares.take(&"b", 1).is_none() && shares.take(&"a", 0).is_some());
-        assert!(shares.take(&"c", 1).is_some(), "there is room for one more");
-        assert!(shares.take(&"host", 16).is_some(), "the whole is bounded by itself");
+    fn quota_that_leaves_room_depends_on_the_others() {
+        let quotas = Quotas::leaving_room(16, "host");
+        let first = quotas.take(&"a", 12).unwrap();
+        assert!(quotas.take(&"a", 1).is_none());
+        let second = quotas.take(&"b", 3).unwrap();
+        assert!(quotas.take(&"b", 1).is_none() && quotas.take(&"a", 0).is_some());
+        assert!(quotas.take(&"c", 1).is_some(), "there is room for one more");
+        assert!(quotas.take(&"host", 16).is_some(), "the whole is bounded by itself");
         drop((first, second));
-        assert!(shares.take(&"b", 12).is_some());
+        assert!(quotas.take(&"b", 12).is_some());
     }
 
     #[test]
-    fn share_without_use_takes_no_memory() {
-        let shares = Shares::new(1);
-        let nothing = shares.take(&1, 0).unwrap();
-        assert!(shares.lock().is_empty());
-        drop((shares.take(&2, 1), shares.take(&2, 9), nothing));
-        assert!(shares.lock().is_empty());
+    fn quota_without_use_takes_no_memory() {
+        let quotas = Quotas::new(1);
+        let nothing = quotas.take(&1, 0).unwrap();
+        assert!(quotas.lock().is_empty());
+        drop((quotas.take(&2, 1), quotas.take(&2, 9), nothing));
+        assert!(quotas.lock().is_empty());
     }
 
     #[test]
@@ -221,6 +221,6 @@ mod tests {
         assert_eq!(source("2001:db8:1:2::3"), source("2001:db8:1:2:ffff:ffff:ffff:ffff"));
         assert_ne!(source("2001:db8:1:2::3"), source("2001:db8:1:3::3"));
         assert_eq!(source("2001:db8:1:2::3").to_string(), "2001:db8:1:2::/64");
-        assert_eq!([1, 3, 4, 5, 1_024].map(share_of), [1, 1, 1, 2, 256]);
+        assert_eq!([1, 3, 4, 5, 1_024].map(quota_of), [1, 1, 1, 2, 256]);
     }
 }

@@ -14,11 +14,11 @@ use minidlt_actors::{
     clock,
     members::Members,
     messages::{
-        network::{Class, Outgoing},
+        network::{Class, OutgoingFrame},
         signer::{Entries, Publish, ReadLog, SignEvidence, SignFrame, SignMessage, SignProposal, SignVote},
     },
     programs::Program,
-    signer::{Held, Keys, Signer},
+    signer::{HeldKeys, Keys, Signer},
 };
 use minidlt_config::{KeyFiles, generate_key};
 use minidlt_protocol::{
@@ -44,28 +44,28 @@ const NETWORK: Hash = Hash::from_bytes([9; 32]);
 /// Stands for the Listener. With each message, it keeps a copy of the disk at the moment when the message left.
 struct Outbox {
     directory: PathBuf,
-    sent: mpsc::UnboundedSender<(Outgoing, TempDir)>,
+    sent: mpsc::UnboundedSender<(OutgoingFrame, TempDir)>,
 }
 
 impl Actor for Outbox {
     type Context = Context<Self>;
 }
 
-impl Handler<Outgoing> for Outbox {
+impl Handler<OutgoingFrame> for Outbox {
     type Result = ();
-    fn handle(&mut self, outgoing: Outgoing, _: &mut Self::Context) {
+    fn handle(&mut self, outgoing: OutgoingFrame, _: &mut Self::Context) {
         self.sent.send((outgoing, copy(&self.directory))).unwrap();
     }
 }
 
-struct Desk {
+struct Fixture {
     signer: Addr<Signer>,
-    sent: mpsc::UnboundedReceiver<(Outgoing, TempDir)>,
+    sent: mpsc::UnboundedReceiver<(OutgoingFrame, TempDir)>,
     directory: TempDir,
     /// What was on disk when the last message left.
     as_sent: Option<TempDir>,
     logged: Cell<Entries>,
-    held: Held,
+    held: HeldKeys,
     ledger: Ledger,
 }
 
@@ -110,11 +110,11 @@ impl Ledger {
     }
 }
 
-fn open_desk(directory: TempDir) -> Desk {
-    open_desk_beside(Ledger::new(), directory)
+fn open_fixture(directory: TempDir) -> Fixture {
+    open_fixture_beside(Ledger::new(), directory)
 }
 
-fn open_desk_beside(ledger: Ledger, directory: TempDir) -> Desk {
+fn open_fixture_beside(ledger: Ledger, directory: TempDir) -> Fixture {
     let (sender, sent) = mpsc::unbounded_channel();
     let outgoing = Outbox { directory: directory.path().into(), sent: sender }.start().recipient();
     let files = KeyFiles::new(directory.path().join("node.key"));
@@ -122,7 +122,7 @@ fn open_desk_beside(ledger: Ledger, directory: TempDir) -> Desk {
     let keys = Keys::new(identity(0), first, files, ledger.members.clone());
     let held = keys.held();
     let signer = Signer::open(identity(0), NETWORK, keys, directory.path(), outgoing).unwrap().start();
-    Desk { signer, sent, directory, as_sent: None, logged: Cell::default(), held, ledger }
+    Fixture { signer, sent, directory, as_sent: None, logged: Cell::default(), held, ledger }
 }
 
 fn copy(directory: &Path) -> TempDir {
@@ -134,7 +134,7 @@ fn copy(directory: &Path) -> TempDir {
     copy
 }
 
-impl Desk {
+impl Fixture {
     async fn vote(&self, height: u64, round: u32, phase: Phase, block: Option<u8>) -> Option<Signature> {
         let (height, round) = (Height::new(height), Round::new(round));
         let block = block.map(|byte| Hash::from_bytes([byte; 32]));
@@ -176,7 +176,7 @@ impl Desk {
 
     /// Restarts the Signer with the files as they were when the last message left, as after a crash at that moment.
     fn restart(self) -> Self {
-        open_desk_beside(self.ledger, self.as_sent.unwrap_or_else(|| copy(self.directory.path())))
+        open_fixture_beside(self.ledger, self.as_sent.unwrap_or_else(|| copy(self.directory.path())))
     }
 
     /// Whether a vote of this height is signed, and valid with this key.
@@ -220,136 +220,136 @@ fn write_key(directory: &TempDir, name: &str) -> PublicKey {
 }
 
 /// A node whose key is in a file, as on a real node.
-fn open_desk_with_file() -> (Desk, PublicKey) {
+fn open_fixture_with_file() -> (Fixture, PublicKey) {
     let (directory, ledger) = (new_node(), Ledger::new());
     let key = write_key(&directory, "node.key");
     ledger.replace_key(0, key, None);
-    (open_desk_beside(ledger, directory), key)
+    (open_fixture_beside(ledger, directory), key)
 }
 
 #[actix_rt::test]
 async fn signer_uses_a_new_key_from_the_height_on_the_ledger() {
-    let (mut desk, before) = open_desk_with_file();
-    let next = desk.write_key("node.key.next");
+    let (mut fixture, before) = open_fixture_with_file();
+    let next = fixture.write_key("node.key.next");
     // The new key is not used before the ledger has it.
-    assert!(desk.votes_by(5, before).await && desk.speaks_by(before).await);
+    assert!(fixture.votes_by(5, before).await && fixture.speaks_by(before).await);
     let until = clock::now().plus_millis(3_600_000);
-    desk.ledger.replace_key(5, next, Some(until));
-    desk.holds(next).await;
+    fixture.ledger.replace_key(5, next, Some(until));
+    fixture.holds(next).await;
     // At the next height, votes still need the former key. Messages are signed with it as long as it is valid.
-    assert!(desk.votes_by(6, before).await);
-    assert!(desk.votes_by(7, next).await);
-    assert!(desk.speaks_by(before).await);
-    let held = ["node.key", "node.key.former", "node.key.next"].map(|name| desk.key_in(name));
+    assert!(fixture.votes_by(6, before).await);
+    assert!(fixture.votes_by(7, next).await);
+    assert!(fixture.speaks_by(before).await);
+    let held = ["node.key", "node.key.former", "node.key.next"].map(|name| fixture.key_in(name));
     assert_eq!(held, [Some(next), Some(before), None]);
 
     // After a restart during the overlap, it still has both keys.
-    let mut desk = desk.restart();
-    desk.holds(before).await;
-    assert!(desk.speaks_by(before).await && desk.votes_by(8, next).await);
-    desk.ledger.replace_key(8, next, None);
-    assert!(desk.speaks_by(next).await);
+    let mut fixture = fixture.restart();
+    fixture.holds(before).await;
+    assert!(fixture.speaks_by(before).await && fixture.votes_by(8, next).await);
+    fixture.ledger.replace_key(8, next, None);
+    assert!(fixture.speaks_by(next).await);
 }
 
 #[actix_rt::test]
 async fn signer_uses_the_key_that_the_other_nodes_know() {
-    let (mut desk, before) = open_desk_with_file();
-    let next = desk.write_key("node.key.next");
-    desk.ledger.replace_key(5, next, Some(clock::now().plus_millis(3_600_000)));
-    desk.holds(next).await;
-    assert!(desk.speaks_by(before).await);
+    let (mut fixture, before) = open_fixture_with_file();
+    let next = fixture.write_key("node.key.next");
+    fixture.ledger.replace_key(5, next, Some(clock::now().plus_millis(3_600_000)));
+    fixture.holds(next).await;
+    assert!(fixture.speaks_by(before).await);
     // The clocks of other nodes may be ahead, up to the tolerated difference.
-    desk.ledger.former_key_until(clock::now().plus_millis(CLOCK_WINDOW_MILLIS / 2));
-    assert!(desk.speaks_by(next).await);
+    fixture.ledger.former_key_until(clock::now().plus_millis(CLOCK_WINDOW_MILLIS / 2));
+    assert!(fixture.speaks_by(next).await);
     // The node was wiped, so its ledger has the key of the genesis again. The others know only the new key.
     let fresh = Ledger::new();
     fresh.replace_key(0, before, None);
-    let desk = open_desk_beside(fresh, copy(desk.directory.path()));
-    assert!(desk.speaks_by(next).await);
-    desk.ledger.replace_key(5, next, None);
-    assert!(desk.speaks_by(next).await && desk.votes_by(7, next).await);
+    let fixture = open_fixture_beside(fresh, copy(fixture.directory.path()));
+    assert!(fixture.speaks_by(next).await);
+    fixture.ledger.replace_key(5, next, None);
+    assert!(fixture.speaks_by(next).await && fixture.votes_by(7, next).await);
 }
 
 #[actix_rt::test]
 async fn signer_does_not_vote_until_it_has_the_new_key() {
-    let (mut desk, before) = open_desk_with_file();
+    let (mut fixture, before) = open_fixture_with_file();
     let next = generate_key().unwrap();
-    desk.ledger.replace_key(5, next.public_key, None);
-    assert!(desk.votes_by(6, before).await);
-    assert_eq!(desk.vote(7, 0, Phase::Prevote, None).await, None);
+    fixture.ledger.replace_key(5, next.public_key, None);
+    assert!(fixture.votes_by(6, before).await);
+    assert_eq!(fixture.vote(7, 0, Phase::Prevote, None).await, None);
     // Any other key is left where it is.
-    let other = desk.write_key("node.key.next");
-    assert_eq!(desk.vote(7, 0, Phase::Prevote, None).await, None);
-    assert_eq!(desk.key_in("node.key.next"), Some(other));
-    fs::write(desk.directory.path().join("node.key.next"), next.pem).unwrap();
-    desk.holds(next.public_key).await;
-    assert!(desk.votes_by(7, next.public_key).await && desk.speaks_by(next.public_key).await);
-    assert_eq!(desk.key_in("node.key"), Some(next.public_key));
+    let other = fixture.write_key("node.key.next");
+    assert_eq!(fixture.vote(7, 0, Phase::Prevote, None).await, None);
+    assert_eq!(fixture.key_in("node.key.next"), Some(other));
+    fs::write(fixture.directory.path().join("node.key.next"), next.pem).unwrap();
+    fixture.holds(next.public_key).await;
+    assert!(fixture.votes_by(7, next.public_key).await && fixture.speaks_by(next.public_key).await);
+    assert_eq!(fixture.key_in("node.key"), Some(next.public_key));
 }
 
 #[actix_rt::test]
 async fn signer_signs_votes_once_unless_an_old_program_is_connected() {
-    let mut desk = open_desk(new_node());
-    let (old, programs) = (identity(2), desk.ledger.members.programs().clone());
+    let mut fixture = open_fixture(new_node());
+    let (old, programs) = (identity(2), fixture.ledger.members.programs().clone());
     let program = |knows| Program { knows, in_force: RulesVersion::FIRST, version: None };
     programs.heard(identity(1), program(RulesVersion::SECOND));
-    assert!(!desk.publish().await);
+    assert!(!fixture.publish().await);
     programs.heard(old.clone(), program(RulesVersion::FIRST));
-    assert!(desk.publish().await);
+    assert!(fixture.publish().await);
     programs.forget(&old);
-    assert!(!desk.publish().await);
+    assert!(!fixture.publish().await);
 }
 
 #[actix_rt::test]
 async fn signer_refuses_conflicting_votes_also_after_a_restart() {
     use Phase::{Precommit, Prevote};
-    let mut desk = open_desk(new_node());
-    let prevote = desk.vote(5, 0, Prevote, Some(1)).await.unwrap();
-    let precommit = desk.vote(5, 0, Precommit, None).await.unwrap();
-    let proposal = desk.propose(5, 1, 3).await.unwrap();
-    desk.publish().await;
+    let mut fixture = open_fixture(new_node());
+    let prevote = fixture.vote(5, 0, Prevote, Some(1)).await.unwrap();
+    let precommit = fixture.vote(5, 0, Precommit, None).await.unwrap();
+    let proposal = fixture.propose(5, 1, 3).await.unwrap();
+    fixture.publish().await;
     for _ in 0..2 {
         // The conflicting vote comes first: when the original one is signed again, the Signer would know it from then
         // on.
-        assert_eq!(desk.vote(5, 0, Prevote, Some(2)).await, None);
-        assert_eq!(desk.vote(5, 0, Prevote, None).await, None);
-        assert_eq!(desk.vote(5, 0, Prevote, Some(1)).await, Some(prevote));
-        assert_eq!(desk.vote(5, 0, Precommit, Some(1)).await, None);
-        assert_eq!(desk.vote(5, 0, Precommit, None).await, Some(precommit));
-        assert_eq!(desk.propose(5, 1, 4).await, None);
-        assert_eq!(desk.propose(5, 1, 3).await, Some(proposal));
-        assert_eq!(desk.vote(4, 0, Prevote, Some(1)).await, None);
-        desk = desk.restart();
+        assert_eq!(fixture.vote(5, 0, Prevote, Some(2)).await, None);
+        assert_eq!(fixture.vote(5, 0, Prevote, None).await, None);
+        assert_eq!(fixture.vote(5, 0, Prevote, Some(1)).await, Some(prevote));
+        assert_eq!(fixture.vote(5, 0, Precommit, Some(1)).await, None);
+        assert_eq!(fixture.vote(5, 0, Precommit, None).await, Some(precommit));
+        assert_eq!(fixture.propose(5, 1, 4).await, None);
+        assert_eq!(fixture.propose(5, 1, 3).await, Some(proposal));
+        assert_eq!(fixture.vote(4, 0, Prevote, Some(1)).await, None);
+        fixture = fixture.restart();
     }
-    assert!(desk.vote(5, 1, Prevote, Some(2)).await.is_some());
+    assert!(fixture.vote(5, 1, Prevote, Some(2)).await.is_some());
 }
 
 #[actix_rt::test]
 async fn signer_refuses_votes_of_finished_heights() {
     use Phase::Prevote;
-    let mut desk = open_desk(new_node());
-    desk.vote(5, 0, Prevote, Some(1)).await.unwrap();
-    desk.publish().await;
-    assert!(desk.vote(6, 0, Prevote, Some(1)).await.is_some());
-    assert_eq!(desk.vote(5, 0, Prevote, Some(1)).await, None);
-    assert_eq!(desk.vote(5, 3, Prevote, Some(1)).await, None);
+    let mut fixture = open_fixture(new_node());
+    fixture.vote(5, 0, Prevote, Some(1)).await.unwrap();
+    fixture.publish().await;
+    assert!(fixture.vote(6, 0, Prevote, Some(1)).await.is_some());
+    assert_eq!(fixture.vote(5, 0, Prevote, Some(1)).await, None);
+    assert_eq!(fixture.vote(5, 3, Prevote, Some(1)).await, None);
     // Nothing of height 6 is on disk yet. So the log is still that of height 5, and nothing is forgotten.
-    let mut desk = desk.restart();
-    assert_eq!(desk.vote(5, 0, Prevote, Some(2)).await, None);
-    desk.vote(6, 0, Prevote, Some(2)).await.unwrap();
-    desk.publish().await;
-    let desk = desk.restart();
-    assert_eq!(desk.vote(5, 9, Prevote, Some(2)).await, None);
-    assert_eq!(desk.vote(6, 0, Prevote, Some(3)).await, None);
+    let mut fixture = fixture.restart();
+    assert_eq!(fixture.vote(5, 0, Prevote, Some(2)).await, None);
+    fixture.vote(6, 0, Prevote, Some(2)).await.unwrap();
+    fixture.publish().await;
+    let fixture = fixture.restart();
+    assert_eq!(fixture.vote(5, 9, Prevote, Some(2)).await, None);
+    assert_eq!(fixture.vote(6, 0, Prevote, Some(3)).await, None);
 }
 
 /// The directory of a network that was founded anew: with such a log, no node would vote below its height.
 #[actix_rt::test]
 async fn signer_refuses_a_vote_log_of_another_network() {
-    let mut desk = open_desk(new_node());
-    desk.vote(5, 0, Phase::Prevote, None).await.unwrap();
-    desk.publish().await;
-    let Desk { ledger, as_sent, .. } = desk;
+    let mut fixture = open_fixture(new_node());
+    fixture.vote(5, 0, Phase::Prevote, None).await.unwrap();
+    fixture.publish().await;
+    let Fixture { ledger, as_sent, .. } = fixture;
     let directory = as_sent.unwrap();
     let open = |network| {
         let (sent, _) = mpsc::unbounded_channel();
@@ -369,20 +369,20 @@ async fn signer_refuses_a_vote_log_of_another_network() {
 
 #[actix_rt::test]
 async fn signer_returns_the_vote_log_in_order_after_a_restart() {
-    let mut desk = open_desk(new_node());
-    desk.log(5, "one");
-    desk.vote(5, 0, Phase::Prevote, None).await.unwrap();
-    desk.log(5, "two");
-    desk.publish().await;
-    desk.log(5, "not published");
-    desk.vote(5, 1, Phase::Prevote, None).await.unwrap();
-    let desk = desk.restart();
-    assert_eq!(desk.read_log(5).await, ["one", "two"]);
+    let mut fixture = open_fixture(new_node());
+    fixture.log(5, "one");
+    fixture.vote(5, 0, Phase::Prevote, None).await.unwrap();
+    fixture.log(5, "two");
+    fixture.publish().await;
+    fixture.log(5, "not published");
+    fixture.vote(5, 1, Phase::Prevote, None).await.unwrap();
+    let fixture = fixture.restart();
+    assert_eq!(fixture.read_log(5).await, ["one", "two"]);
 }
 
 #[actix_rt::test]
 async fn signer_signs_no_transactions_except_its_own_evidence() {
-    let desk = open_desk(new_node());
+    let fixture = open_fixture(new_node());
     let prevote = |block| {
         let vote = Vote { phase: Phase::Prevote, height: Height::new(3), round: Round::ZERO, block };
         SignedVote { voter: identity(1), signature: key(1).sign(&vote.statement(&NETWORK)), vote }
@@ -390,7 +390,7 @@ async fn signer_signs_no_transactions_except_its_own_evidence() {
     let evidence = Evidence::Votes { first: prevote(None), second: prevote(Some(Hash::ZERO)) };
     let [created, expires] = [1, 2].map(Timestamp::from_millis);
     let request = SignEvidence { evidence: evidence.clone(), created, expires };
-    let signed = desk.signer.send(request).await.unwrap();
+    let signed = fixture.signer.send(request).await.unwrap();
     let (_, body) = open(TransactionBytes::from(&signed).as_slice()).unwrap();
     assert_eq!((body.network, body.author, body.created, body.expires), (NETWORK, identity(0), created, expires));
     assert_eq!(body.operation, Operation::Evidence(evidence.into()));

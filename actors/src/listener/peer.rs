@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use minidlt_protocol::{registry::Node, types::Identity};
 use minidlt_services::{
-    log_limit::{Lasting, OneLine, Trouble},
+    log_limit::{OneLine, Trouble, TroubleAge},
     messages::network::{Peer, PeerState},
 };
 
@@ -14,7 +14,7 @@ use crate::session::{Session, disconnect::DisconnectReason};
 /// A session that lasts for this time ends the trouble that there was before it.
 const GOOD: Duration = Duration::from_secs(5);
 
-pub struct Other {
+pub struct PeerEntry {
     pub node: Node,
     /// An attempt to connect is under way or scheduled.
     pub dialling: bool,
@@ -30,7 +30,7 @@ pub struct Other {
     trouble: Trouble,
 }
 
-impl Other {
+impl PeerEntry {
     pub fn new(node: Node) -> Self {
         Self {
             node,
@@ -99,7 +99,7 @@ impl Other {
     }
 
     /// Whether to log now why there is no connection. `reason` names the reason.
-    pub fn may_log_trouble(&mut self, reason: &'static str) -> Option<Lasting> {
+    pub fn may_log_trouble(&mut self, reason: &'static str) -> Option<TroubleAge> {
         let now = Instant::now();
         let lasting = self.trouble.notice(reason, now)?;
         self.trouble.logged(reason, now);

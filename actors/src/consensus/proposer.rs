@@ -12,7 +12,7 @@ use minidlt_protocol::{
 use minidlt_services::messages::mempool::{PinTransactions, SelectTransactions};
 use minidlt_storage::fatal;
 
-use super::{Consensus, bodies::Body, signing::LogRecord};
+use super::{Consensus, bodies::Body, signer_link::LogRecord};
 
 /// A block that waits to be proposed, because nothing needs it.
 pub struct EmptyBlock {

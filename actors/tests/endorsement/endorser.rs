@@ -10,7 +10,7 @@ use minidlt_actors::messages::{
 use minidlt_config::Endorse;
 use minidlt_protocol::{
     block::SharedTransaction,
-    contract::{ContractChange, Invoke, Pending},
+    contract::{ContractChange, Invoke, PendingProposal},
     endorsement::{EndorsementContent, Verdict},
     registry::{Entry, Node, NodeRole, Policy, Role},
     transaction::{Operation, Refusal, TransactionBytes},
@@ -138,7 +138,7 @@ async fn endorsing_never_signs_changes_of_contracts() {
     for endorse in [Endorse::Everything, Endorse::Listed(["contract/keeper".parse().unwrap()].into())] {
         let mut world = World::new(Options { endorse, ..Options::default() }).await;
         world.has_keeper(peer(0));
-        let approve = Pending { name: "keeper".parse().unwrap(), proposal: Hash::ZERO };
+        let approve = PendingProposal { name: "keeper".parse().unwrap(), proposal: Hash::ZERO };
         let approve = world.signed(OTHER, Operation::Contract(ContractChange::Approve(approve).into()));
         let answers = propose(&mut world, vec![approve]).await;
         assert_eq!(answers.values().map(kind).collect::<Vec<_>>(), ["people-alone"]);

@@ -7,22 +7,21 @@ use minidlt_protocol::{
 use rocksdb::WriteBatch;
 
 use super::{
-    Doomed, Vault, VaultError,
-    room::Room,
+    Erasure, Vault, VaultError, cipher,
+    disk_space::DiskSpace,
     rows::{self, ENTRY, Entry, Form, HELD, LACKING, Rows as _, SEALED},
-    sealing,
 };
 
 /// The private records on the ledger as a member of this organisation sees them.
 #[derive(Clone, Copy)]
-pub struct Shown<'a> {
+pub struct MemberView<'a> {
     pub vault: &'a Vault,
     /// The ledger's time. What ends before it is not shown any more.
     pub now: Timestamp,
 }
 
 /// What a member of this organisation sees of a private record.
-pub enum Seen {
+pub enum Visibility {
     Content(Box<PrivateContent>),
     /// This organisation holds it, and this node is still fetching it.
     NotHere,
@@ -30,22 +29,22 @@ pub enum Seen {
     Nothing,
 }
 
-impl Shown<'_> {
+impl MemberView<'_> {
     /// The content of a committed record.
-    pub fn content(&self, record: &Hash, private: &PrivateRecord) -> Result<Seen, VaultError> {
+    pub fn content(&self, record: &Hash, private: &PrivateRecord) -> Result<Visibility, VaultError> {
         let (vault, id) = (self.vault, ContentId { record: *record, root: private.root });
         if private.until.is_some_and(|until| until < self.now) {
-            return Ok(Seen::Nothing);
+            return Ok(Visibility::Nothing);
         }
         // The vault learns of a new block a moment after its readers.
         let is_named = private.holders.contains(&vault.own);
         if (is_named || vault.is_held(&id)?)
             && let Some(content) = vault.get(&id)?
         {
-            return Ok(Seen::Content(content.into()));
+            return Ok(Visibility::Content(content.into()));
         }
         let is_lacking = !vault.is_purged(record)? && (is_named || vault.is_lacking(&id)?);
-        Ok(if is_lacking { Seen::NotHere } else { Seen::Nothing })
+        Ok(if is_lacking { Visibility::NotHere } else { Visibility::Nothing })
     }
 }
 
@@ -65,10 +64,10 @@ impl Vault {
     }
 
     /// Forgets something that is damaged. It is fetched again, if this organisation holds it.
-    pub(super) fn lose(&self, room: &mut Room, id: &ContentId, reason: &str) -> Result<(), VaultError> {
+    pub(super) fn lose(&self, room: &mut DiskSpace, id: &ContentId, reason: &str) -> Result<(), VaultError> {
         log::warn!("something of private record {} is lost: {reason}", id.record);
         let term = self.read(HELD, id)?;
-        let (mut batch, mut doomed) = (WriteBatch::default(), Doomed::default());
+        let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
         self.doom(room, &mut batch, id, &mut doomed)?;
         term.into_iter().for_each(|until| batch.put_term(LACKING, id, until));
         self.forget(room, batch, doomed)
@@ -80,7 +79,7 @@ impl Vault {
         let sealed = self.db.get_pinned(rows::key(SEALED, id)).map_err(|error| self.failed(error))?;
         let Some(sealed) = sealed else { return Ok(Some(Err("its bytes are gone".into()))) };
         let key = self.keys.get(slot).map_err(|error| self.failed(error))?;
-        Ok(Some(key.ok_or_else(|| "it has no key".into()).and_then(|key| sealing::open(id, &key, &sealed))))
+        Ok(Some(key.ok_or_else(|| "it has no key".into()).and_then(|key| cipher::open(id, &key, &sealed))))
     }
 
     /// The attachments of a content that is here.

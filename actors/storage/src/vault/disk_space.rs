@@ -26,26 +26,26 @@ pub const MAX_WAITING_BYTES: u64 = 1 << 30;
 const WARN_EVERY: Duration = Duration::from_secs(3600);
 
 /// What is free, and what is taken.
-pub struct Room {
+pub struct DiskSpace {
     pub free: Free,
     limits: Limits,
     /// What attachments that are arriving will still take of the disk, at most.
     pub arriving: u64,
     /// By the organisations of the authors.
-    taken: BTreeMap<Name, Taken>,
+    taken: BTreeMap<Name, Usage>,
     /// What waits although its time is over. Only the next block tells for certain.
     pub overdue: BTreeMap<Name, u64>,
     warned: Option<Instant>,
 }
 
 #[derive(Default)]
-struct Taken {
+struct Usage {
     bytes: u64,
     /// The part whose transactions wait.
     waiting: u64,
 }
 
-impl Room {
+impl DiskSpace {
     pub fn new(limits: Limits) -> Self {
         Self {
             free: Free::default(),

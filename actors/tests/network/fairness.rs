@@ -13,7 +13,7 @@ use minidlt_protocol::message::{Content, PoolContent, Recipient};
 use tokio::time::sleep;
 
 use crate::{
-    cluster::{Heard, Network, identity, key, limits, vote},
+    cluster::{Delivery, Network, identity, key, limits, vote},
     raw::{Raw, stamped},
 };
 
@@ -36,13 +36,13 @@ const FLOOD: usize = 6;
 type Flood = fn(&Network) -> Content;
 
 /// Sends a frame again and again, as fast as it is taken, on its own thread.
-struct Flooding {
+struct Flooder {
     thread: thread::JoinHandle<()>,
     sent: Arc<AtomicUsize>,
     stop: Arc<AtomicBool>,
 }
 
-impl Flooding {
+impl Flooder {
     fn start(network: &Arc<Network>, content: &Content) -> Self {
         let frame = stamped(network.id(), identity(FLOODER), Recipient::All, content, &key(FLOODER));
         let (sent, stop) = (Arc::<AtomicUsize>::default(), Arc::<AtomicBool>::default());
@@ -71,19 +71,19 @@ async fn votes_take(flood_of: Option<Flood>) -> [Duration; 2] {
     let network = Arc::new(network);
     let mut honest = Raw::join(&network, HONEST, VICTIM).await;
     victim.hear_change(HONEST, true).await;
-    let flooding = flood_of.map(|content| Flooding::start(&network, &content(&network)));
+    let flooding = flood_of.map(|content| Flooder::start(&network, &content(&network)));
     if flooding.is_some() {
         victim.hear_change(FLOODER, true).await;
     }
     let vote = vote(network.id(), HONEST, &key(HONEST));
     let frame = stamped(network.id(), identity(HONEST), Recipient::All, &vote, &key(HONEST));
     let mut took = Vec::new();
-    let has_begun = || flooding.as_ref().is_none_or(Flooding::has_begun);
+    let has_begun = || flooding.as_ref().is_none_or(Flooder::has_begun);
     while took.len() < VOTES || !has_begun() && took.len() < MOST_VOTES {
         sleep(EVERY).await;
         let since = Instant::now();
         honest.send(&frame).await;
-        victim.hear(|heard| matches!(heard, Heard::Consensus(peer, _) if *peer == identity(HONEST))).await;
+        victim.hear(|heard| matches!(heard, Delivery::Consensus(peer, _) if *peer == identity(HONEST))).await;
         took.push(since.elapsed());
     }
     if let Some(flooding) = flooding {

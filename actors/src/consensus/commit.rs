@@ -13,13 +13,13 @@ use minidlt_services::{
     messages::{
         consensus::NotTaken,
         mempool::HeightEnded,
-        store::{Commit, Committed},
+        store::{Commit, CommittedBlock},
     },
 };
 use minidlt_storage::fatal;
 
 use super::{
-    Consensus, FetchedReply, SEAL_AFTER, accused,
+    Consensus, FetchedReply, SEAL_AFTER, accusation,
     bodies::{Bodies, Body},
 };
 
@@ -49,13 +49,13 @@ impl Consensus {
         ctx.spawn(committed);
     }
 
-    fn on_committed(&mut self, committed: Committed, ctx: &mut Context<Self>) {
+    fn on_committed(&mut self, committed: CommittedBlock, ctx: &mut Context<Self>) {
         let head = committed.head.clone();
         debug!("height {}: block {} with {} transactions", head.height, head.hash.short(), head.transactions);
         self.show_height(head.height);
         // A node that catches up need not hear of troubles that are long over.
         if clock::now().millis().saturating_sub(head.created.millis()) < RECENT_MILLIS
-            && let Some(warning) = accused::warning(&self.me, &committed.block)
+            && let Some(warning) = accusation::warning(&self.me, &committed.block)
         {
             error!("{warning}");
         }

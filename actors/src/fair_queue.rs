@@ -12,7 +12,7 @@ struct Line<T> {
     items: VecDeque<(u64, T)>,
 }
 
-pub struct Fair<K, T> {
+pub struct FairQueue<K, T> {
     lines: BTreeMap<K, Line<T>>,
     /// The owners with waiting items, ordered by start tag.
     turns: BTreeSet<(u64, K)>,
@@ -20,13 +20,13 @@ pub struct Fair<K, T> {
     level: u64,
 }
 
-impl<K, T> Default for Fair<K, T> {
+impl<K, T> Default for FairQueue<K, T> {
     fn default() -> Self {
         Self { lines: BTreeMap::new(), turns: BTreeSet::new(), level: 0 }
     }
 }
 
-impl<K: Ord + Clone, T> Fair<K, T> {
+impl<K: Ord + Clone, T> FairQueue<K, T> {
     /// Adds an item to the queue of its owner. `cost` is what it takes to serve it, in any unit.
     pub fn push(&mut self, key: &K, cost: usize, item: T) {
         let level = self.level;
@@ -72,13 +72,13 @@ impl<K: Ord + Clone, T> Fair<K, T> {
 mod tests {
     use super::*;
 
-    fn drain(fair: &mut Fair<char, u32>) -> Vec<u32> {
+    fn drain(fair: &mut FairQueue<char, u32>) -> Vec<u32> {
         std::iter::from_fn(|| fair.pop()).collect()
     }
 
     #[test]
     fn fair_queue_joins_items_of_one_owner_and_counts_them_all() {
-        let mut fair = Fair::default();
+        let mut fair = FairQueue::default();
         (0..6).for_each(|n| fair.push(&'a', 1, n));
         (100..103).for_each(|n| fair.push(&'b', 1, n));
         assert_eq!(fair.pop_while(|item| *item < 3), [0, 1, 2]);
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn fair_queue_serves_owners_in_turns() {
-        let mut fair = Fair::default();
+        let mut fair = FairQueue::default();
         for n in 0..4 {
             fair.push(&'a', 10, n);
         }
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn fair_queue_serves_costly_items_less_often() {
-        let mut fair = Fair::default();
+        let mut fair = FairQueue::default();
         let mut order = Vec::new();
         (0..9).for_each(|n| fair.push(&'a', 1, n));
         fair.push(&'b', 3, 100);
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn fair_queue_gives_no_credit_to_idle_owners() {
-        let mut fair = Fair::default();
+        let mut fair = FairQueue::default();
         (0..5).for_each(|n| fair.push(&'a', 1, n));
         assert_eq!([fair.pop(), fair.pop(), fair.pop()], [Some(0), Some(1), Some(2)]);
         (100..103).for_each(|n| fair.push(&'b', 1, n));

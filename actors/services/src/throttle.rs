@@ -11,17 +11,17 @@ const BYTES_A_SECOND: u32 = 24 << 20;
 const CATCHING_UP: Duration = Duration::from_millis(50);
 
 /// The rate of one transfer.
-pub struct Pace {
+pub struct Throttle {
     next: Instant,
 }
 
-impl Default for Pace {
+impl Default for Throttle {
     fn default() -> Self {
         Self { next: Instant::now() }
     }
 }
 
-impl Pace {
+impl Throttle {
     /// Call this after a part was handled. Returns when the next one may be.
     pub async fn after(&mut self, bytes: usize) {
         let now = Instant::now();
@@ -38,13 +38,13 @@ mod tests {
     #[actix_rt::test]
     async fn transfer_takes_its_time_and_little_of_a_delay_is_made_up_for() {
         let begun = Instant::now();
-        let mut pace = Pace::default();
-        pace.after(1 << 20).await;
-        pace.after(1 << 20).await;
+        let mut throttle = Throttle::default();
+        throttle.after(1 << 20).await;
+        throttle.after(1 << 20).await;
         assert!(begun.elapsed() >= Duration::from_millis(83), "2 of 24 MiB");
-        pace.next = begun.checked_sub(Duration::from_secs(9)).unwrap();
+        throttle.next = begun.checked_sub(Duration::from_secs(9)).unwrap();
         let resumed = Instant::now();
-        pace.after(3 << 20).await;
+        throttle.after(3 << 20).await;
         assert!(resumed.elapsed() >= Duration::from_millis(74), "125 ms, of which 50 are made up for");
     }
 }

@@ -24,13 +24,13 @@ const MAX_GONE: usize = 16_384;
 
 /// What to gossip again, and the nodes that are there to hear it.
 #[derive(Default)]
-pub(super) struct Repeating {
+pub(super) struct Repeater {
     /// When each transaction is due, and how long it has waited for that.
     due: BTreeMap<(Instant, Hash), Duration>,
     connected: BTreeSet<Identity>,
 }
 
-impl Repeating {
+impl Repeater {
     pub fn add(&mut self, id: Hash) {
         self.wait(id, REPEAT_AFTER);
     }

@@ -48,16 +48,16 @@ struct PendingRequest {
 }
 
 /// An answer that is being committed.
-struct Accepted {
+struct AcceptedAnswer {
     peer: Identity,
     last: Height,
 }
 
 #[derive(Default)]
-pub(super) struct Fetching {
+pub(super) struct Fetcher {
     responder: Option<Identity>,
     asked: Option<PendingRequest>,
-    accepted: VecDeque<Accepted>,
+    accepted: VecDeque<AcceptedAnswer>,
     /// The last request that was dropped although its responder did nothing wrong. Its answer may still arrive, and is
     /// ignored.
     taken_back: Option<(Identity, Height)>,
@@ -70,7 +70,7 @@ pub(super) struct Fetching {
     stalled: BTreeMap<Identity, Height>,
 }
 
-impl Fetching {
+impl Fetcher {
     /// Stops using this peer as responder. Its accepted blocks stay, because every block is checked anyway.
     pub fn forget(&mut self, peer: &Identity) {
         if self.responder.as_ref() == Some(peer) {
@@ -136,7 +136,7 @@ impl Synchroniser {
         let least = asked.map_or(0, |asked| asked.bytes / 2);
         let wanted = if quick { self.fetching.bytes * 2 } else { self.fetching.bytes / 2 };
         self.fetching.bytes = wanted.clamp(LEAST_BYTES, MOST_BYTES);
-        self.fetching.accepted.push_back(Accepted { peer: peer.clone(), last });
+        self.fetching.accepted.push_back(AcceptedAnswer { peer: peer.clone(), last });
         self.outputs.push(Output::Accept);
         // This node may have got the same blocks in another way.
         self.fetching.committed(self.head.height);

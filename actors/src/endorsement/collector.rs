@@ -25,7 +25,7 @@ use minidlt_services::{
         mempool::SubmitEndorsed,
     },
     metrics::count,
-    shares::{Bound, Full, Reservation},
+    quota::{Budget, Full, Reservation},
 };
 use tokio::{sync::oneshot, time::Instant};
 
@@ -47,7 +47,7 @@ struct Waiter {
     answer: oneshot::Sender<Outcome>,
 }
 
-struct UnderWay {
+struct OpenCollection {
     transaction: SharedTransaction,
     collection: Collection,
     /// The user in whose queue it waits.
@@ -58,22 +58,22 @@ struct UnderWay {
 }
 
 /// The collections that are under way.
-pub struct Collecting {
-    by_id: BTreeMap<Hash, UnderWay>,
-    count: Bound<Identity>,
-    kibibytes: Bound<Identity>,
+pub struct Collections {
+    by_id: BTreeMap<Hash, OpenCollection>,
+    count: Budget<Identity>,
+    kibibytes: Budget<Identity>,
     /// Transactions that are complete and not handed on yet.
     complete: Vec<SharedTransaction>,
     /// Transactions that this node itself must endorse.
     own: Vec<SharedTransaction>,
 }
 
-impl Default for Collecting {
+impl Default for Collections {
     fn default() -> Self {
         Self {
             by_id: BTreeMap::new(),
-            count: Bound::new(MAX_COLLECTING),
-            kibibytes: Bound::new(MAX_COLLECTING_KIB),
+            count: Budget::new(MAX_COLLECTING),
+            kibibytes: Budget::new(MAX_COLLECTING_KIB),
             complete: Vec::new(),
             own: Vec::new(),
         }
@@ -81,13 +81,13 @@ impl Default for Collecting {
 }
 
 /// Room for one transaction. It is given back when the transaction is answered.
-type Room = [Reservation<Identity>; 2];
+type Reservations = [Reservation<Identity>; 2];
 
-impl Collecting {
-    fn room_for(&self, caller: &Identity, transaction: &SharedTransaction) -> Result<Room, Refusal> {
+impl Collections {
+    fn room_for(&self, caller: &Identity, transaction: &SharedTransaction) -> Result<Reservations, Refusal> {
         let full = |full| match full {
             Full::Whole => Refusal::CollectingFull,
-            Full::Share => Refusal::CollectingShareFull(caller.clone()),
+            Full::Quota => Refusal::CollectingShareFull(caller.clone()),
         };
         let kibibytes = transaction.size().div_ceil(1024);
         Ok([self.count.take(caller, 1).map_err(full)?, self.kibibytes.take(caller, kibibytes).map_err(full)?])
@@ -183,7 +183,7 @@ impl Endorsement {
                 Entry::Vacant(free) => {
                     changed.push(transaction.id);
                     let (caller, collection) = (caller.clone(), Collection::new(&transaction));
-                    free.insert(UnderWay { transaction, collection, caller, waiters: vec![], handed_on: false })
+                    free.insert(OpenCollection { transaction, collection, caller, waiters: vec![], handed_on: false })
                 }
             };
             under_way.waiters.push(Waiter { until, answer });

@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use minidlt_protocol::types::{Hash, Identity, Timestamp};
-use minidlt_services::messages::mempool::{Cause, Stall, Waiting};
+use minidlt_services::messages::mempool::{Cause, PoolStatus, Stall};
 
 /// Most expired transactions that are remembered, to answer those who submitted them.
 const MAX_EXPIRED: usize = 10_000;
@@ -33,7 +33,7 @@ pub struct Height {
 
 /// The transactions that expired lately.
 #[derive(Default)]
-pub struct Expired {
+pub struct Expiries {
     causes: BTreeMap<Hash, (Timestamp, Cause)>,
     order: VecDeque<Hash>,
     /// The stalls of the last two heights, in order, that may have ended after the last block was created.
@@ -45,7 +45,7 @@ pub struct Expired {
     moved_by: Option<Identity>,
 }
 
-impl Expired {
+impl Expiries {
     /// `created` is the time of the last block.
     pub fn new(created: Timestamp) -> Self {
         Self { created, ..Self::default() }
@@ -87,8 +87,8 @@ impl Expired {
         }
     }
 
-    pub fn get(&self, id: &Hash) -> Option<Waiting> {
-        self.causes.get(id).map(|(expires, cause)| Waiting::Expired { expires: *expires, cause: cause.clone() })
+    pub fn get(&self, id: &Hash) -> Option<PoolStatus> {
+        self.causes.get(id).map(|(expires, cause)| PoolStatus::Expired { expires: *expires, cause: cause.clone() })
     }
 }
 
@@ -110,9 +110,9 @@ mod tests {
         Hash::from_bytes(bytes)
     }
 
-    fn cause_of(dumped: &Expired, n: u64) -> Cause {
+    fn cause_of(dumped: &Expiries, n: u64) -> Cause {
         match dumped.get(&id(n)) {
-            Some(Waiting::Expired { expires, cause }) if expires == T(n) => cause,
+            Some(PoolStatus::Expired { expires, cause }) if expires == T(n) => cause,
             other => panic!("{n}: {other:?}"),
         }
     }
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn expired_by_a_fast_clock_names_its_proposer() {
-        let mut dumped = Expired::new(T(1_000));
+        let mut dumped = Expiries::new(T(1_000));
         let mut end = |created, now, who: &str, expired: u64| {
             let (created, now, proposer) = (T(created), T(now), who.parse().unwrap());
             let height = Height { created, now, proposer, stalls: vec![], fetched: false };
@@ -142,14 +142,14 @@ mod tests {
     }
 
     /// The id of each transaction is the time at which it expired.
-    fn dump(dumped: &mut Expired, created: u64, stalls: Vec<Stall>, expired: &[u64]) {
+    fn dump(dumped: &mut Expiries, created: u64, stalls: Vec<Stall>, expired: &[u64]) {
         let height = Height { created: T(created), now: T(created), proposer: proposer(), stalls, fetched: false };
         dumped.add(height, expired.iter().map(|at| (id(*at), T(*at))));
     }
 
     #[test]
     fn expired_during_a_stall_names_the_missing_validators() {
-        let mut dumped = Expired::default();
+        let mut dumped = Expiries::default();
         dump(&mut dumped, 10, vec![stall(10, 40, "c@Org"), stall(40, 80, "d@Org")], &[]);
         dump(&mut dumped, 90, vec![], &[12, 39, 41, 85]);
         for (expired, who) in [(12, "c@Org"), (39, "c@Org"), (41, "d@Org"), (85, "d@Org")] {
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn expired_after_a_later_block_ignores_an_old_stall() {
-        let mut dumped = Expired::default();
+        let mut dumped = Expiries::default();
         dump(&mut dumped, 10, vec![stall(10, 80, "c@Org")], &[]);
         dump(&mut dumped, 90, vec![], &[]);
         dump(&mut dumped, 100, vec![], &[95]);
@@ -169,7 +169,7 @@ mod tests {
 
     #[test]
     fn expired_before_a_stall_ignores_that_stall() {
-        let mut dumped = Expired::default();
+        let mut dumped = Expiries::default();
         dump(&mut dumped, 10, vec![], &[]);
         dump(&mut dumped, 60, vec![stall(30, 50, "c@Org")], &[20, 35]);
         assert_eq!(cause_of(&dumped, 20), Cause::NobodyMissing);
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn expired_while_this_node_was_away_has_no_known_cause() {
-        let mut dumped = Expired::default();
+        let mut dumped = Expiries::default();
         let fetched = |created| {
             let (created, now) = (T(created), T(created));
             Height { created, now, proposer: proposer(), stalls: vec![], fetched: true }
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn expired_transactions_are_remembered_up_to_a_limit() {
-        let mut dumped = Expired::default();
+        let mut dumped = Expiries::default();
         let all: Vec<u64> = (1..=MAX_EXPIRED as u64 + 1).collect();
         dump(&mut dumped, 1_000_000, vec![], &all);
         assert!(dumped.get(&id(1)).is_none());

@@ -10,12 +10,12 @@ const MAX_REJECTED: usize = 10_000;
 
 /// The transactions that were rejected lately, and why.
 #[derive(Default)]
-pub struct Rejected {
+pub struct Rejections {
     reasons: BTreeMap<Hash, Refusal>,
     order: VecDeque<Hash>,
 }
 
-impl Rejected {
+impl Rejections {
     pub fn add(&mut self, id: Hash, reason: Refusal) {
         if self.reasons.insert(id, reason).is_none() {
             self.order.push_back(id);

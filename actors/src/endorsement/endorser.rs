@@ -17,13 +17,13 @@ use minidlt_services::{messages::signer::SignEndorsements, metrics::count};
 use minidlt_storage::fatal;
 
 use super::{Endorsement, there};
-use crate::checking::{Amount, Checked, Whose};
+use crate::check_queue::{Amount, CheckResults, Owner};
 
 /// Most transactions that are signed at a time. A vote may have to wait for them.
 const SIGNED_AT_ONCE: usize = 32;
 
 /// A transaction, and the private content that came with it.
-pub type Proposed = (SharedTransaction, Option<PrivateContent>);
+pub type Candidate = (SharedTransaction, Option<PrivateContent>);
 
 impl Endorsement {
     /// Takes transactions that a gateway proposes. If they hold private records, `contents` has the content of each. If
@@ -36,16 +36,16 @@ impl Endorsement {
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
         // The gateway must be one through which the author may submit.
-        let (whose, peer) = (Whose::Peer(gateway.clone()), gateway.clone());
+        let (owner, peer) = (Owner::Peer(gateway.clone()), gateway.clone());
         let mut amount = Amount::of(&transactions);
-        let checked = self.checking.check(&whose, &transactions, Some(&gateway)).into_actor(self);
+        let checked = self.checking.check(&owner, &transactions, Some(&gateway)).into_actor(self);
         let with_it = contents.iter().map(|content| content.size()).sum();
         self.checking.carries(&peer, with_it);
         amount.bytes += with_it;
         let from = gateway.clone();
         let answered = checked.then(move |checked, actor, _| actor.judge(from, &transactions, checked, contents)).map(
             move |answers, actor: &mut Self, ctx: &mut Context<Self>| {
-                actor.checking.ended(&whose, amount);
+                actor.checking.ended(&owner, amount);
                 if let Some(outbox) = actor.outbox(&gateway) {
                     outbox.answer(answers);
                     actor.flush(&gateway, ctx);
@@ -64,7 +64,7 @@ impl Endorsement {
         &mut self,
         gateway: Identity,
         transactions: &[TransactionBytes],
-        checked: Checked,
+        checked: CheckResults,
         contents: Vec<PrivateContent>,
     ) -> ResponseActFuture<Self, Vec<Answer>> {
         let network = self.network;
@@ -91,7 +91,7 @@ impl Endorsement {
     pub(super) fn endorse(
         &mut self,
         gateway: Identity,
-        transactions: Vec<Proposed>,
+        transactions: Vec<Candidate>,
     ) -> ResponseActFuture<Self, Vec<Answer>> {
         let registry = self.links.members.registry();
         let (mut answers, mut willing, mut holding) = (Vec::new(), Vec::new(), Vec::new());

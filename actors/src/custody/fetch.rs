@@ -20,12 +20,12 @@ use actix::{ActorFutureExt, AsyncContext, Context, Handler, ResponseActFuture, W
 use futures_util::future::join_all;
 use minidlt_protocol::{message::PrivateMessage, private::ContentId, types::Identity};
 use minidlt_services::{messages::custody::FetchAttachments, metrics::count};
-use minidlt_storage::vault::{AttachmentError, Incoming, PIECE_BYTES, Wanted};
+use minidlt_storage::vault::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES};
 use tokio::sync::oneshot;
 
 use super::{
     Custody,
-    desk::{PIECES_AT_ONCE, Trouble},
+    worker::{PIECES_AT_ONCE, Trouble},
 };
 
 /// An attachment of a new record is fetched only while fewer than these are; from the nodes of one organisation, a
@@ -38,7 +38,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 
 /// The attachments that are being fetched.
 #[derive(Default)]
-pub struct Fetching {
+pub struct Fetches {
     all: BTreeMap<ContentId, Fetch>,
     /// Tells apart the fetches of one attachment.
     last: u64,
@@ -49,7 +49,7 @@ struct Fetch {
     from: Identity,
     bytes: u64,
     /// `None` while a blocking thread has it.
-    incoming: Option<Box<Incoming>>,
+    incoming: Option<Box<IncomingAttachment>>,
     /// What has come and is not written yet: at most what was asked for.
     arrived: Vec<Vec<u8>>,
     /// The number of the next piece.
@@ -60,12 +60,12 @@ struct Fetch {
     owed: u64,
     since: Instant,
     heard: Instant,
-    waiters: Vec<oneshot::Sender<Ended>>,
+    waiters: Vec<oneshot::Sender<FetchOutcome>>,
 }
 
 /// Why a fetch ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ended {
+pub(super) enum FetchOutcome {
     Done,
     /// This node has no room for the attachment.
     NoRoom,
@@ -88,24 +88,24 @@ impl Fetch {
 }
 
 /// What became of the pieces that were written.
-enum Written {
+enum WriteOutcome {
     /// There are more to come.
-    Partly(Box<Incoming>),
+    Partly(Box<IncomingAttachment>),
     Whole,
     Refused(AttachmentError),
 }
 
-fn write(mut incoming: Box<Incoming>, pieces: &[Vec<u8>], bytes: u64) -> Result<Written, Trouble> {
+fn write(mut incoming: Box<IncomingAttachment>, pieces: &[Vec<u8>], bytes: u64) -> Result<WriteOutcome, Trouble> {
     let written = pieces.iter().try_for_each(|piece| incoming.write(piece));
     let written = match written {
-        Ok(()) if incoming.bytes() < bytes => return Ok(Written::Partly(incoming)),
+        Ok(()) if incoming.bytes() < bytes => return Ok(WriteOutcome::Partly(incoming)),
         Ok(()) => incoming.finish(),
         refused => refused,
     };
     match written {
-        Ok(()) => Ok(Written::Whole),
+        Ok(()) => Ok(WriteOutcome::Whole),
         Err(AttachmentError::Vault(error)) => Err(error.into()),
-        Err(refused) => Ok(Written::Refused(refused)),
+        Err(refused) => Ok(WriteOutcome::Refused(refused)),
     }
 }
 
@@ -115,8 +115,8 @@ impl Custody {
     pub(super) fn fetch(
         &mut self,
         from: Identity,
-        wanted: Wanted,
-        waiter: Option<oneshot::Sender<Ended>>,
+        wanted: MissingAttachment,
+        waiter: Option<oneshot::Sender<FetchOutcome>>,
         ctx: &mut Context<Self>,
     ) {
         let id = wanted.id;
@@ -150,10 +150,10 @@ impl Custody {
             waiters: waiter.into_iter().collect(),
         };
         self.fetching.all.insert(id, fetch);
-        let begun = self.blocking(move |desk| Ok(desk.vault.receive(wanted)?)).into_actor(self);
+        let begun = self.blocking(move |worker| Ok(worker.vault.receive(wanted)?)).into_actor(self);
         ctx.spawn(begun.map(move |incoming, actor, ctx| match incoming {
             Some(incoming) => actor.go_on(&id, number, incoming.into(), ctx),
-            None => drop(actor.end(&id, Ended::NoRoom, ctx)),
+            None => drop(actor.end(&id, FetchOutcome::NoRoom, ctx)),
         }));
         self.watch(id, number, ctx);
     }
@@ -168,7 +168,7 @@ impl Custody {
             let Some(fetch) = actor.under_way(&id, number) else { return };
             if fetch.is_asked() && fetch.since.elapsed() >= PATIENCE {
                 log::debug!("{} is too slow with an attachment of private record {}", fetch.from, id.record);
-                actor.end(&id, Ended::Done, ctx);
+                actor.end(&id, FetchOutcome::Done, ctx);
                 return;
             }
             if fetch.is_asked() && fetch.heard.elapsed() >= SILENCE {
@@ -208,7 +208,7 @@ impl Custody {
     }
 
     /// Writes what has arrived, and asks for more when all that was asked for is written.
-    fn go_on(&mut self, id: &ContentId, number: u64, incoming: Box<Incoming>, ctx: &mut Context<Self>) {
+    fn go_on(&mut self, id: &ContentId, number: u64, incoming: Box<IncomingAttachment>, ctx: &mut Context<Self>) {
         let Some(fetch) = self.under_way(id, number) else { return };
         let (pieces, bytes, id) = (std::mem::take(&mut fetch.arrived), fetch.bytes, *id);
         if pieces.is_empty() && bytes > 0 {
@@ -218,19 +218,19 @@ impl Custody {
         }
         let written = self.blocking(move |_| write(incoming, &pieces, bytes)).into_actor(self);
         ctx.spawn(written.map(move |written, actor, ctx| match written {
-            Written::Partly(incoming) => actor.go_on(&id, number, incoming, ctx),
+            WriteOutcome::Partly(incoming) => actor.go_on(&id, number, incoming, ctx),
             _ if actor.under_way(&id, number).is_none() => {}
-            Written::Whole => {
-                actor.end(&id, Ended::Done, ctx);
+            WriteOutcome::Whole => {
+                actor.end(&id, FetchOutcome::Done, ctx);
                 actor.ask(ctx);
             }
-            Written::Refused(reason) => actor.refuse(&id, &reason.to_string(), ctx),
+            WriteOutcome::Refused(reason) => actor.refuse(&id, &reason.to_string(), ctx),
         }));
     }
 
     /// Ends a fetch because of what the node sent.
     fn refuse(&mut self, id: &ContentId, reason: &str, ctx: &mut Context<Self>) {
-        let Some(from) = self.end(id, Ended::Done, ctx) else { return };
+        let Some(from) = self.end(id, FetchOutcome::Done, ctx) else { return };
         count(&self.metrics.messages_refused, "private-content");
         if let Some(more) = self.refusals.allow() {
             log::warn!("{from} sent an attachment that does not fit its private record: {reason}{more}");
@@ -238,7 +238,7 @@ impl Custody {
     }
 
     /// Ends a fetch, and goes on with another one from the same node. Returns that node.
-    fn end(&mut self, id: &ContentId, why: Ended, ctx: &mut Context<Self>) -> Option<Identity> {
+    fn end(&mut self, id: &ContentId, why: FetchOutcome, ctx: &mut Context<Self>) -> Option<Identity> {
         let Fetch { from, waiters, .. } = self.fetching.all.remove(id)?;
         for waiter in waiters {
             // An error means that nobody waits any more.
@@ -271,7 +271,7 @@ impl Custody {
 impl Custody {
     /// Fetches what is missing, a few at a time, as long as that becomes less than `before`. Returns whether there was room.
     fn fetch_all(&self, id: ContentId, from: Identity, before: usize) -> ResponseActFuture<Self, bool> {
-        let missing = self.blocking(move |desk| Ok(desk.vault.missing(&id)?)).into_actor(self);
+        let missing = self.blocking(move |worker| Ok(worker.vault.missing(&id)?)).into_actor(self);
         Box::pin(missing.then(move |missing, actor, ctx| -> ResponseActFuture<Self, bool> {
             let left = missing.len();
             if left == 0 || left >= before {
@@ -284,7 +284,7 @@ impl Custody {
             });
             let ended = join_all(each.collect::<Vec<_>>()).into_actor(actor);
             Box::pin(ended.then(move |ended, actor, _| -> ResponseActFuture<Self, bool> {
-                match ended.contains(&Ok(Ended::NoRoom)) {
+                match ended.contains(&Ok(FetchOutcome::NoRoom)) {
                     true => Box::pin(fut::ready(false)),
                     false => actor.fetch_all(id, from, left),
                 }

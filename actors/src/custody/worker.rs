@@ -15,7 +15,7 @@ use minidlt_protocol::{
 use minidlt_services::{clock, members::Members};
 use minidlt_storage::{
     ledger::reader::{ReadError, Reader},
-    vault::{Event, Fetched, Vault, VaultError, Wanted},
+    vault::{Event, FetchedContent, MissingAttachment, Vault, VaultError},
 };
 use thiserror::Error;
 
@@ -38,14 +38,14 @@ pub enum Trouble {
 }
 
 /// What work on a blocking thread needs.
-pub struct Desk {
+pub struct Worker {
     pub reader: Reader,
     pub vault: Arc<Vault>,
     pub members: Members,
     pub organisation: Name,
 }
 
-pub struct Searched {
+pub struct SearchProgress {
     pub reached: Height,
     /// The height up to which the progress is written down.
     pub written: Height,
@@ -55,7 +55,7 @@ pub struct Searched {
 }
 
 /// A private record on the ledger.
-struct Committed {
+struct CommittedRecord {
     /// The organisation of its author.
     by: Name,
     private: PrivateRecord,
@@ -73,15 +73,15 @@ pub struct Asks {
     /// The records whose contents to ask each node for.
     pub contents: BTreeMap<Identity, Vec<Hash>>,
     /// The attachments to fetch, and from whom.
-    pub attachments: Vec<(Identity, Wanted)>,
+    pub attachments: Vec<(Identity, MissingAttachment)>,
 }
 
-pub struct Kept {
+pub struct ContentCounts {
     pub good: usize,
     pub bad: usize,
 }
 
-impl Desk {
+impl Worker {
     fn block_at(&self, height: Height) -> Result<Option<Hash>, Trouble> {
         let network = self.reader.network();
         Ok(self.reader.outline(height)?.map(|block| block.header.hash(&network)))
@@ -95,7 +95,7 @@ impl Desk {
         Ok(if is_there { reached } else { Height::GENESIS })
     }
 
-    pub fn search(&self, from: Height, written: Height, head: &Head) -> Result<Searched, Trouble> {
+    pub fn search(&self, from: Height, written: Height, head: &Head) -> Result<SearchProgress, Trouble> {
         let mut reached = from;
         let mut events = Vec::new();
         if self.reader.registry().rules < PrivateRecord::SINCE {
@@ -122,7 +122,7 @@ impl Desk {
         if is_at_head {
             self.forget(head.created)?;
         }
-        Ok(Searched { reached, written, is_at_head, found: !events.is_empty() })
+        Ok(SearchProgress { reached, written, is_at_head, found: !events.is_empty() })
     }
 
     /// Forgets contents whose time is over. `ledger` is the time of the last block that was searched.
@@ -170,7 +170,7 @@ impl Desk {
     fn changed(&self, id: Hash, change: &CustodyChange, head: &Head) -> Result<Option<Event>, Trouble> {
         let has_failed = self.reader.locate(&id)?.is_none_or(|located| !located.outcome.is_ok());
         let committed = self.committed(change.record())?.filter(|_| !has_failed);
-        let Some(Committed { private, .. }) = committed else { return Ok(None) };
+        let Some(CommittedRecord { private, .. }) = committed else { return Ok(None) };
         Ok(match change {
             CustodyChange::Purge(purge) => Some(Event::Purged(purge.record)),
             CustodyChange::Share(share) if share.with == self.organisation => {
@@ -198,11 +198,11 @@ impl Desk {
     }
 
     /// The private record of a committed transaction.
-    fn committed(&self, id: &Hash) -> Result<Option<Committed>, Trouble> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, Trouble> {
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(None) };
         let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         Ok(match body.operation {
-            Operation::Private(private) => Some(Committed { by: body.author.organisation, private: *private }),
+            Operation::Private(private) => Some(CommittedRecord { by: body.author.organisation, private: *private }),
             _ => None,
         })
     }
@@ -231,7 +231,7 @@ impl Desk {
             return Ok(Asks { last: None, is_all: true, ..asks });
         }
         for id in lacking {
-            let Some(Committed { private, .. }) = self.committed(&id.record)? else { continue };
+            let Some(CommittedRecord { private, .. }) = self.committed(&id.record)? else { continue };
             let is_own = |peer: &&Identity| peer.organisation == me.organisation;
             let own = connected.iter().filter(is_own);
             let later = [self.vault.shared_with(&id.record)?, self.vault.claimed_by(&id.record)?].concat();
@@ -260,7 +260,7 @@ impl Desk {
     pub fn find_for(&self, organisation: &Name, ids: &[Hash]) -> Result<Vec<(Hash, PrivateContent)>, Trouble> {
         let (mut found, mut bytes) = (Vec::new(), 0);
         for id in ids {
-            let Some(Committed { private, .. }) = self.committed(id)? else { continue };
+            let Some(CommittedRecord { private, .. }) = self.committed(id)? else { continue };
             let content = match self.may_have(organisation, id, &private)? {
                 true => self.vault.get(&ContentId { record: *id, root: private.root })?,
                 false => None,
@@ -279,7 +279,7 @@ impl Desk {
     /// says so, or because they are asked to endorse the record.
     pub fn pieces_for(&self, organisation: &Name, id: &ContentId, from: u64) -> Result<Vec<(u64, Vec<u8>)>, Trouble> {
         let may_have = match self.committed(&id.record)? {
-            Some(Committed { private, .. }) => self.may_have(organisation, &id.record, &private)?,
+            Some(CommittedRecord { private, .. }) => self.may_have(organisation, &id.record, &private)?,
             None => *organisation == self.organisation,
         };
         if !may_have && !self.vault.is_offered(&id.record, organisation, self.members.ledger_clock().now)? {
@@ -295,16 +295,16 @@ impl Desk {
     }
 
     /// Keeps the contents that are lacking and have the root on the ledger.
-    pub fn keep(&self, got: Vec<(Hash, PrivateContent)>) -> Result<Kept, Trouble> {
+    pub fn keep(&self, got: Vec<(Hash, PrivateContent)>) -> Result<ContentCounts, Trouble> {
         let (mut fitting, mut bad) = (Vec::new(), 0);
         for (record, content) in got {
             match self.committed(&record)?.filter(|one| check_root(&one.private.root, &content).is_ok()) {
-                Some(Committed { by, private }) => {
-                    fitting.push(Fetched { id: ContentId { record, root: private.root }, by, content });
+                Some(CommittedRecord { by, private }) => {
+                    fitting.push(FetchedContent { id: ContentId { record, root: private.root }, by, content });
                 }
                 None => bad += 1,
             }
         }
-        Ok(Kept { good: self.vault.keep_fetched(&fitting)?, bad })
+        Ok(ContentCounts { good: self.vault.keep_fetched(&fitting)?, bad })
     }
 }

@@ -6,7 +6,7 @@
 
 #![forbid(unsafe_code)]
 
-pub use minidlt_api::{self as admin, readiness};
+pub use minidlt_api::{self as api, readiness};
 pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, tls};
 pub use minidlt_storage::{fatal, fork, index, panics, restore, vault, vote_log};
 

@@ -9,7 +9,7 @@ use awc::{
     ws::{Frame, Message},
 };
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
-use minidlt_actors::admin::limits::EVENT_FRAME_BYTES;
+use minidlt_actors::api::limits::EVENT_FRAME_BYTES;
 use minidlt_protocol::types::{Height, Name};
 use serde::{
     Deserialize,

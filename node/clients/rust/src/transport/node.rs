@@ -18,7 +18,7 @@ use awc::{
     },
 };
 use futures_util::future::LocalBoxFuture;
-use minidlt_actors::admin::limits::BLOCKS_ANSWER_BYTES;
+use minidlt_actors::api::limits::BLOCKS_ANSWER_BYTES;
 use minidlt_protocol::{
     genesis::Genesis,
     types::{Identity, Name},

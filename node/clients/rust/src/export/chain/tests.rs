@@ -4,7 +4,7 @@ use actix_web::{
     App, HttpResponse, HttpServer,
     web::{self, Data, Query},
 };
-use minidlt_actors::admin::limits::BLOCKS_ANSWER_BYTES;
+use minidlt_actors::api::limits::BLOCKS_ANSWER_BYTES;
 use serde::Deserialize;
 use serde_json::json;
 

@@ -1,0 +1,88 @@
+//! Private records at the API: who learns what of them.
+
+use std::{sync::Arc, time::Instant};
+
+use awc::http::Method;
+use minidlt_api::limits::COMMITTED_WAIT;
+use minidlt_protocol::{
+    codec,
+    private::{Attachment, ContentId, PrivateContent, PrivateRecord},
+    record_type::{RecordType, Schema},
+    registry::{Entry, MemberStatus, Role, User},
+    transaction::{Body, Content, Operation, SignedTransaction, id_of},
+    types::{Hash, Height, RulesVersion, Timestamp},
+};
+use minidlt_storage::vault::{Event, New};
+use openssl::sha::sha256;
+use serde_json::json;
+
+use super::{
+    network::{ADMIN, TRADER, identity, key_of},
+    node::Node,
+};
+
+/// A member of the node's organisation who may not read its private records.
+const CLERK: &str = "clerk@Org01";
+
+#[actix_web::test]
+async fn names_of_attachments_are_told_only_to_readers() {
+    let node = Node::start();
+    let clerk = User::new(identity(CLERK), key_of(CLERK).public_key(), [Role::Auditor].into(), [].into());
+    node.registries.send_modify(|registry| {
+        Arc::make_mut(registry).put(Entry::User(clerk));
+    });
+    let attachment = Attachment { name: "offer.pdf".into(), bytes: 4, sha256: Hash::from_bytes(sha256(b"file")) };
+    let content = PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({"price": 1})));
+    let content = content.with_attachments(vec![attachment]);
+    let id = ContentId { record: Hash::from_bytes([9; 32]), root: content.root().unwrap() };
+    let (by, expires) = (identity(TRADER).organisation, Timestamp::from_millis(u64::MAX));
+    node.vault.keep(&[New { id, by, expires, content }]).unwrap();
+
+    let put = async |who, name| {
+        let path = format!("/v1/transactions/{}/attachments/{name}", id.record);
+        node.call(who, Method::PUT, &path, "application/octet-stream", "file").await.status.as_u16()
+    };
+    assert_eq!([put(CLERK, "offer.pdf").await, put(CLERK, "offer.pdf").await], [204, 204], "for the author");
+    node.vault.follow(Height::new(1), &Hash::ZERO, &[Event::Held { id, until: None }]).unwrap();
+    assert_eq!([put(TRADER, "offer.pdf").await, put(ADMIN, "offer.pdf").await], [204, 204]);
+    assert_eq!([put(CLERK, "offer.pdf").await, put(CLERK, "other.pdf").await], [404, 404]);
+}
+
+/// The content came with a share, which says nothing about the type.
+#[actix_web::test]
+async fn private_record_must_fit_its_type_although_its_content_is_here() {
+    let node = Node::start();
+    node.registries.send_modify(|registry| {
+        let schema = Schema::compile(&Content::from_json(&json!({"properties": {"price": {"type": "number"}}})));
+        let (policy, standing) = (None, MemberStatus::Active);
+        let trade = RecordType { schema: schema.unwrap(), policy, standing, revision: 0 };
+        let registry = Arc::make_mut(registry);
+        registry.rules = RulesVersion::SECOND;
+        registry.put(Entry::RecordType("trade".parse().unwrap(), trade));
+    });
+    let holders = ["Org01", "Org02"].map(|name| name.parse().unwrap());
+    for (nonce, price, expected) in [(1, json!("low"), "record-does-not-fit"), (2, json!(1), "private-not-held")] {
+        let content = PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({ "price": price })));
+        let (root, record_type) = (content.root().unwrap(), Some("trade".parse().unwrap()));
+        let private = PrivateRecord { root, holders: holders.clone().into(), record_type, until: None };
+        let body = Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, nonce) };
+        let signed = SignedTransaction::sign(&body, &key_of(TRADER));
+        let id = ContentId { record: id_of(&node.network.genesis.id(), &signed.body), root };
+        let (by, expires) = (identity(TRADER).organisation, body.expires);
+        node.vault.keep(&[New { id, by, expires, content }]).unwrap();
+        let answer = node.call(TRADER, Method::POST, "/v1/transactions", "application/cbor", codec::encode(&signed));
+        assert_eq!(answer.await.problem(), expected);
+    }
+}
+
+/// Another node may have told the caller of the commit already.
+#[actix_web::test]
+async fn private_record_is_waited_for_until_its_block_comes() {
+    let node = Node::start();
+    for path in ["private", "attachments/offer.pdf"] {
+        let began = Instant::now();
+        let answer = node.get(TRADER, &format!("/v1/transactions/{}/{path}", Hash::from_bytes([9; 32]))).await;
+        assert_eq!(answer.status.as_u16(), 404, "{}", answer.text);
+        assert!(began.elapsed() >= COMMITTED_WAIT, "{path}: {:?}", began.elapsed());
+    }
+}

@@ -1,0 +1,15 @@
+//! Tests of the storage from outside. They are one binary, so that RocksDB is linked only once.
+
+mod contracts;
+mod damage;
+mod evidence;
+mod governance;
+mod index;
+mod ledger;
+#[path = "../../../tests/support/random.rs"]
+mod random;
+mod restore;
+#[path = "../../../tests/support/seed.rs"]
+mod seed;
+mod support;
+mod verify;

@@ -1,0 +1,8 @@
+//! The actors that bring transactions into blocks, each with a real ledger.
+
+mod mempool;
+mod reporter;
+mod store;
+#[path = "../../storage/tests/storage/support.rs"]
+mod support;
+mod sync;

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::{
     Cell,
-    heading::pattern,
     number::{self, Decimal, Digits},
+    pattern::pattern,
 };
 use crate::Note;
 

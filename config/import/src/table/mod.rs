@@ -12,6 +12,7 @@
 mod columns;
 mod heading;
 mod number;
+mod pattern;
 mod quotes;
 mod separated;
 mod survey;
@@ -81,7 +82,7 @@ impl Cell {
 
     /// Whether it is a date or a time in any usual notation.
     pub fn is_date(&self) -> bool {
-        matches!(self, Self::Spelled(text) | Self::Text(text) if heading::is_date(text))
+        matches!(self, Self::Spelled(text) | Self::Text(text) if pattern::is_date(text))
     }
 
     /// Whether it is a date such as `2026-03-02`.

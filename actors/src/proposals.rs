@@ -2,7 +2,7 @@
 //! from this node's API and from other nodes, passes them on, and submits them when everybody has signed who was asked.
 //!
 //! ```text
-//! Admin ── Propose ──▶ checked ──▶ kept, on disk ──▶ told to all other nodes
+//! API ──── Propose ──▶ checked ──▶ kept, on disk ──▶ told to all other nodes
 //! peers ── Got ──────▶    │                    └───▶ complete ──▶ Mempool, or Endorsement if only peers are missing
 //! ```
 //!
@@ -46,7 +46,7 @@ use tokio::sync::watch;
 
 use crate::{
     check_queue::{Amount, CheckQueue, Owner},
-    verifier::contained,
+    verifier::refuse_on_panic,
 };
 
 /// How often other nodes are told everything, and what is over is forgotten.
@@ -101,7 +101,7 @@ impl Proposals {
 
     /// Checks proposals, and keeps them.
     fn take(&mut self, owner: Owner, proposals: &[TransactionBytes]) -> ResponseActFuture<Self, Admissions> {
-        let divided: Vec<_> = proposals.iter().map(|proposal| contained(|| divide(proposal))).collect();
+        let divided: Vec<_> = proposals.iter().map(|proposal| refuse_on_panic(|| divide(proposal))).collect();
         let transactions: Vec<TransactionBytes> = divided.iter().flatten().map(|(bytes, _)| bytes.clone()).collect();
         let (checked, amount) = (self.checking.check(&owner, &transactions, None), Amount::of(&transactions));
         let (store, registry) = (self.links.store.clone(), self.links.members.registry());
@@ -112,7 +112,7 @@ impl Proposals {
                 let each = divided.into_iter().map(|divided| {
                     let (_, endorsements) = divided?;
                     let transaction = checked.next().unwrap_or(Err(Refusal::AlreadyPending))?;
-                    contained(|| {
+                    refuse_on_panic(|| {
                         if is_of_user {
                             store.check_new(&transaction, &endorsements, &registry)?;
                         }

@@ -45,7 +45,7 @@ pub struct Verifier {
 }
 
 /// For a check of what others sent that runs elsewhere than in a Verifier: a panic refuses it.
-pub fn contained<T, E: From<Refusal>>(check: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+pub fn refuse_on_panic<T, E: From<Refusal>>(check: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
     panics::contain(check).unwrap_or_else(|_| Err(fault().into()))
 }
 

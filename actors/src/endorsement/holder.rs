@@ -21,7 +21,7 @@ use minidlt_storage::{
 };
 use tokio::time::timeout;
 
-use crate::verifier::contained;
+use crate::verifier::refuse_on_panic;
 
 /// How long an endorsement waits for attachments. The gateway waits a little longer for the answer. What takes more time
 /// goes on, and the author submits the record again.
@@ -104,7 +104,7 @@ fn keep(vault: &Vault, registry: &Registry, holding: Vec<HoldRequest>) -> Result
             checked.push((id, transaction, Err(not_here())));
             continue;
         };
-        let fits = contained(|| transaction.check_content(&id, &content, registry));
+        let fits = refuse_on_panic(|| transaction.check_content(&id, &content, registry));
         let fits = fits.and_then(|()| Ok(vault.check_attachments(&content)?));
         let fits = fits.map(|()| new.push(New::of(&transaction, id, content)));
         checked.push((id, transaction, fits.map_err(|refusal| Reason::from(&refusal))));

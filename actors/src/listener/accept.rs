@@ -9,11 +9,12 @@ use std::{io, net::SocketAddr, rc::Rc, sync::Arc, time::Duration};
 use actix::Message;
 use minidlt_protocol::types::Identity;
 use minidlt_services::quota::{Budget, Full, Reservation, Source};
+use minidlt_storage::panics;
 use tokio::{net::TcpListener, sync::watch, time::sleep};
 
 use super::{addresses::AddressBook, limits::HandshakeCapacity, refusals::Refusals};
 use crate::session::{
-    disconnect::{DisconnectReason, contained},
+    disconnect::DisconnectReason,
     handshake::{Connection, Handshaker},
 };
 
@@ -97,7 +98,8 @@ pub async fn accept(
         };
         let (handshaker, to) = (handshaker.clone(), to.clone());
         actix_rt::spawn(async move {
-            let result = contained(handshaker.accept(tcp, address)).await.map_err(|why| (address, why));
+            let result = panics::contain_future(handshaker.accept(tcp, address)).await;
+            let result = result.unwrap_or(Err(DisconnectReason::Panic)).map_err(|why| (address, why));
             if to.send(AcceptResult { result, place }).await.is_err() {
                 log::debug!("{address} connected after the listener's end");
             }

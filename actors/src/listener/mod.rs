@@ -40,12 +40,12 @@ use minidlt_services::{
     quota::{Budget, Full},
     tls::Live,
 };
-use minidlt_storage::fatal;
+use minidlt_storage::{fatal, panics};
 use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
 
 use crate::session::{
     Rank, Session, SessionEnded, Surroundings,
-    disconnect::{DisconnectReason, contained},
+    disconnect::DisconnectReason,
     handshake::{Connection, Handshaker},
     queue::Part,
 };
@@ -285,7 +285,8 @@ impl Listener {
                     // Something else may answer at the first one.
                     let first = failed.checked_rem(addresses.len()).unwrap_or_default();
                     addresses.rotate_left(first);
-                    contained(handshaker.dial(&peer, &addresses)).await
+                    let dialled = panics::contain_future(handshaker.dial(&peer, &addresses)).await;
+                    dialled.unwrap_or(Err(DisconnectReason::Panic))
                 }
                 Err(error) => Err(DisconnectReason::Unreachable(error)),
             };

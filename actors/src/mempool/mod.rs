@@ -2,7 +2,7 @@
 //!
 //! | message | from | effect |
 //! |---|---|---|
-//! | `Submit` | Admin | Checked in turns, pooled, and gossiped to all nodes in batches. |
+//! | `Submit` | the API | Checked in turns, pooled, and gossiped to all nodes in batches. |
 //! | `SubmitEndorsed` | Endorsement | The same, but their signatures are verified already. |
 //! | `PoolContent::Gossip` | Session | Checked and pooled, but not passed on: the gateway sends them to all nodes. |
 //! | `SelectTransactions`, `ReassembleBlock` | Consensus | Answered with the transactions of this node's block, or of another node's. |

@@ -9,7 +9,6 @@ use minidlt_protocol::{
     types::{Hash, Identity, RulesVersion},
 };
 use minidlt_services::{quota::Source, tls::TlsRefusal};
-use minidlt_storage::panics;
 use openssl::error::ErrorStack;
 use thiserror::Error;
 
@@ -110,11 +109,6 @@ impl DisconnectReason {
     pub fn is_silent(&self) -> bool {
         matches!(self, Self::Frame(FrameError::Closed | FrameError::Torn | FrameError::Io(_)))
     }
-}
-
-/// Runs a handshake, so that a panic ends only its connection.
-pub async fn contained<T>(work: impl Future<Output = Result<T, DisconnectReason>>) -> Result<T, DisconnectReason> {
-    panics::contain_future(work).await.unwrap_or(Err(DisconnectReason::Panic))
 }
 
 impl From<ErrorStack> for DisconnectReason {

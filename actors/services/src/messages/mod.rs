@@ -1,7 +1,7 @@
 //! The messages between actors, by topic. Actors import these, never each other. Only `wiring` knows all actors.
 //!
 //! ```text
-//! bytes → Listener → Session → Verifier → Mempool / Consensus → Store → Committed → Admin, Sync
+//! bytes → Listener → Session → Verifier → Mempool / Consensus → Store → CommittedBlock → API, Sync
 //!                        ↑                      │
 //!                        └──────── Signer ←─────┘   signs every outgoing message
 //! ```

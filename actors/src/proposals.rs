@@ -209,7 +209,9 @@ impl Proposals {
                 }
             };
             if !matches!(refusal, Refusal::AlreadyPending | Refusal::AlreadyCommitted) {
-                log::debug!("proposal {id} is not submitted by this node: {refusal}");
+                log::debug!(
+                    transaction:% = id, error:% = refusal; "proposal {id} is not submitted by this node: {refusal}"
+                );
             }
         };
         ctx.spawn(submitted.into_actor(self));
@@ -234,7 +236,7 @@ impl Proposals {
     fn look_at_all(&mut self, ctx: &mut Context<Self>) {
         for (peer, exchange) in &mut self.connected {
             if !exchange.asked.is_empty() {
-                log::debug!("{peer} has not sent the proposals that it was asked for");
+                log::debug!(peer:%; "{peer} has not sent the proposals that it was asked for");
                 exchange.asked.clear();
             }
         }
@@ -267,7 +269,11 @@ impl Proposals {
         if theirs.iter().any(|one| one.endorsers.is_none()) {
             let (store, peer) = (self.links.store.clone(), peer.clone());
             drop(spawn_blocking(move || {
-                store.heed(&peer, &theirs).unwrap_or_else(|error| log::warn!("proposals withdrawn by {peer}: {error}"));
+                store.heed(&peer, &theirs).unwrap_or_else(|error| {
+                    log::warn!(
+                        peer:%, error:%; "proposals withdrawn by {peer}: {error}"
+                    )
+                });
             }));
         }
     }

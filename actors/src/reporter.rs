@@ -108,7 +108,13 @@ impl Reporter {
         let subject = &accusation.subject;
         let known = self.links.reader.evidence(&subject.voter).unwrap_or_else(|error| fatal::stop(error));
         let would = accusation.may_be_recorded(&known, self.links.reader.head().height.next());
-        would.inspect_err(|reason| debug!("{subject} is not reported: {reason}")).is_ok()
+        would
+            .inspect_err(|reason| {
+                debug!(
+                    peer:% = subject.voter, error:% = reason; "{subject} is not reported: {reason}"
+                )
+            })
+            .is_ok()
     }
 
     fn report(&mut self, case: Case, ctx: &mut Context<Self>) {
@@ -130,15 +136,24 @@ impl Reporter {
         let subject = &case.accusation.subject;
         match answer {
             Ok(id) => {
-                info!("transaction {id} reports that {subject} was signed twice");
+                info!(
+                    peer:% = subject.voter, transaction:% = id;
+                    "transaction {id} reports that {subject} was signed twice"
+                );
                 self.under_way.insert(case.accused().clone(), UnderWay::Submitted { id, expires });
             }
             Err(refusal) if refusal.is_transient() => {
-                warn!("{subject} was signed twice, which cannot be reported yet: {refusal}");
+                warn!(
+                    peer:% = subject.voter, error:% = refusal;
+                    "{subject} was signed twice, which cannot be reported yet: {refusal}"
+                );
                 self.consider_after(TURN, case, ctx);
             }
             Err(refusal) => {
-                warn!("{subject} was signed twice, which cannot be reported: {refusal}");
+                warn!(
+                    peer:% = subject.voter, error:% = refusal;
+                    "{subject} was signed twice, which cannot be reported: {refusal}"
+                );
                 self.under_way.remove(case.accused());
             }
         }
@@ -160,14 +175,17 @@ impl Handler<Report> for Reporter {
     fn handle(&mut self, Report(evidence): Report, ctx: &mut Self::Context) {
         match evidence.accuse(&self.links.reader.network()) {
             Ok(accusation) if self.is_under_way(&accusation.subject.voter) => {
-                debug!("{} is not reported: another report of its voter is under way", accusation.subject);
+                debug!(
+                    peer:% = accusation.subject.voter;
+                    "{} is not reported: another report of its voter is under way", accusation.subject
+                );
             }
             Ok(accusation) if self.would_be_recorded(&accusation) => {
                 let turn = self.turn(accusation.subject.height);
                 self.consider_after(turn, Case { evidence, accusation }, ctx);
             }
             Ok(_) => {}
-            Err(reason) => warn!("what the core found to be a lie is no evidence: {reason}"),
+            Err(reason) => warn!(error:% = reason; "what the core found to be a lie is no evidence: {reason}"),
         }
     }
 }

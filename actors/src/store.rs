@@ -41,7 +41,7 @@ impl Handler<Flush> for Store {
     fn handle(&mut self, _: Flush, _: &mut Self::Context) {
         // Nothing is lost: everything is in the log. Only the next start takes longer.
         if let Err(error) = self.writer.flush() {
-            log::warn!("the ledger could not be flushed: {error}");
+            log::warn!(error:%; "the ledger could not be flushed: {error}");
         }
     }
 }

@@ -112,6 +112,8 @@ pub enum Problem {
     FewSessions { value: u64, peers: u64, least: u64 },
     #[error("{0:?} is not a level; use off, error, warn, info, debug or trace")]
     Level(String),
+    #[error("{0:?} is no format of the log; use text or json")]
+    LogFormat(String),
     #[error(
         "{0:?} is nothing to endorse; write everything, nothing or a list such as [record-type/trade, contract/settlement]"
     )]

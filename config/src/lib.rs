@@ -43,5 +43,5 @@ pub use limits::{Limits, PrivateLimits};
 pub use lock::Lock;
 pub use private::{PrivateReading, Readers};
 pub use raw::{MAX_FIELD_BYTES, MAX_INDEXES};
-pub use settings::{NODE_FILE, Settings, authority_of, load, tls_files};
+pub use settings::{LogFormat, NODE_FILE, Settings, authority_of, load, tls_files};
 pub use typed::typed;

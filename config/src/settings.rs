@@ -32,6 +32,13 @@ use crate::{
 /// The name of the node file in the node's directory.
 pub const NODE_FILE: &str = "config.yaml";
 
+/// How a node writes the events of its log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LogFormat {
+    Text,
+    Json,
+}
+
 /// Everything that a node needs to start. Not `Debug`, because it contains private keys.
 pub struct Settings {
     /// The directory of the node file.
@@ -60,6 +67,7 @@ pub struct Settings {
     /// The certificate and its key. The certificate may have expired, and its CA may be missing in the genesis.
     pub tls: Tls,
     pub log_level: LevelFilter,
+    pub log_format: LogFormat,
     /// Whether the system may write the node's memory, with its keys and private records, to a file.
     pub core_dumps: bool,
     /// What the node endorses automatically if it is a peer.
@@ -137,6 +145,11 @@ impl Check {
     fn settings(self, raw: NodeFile) -> Result<Settings, ConfigError> {
         let identity = self.identity(&raw.identity)?;
         let log_level = raw.log_level.parse().map_err(|_| self.wrong("log_level", Problem::Level(raw.log_level)))?;
+        let log_format = match raw.log_format.as_str() {
+            "text" => LogFormat::Text,
+            "json" => LogFormat::Json,
+            _ => return Err(self.wrong("log_format", Problem::LogFormat(raw.log_format))),
+        };
         let core_dumps = raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
         let endorse = raw.endorse.check().map_err(|problem| self.wrong("endorse", problem))?;
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
@@ -189,6 +202,7 @@ impl Check {
             health_listen,
             tls,
             log_level,
+            log_format,
             core_dumps,
             endorse,
             indexes,

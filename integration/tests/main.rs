@@ -27,6 +27,7 @@ mod hostile_requests;
 mod interfaces;
 mod keys;
 mod launch;
+mod log;
 mod loss;
 mod lost_gossip;
 mod main_job;

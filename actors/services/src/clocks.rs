@@ -81,10 +81,11 @@ impl Clocks {
         *measured = begin(Some(measured.most));
         match (before.is_some_and(is_off), is_off(ahead)) {
             (false, true) => log::warn!(
+                peer:%;
                 "the clock of {peer} is {} this node's: have both machines set theirs by the network (NTP)",
                 difference(ahead)
             ),
-            (true, false) => log::info!("the clock of {peer} agrees with this node's again"),
+            (true, false) => log::info!(peer:%; "the clock of {peer} agrees with this node's again"),
             _ => {}
         }
     }

@@ -6,6 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use log::kv::{ToValue, Value};
+
 /// The shortest time between two lines.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// How often a trouble that lasts is logged again.
@@ -43,6 +45,12 @@ impl fmt::Display for HeldBack {
             0 => Ok(()),
             more => write!(f, " (and {more} like it before)"),
         }
+    }
+}
+
+impl ToValue for HeldBack {
+    fn to_value(&self) -> Value<'_> {
+        self.0.into()
     }
 }
 

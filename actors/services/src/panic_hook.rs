@@ -33,6 +33,7 @@ fn note(panic: &PanicHookInfo<'_>) {
     // A message that was formatted may quote a private record.
     let words = panic.payload().downcast_ref::<&str>().map(|words| format!(" ({words})")).unwrap_or_default();
     log::error!(
+        held_back = more;
         "a panic at {place}{words} ended a request or a connection; the node goes on. This is a fault of the program: \
          please report it{more}"
     );

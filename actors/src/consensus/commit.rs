@@ -51,13 +51,16 @@ impl Consensus {
 
     fn on_committed(&mut self, committed: CommittedBlock, ctx: &mut Context<Self>) {
         let head = committed.head.clone();
-        debug!("height {}: block {} with {} transactions", head.height, head.hash.short(), head.transactions);
+        debug!(
+            height = head.height.get(), block:% = head.hash, transactions = head.transactions;
+            "height {}: block {} with {} transactions", head.height, head.hash.short(), head.transactions
+        );
         self.show_height(head.height);
         // A node that catches up need not hear of troubles that are long over.
         if clock::now().millis().saturating_sub(head.created.millis()) < RECENT_MILLIS
             && let Some(warning) = accusation::warning(&self.me, &committed.block)
         {
-            error!("{warning}");
+            error!(height = head.height.get(); "{warning}");
         }
         self.metrics.transactions_committed.inc_by(head.transactions as u64);
         self.committing = false;
@@ -67,7 +70,9 @@ impl Consensus {
         self.head = head;
         let rules = committed.registry.rules;
         if rules != self.registry.rules {
-            info!("height {}: version {rules} of the rules is in force", self.head.height);
+            info!(
+                height = self.head.height.get(); "height {}: version {rules} of the rules is in force", self.head.height
+            );
         }
         self.registry = committed.registry.clone();
         self.show_voting();
@@ -108,6 +113,7 @@ impl Consensus {
             Err(refused) => {
                 if refused.is_of_another_state() {
                     error!(
+                        height = self.height().get(), error:% = refused;
                         "a quorum has certified a block that does not fit this node's state, so this node's ledger is \
                          probably wrong: stop the node, and run 'minidlt verify' ({refused})"
                     );
@@ -115,7 +121,10 @@ impl Consensus {
                 reply.send(Err(NotTaken { reason: refused.to_string(), forked: refused.is_of_another_chain() }))
             }
             Ok(block) => {
-                debug!("height {}: got block {} from a peer", self.height(), block.hash.short());
+                debug!(
+                    height = self.height().get(), block:% = block.hash;
+                    "height {}: got block {} from a peer", self.height(), block.hash.short()
+                );
                 self.fetched = Some(reply);
                 return self.commit(block, ctx);
             }

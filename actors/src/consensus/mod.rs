@@ -322,14 +322,24 @@ impl Consensus {
                 Output::Decided(certificate) => self.on_decided(certificate, ctx),
                 Output::Equivocation(lie) => {
                     count(&self.metrics.messages_refused, "equivocation");
-                    warn!("height {}: a validator contradicts itself: {lie:?}", self.height());
+                    warn!(
+                        height = self.height().get(), reason = "equivocation";
+                        "height {}: a validator contradicts itself: {lie:?}", self.height()
+                    );
                     if self.links.reporter.try_send(Report(lie.into())).is_err() {
-                        warn!("height {}: the reporter is too busy to report it", self.height());
+                        warn!(
+                            height = self.height().get();
+                            "height {}: the reporter is too busy to report it", self.height()
+                        );
                     }
                 }
                 Output::Missed(proposer) => self.attendance.missed(proposer),
-                Output::Refused(refusal) => debug!("height {}: not taken: {refusal}", self.height()),
-                Output::Fault(fault) => warn!("height {}: {fault}", self.height()),
+                Output::Refused(refusal) => debug!(
+                    height = self.height().get(), error:% = refusal; "height {}: not taken: {refusal}", self.height()
+                ),
+                Output::Fault(fault) => warn!(
+                    height = self.height().get(), error:% = fault; "height {}: {fault}", self.height()
+                ),
             }
         }
         self.signer.flush();
@@ -442,7 +452,7 @@ impl Actor for Consensus {
         self.follow_absences(ctx);
         self.read_log();
         if !self.log.is_empty() {
-            info!("height {}: to be taken up where it was interrupted", self.height());
+            info!(height = self.height().get(); "height {}: to be taken up where it was interrupted", self.height());
             self.start(ctx);
         } else if self.head.transactions > 0 {
             self.seal = Some(ctx.run_later(SEAL_AFTER, |actor, ctx| actor.start(ctx)));
@@ -514,7 +524,7 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
             self.attendance.heard(&peer, message.get());
         }
         if height <= self.head.height {
-            return debug!("{peer} speaks of height {height}, which is decided");
+            return debug!(peer:%, height = height.get(); "{peer} speaks of height {height}, which is decided");
         }
         if height == self.height() && !self.committing {
             // A block alone does not begin a height, because no validator has signed a proposal for it.

@@ -101,7 +101,10 @@ impl Consensus {
         // If the mailbox is full, the loss is small: a node that asks for these transactions gets no answer, and asks
         // again.
         if self.links.hold.try_send(PinTransactions(transactions)).is_err() {
-            warn!("height {}: the mempool is too busy to hold a block's transactions", self.height());
+            warn!(
+                height = self.height().get();
+                "height {}: the mempool is too busy to hold a block's transactions", self.height()
+            );
         }
     }
 }

@@ -28,11 +28,15 @@ impl Consensus {
         let LedgerClock { now, latest } = self.links.members.ledger_clock();
         if let Err(reason) = block.header.check_clock(&self.head, wanted.round, now, latest) {
             // This is no verdict on the block: it may be valid in a later round, or a moment later.
-            return warn!("height {}: block {} must wait: {reason}", self.height(), hash.short());
+            return warn!(
+                height = self.height().get(), round = wanted.round.get(), block:% = hash, error:% = reason;
+                "height {}: block {} must wait: {reason}", self.height(), hash.short()
+            );
         }
         if let Some(validator) = self.unready_for(&hash, &block.header) {
             let rules = block.header.rules;
             return warn!(
+                height = self.height().get(), block:% = hash, peer:% = validator;
                 "block {}: {validator} is not connected, or does not know version {rules} of the rules",
                 hash.short()
             );
@@ -75,7 +79,10 @@ impl Consensus {
     }
 
     fn reject(&mut self, hash: Hash, reason: String, ctx: &mut Context<Self>) {
-        warn!("height {}: block {} is not valid: {reason}", self.height(), hash.short());
+        warn!(
+            height = self.height().get(), block:% = hash, error:% = reason;
+            "height {}: block {} is not valid: {reason}", self.height(), hash.short()
+        );
         count(&self.metrics.messages_refused, "invalid-block");
         self.bodies.answered(&hash);
         self.step(Input::Body { block: hash, valid: false }, ctx);

@@ -167,7 +167,10 @@ impl Custody {
         ctx.run_later(SILENCE, move |actor, ctx| {
             let Some(fetch) = actor.under_way(&id, number) else { return };
             if fetch.is_asked() && fetch.since.elapsed() >= PATIENCE {
-                log::debug!("{} is too slow with an attachment of private record {}", fetch.from, id.record);
+                log::debug!(
+                    peer:% = fetch.from, transaction:% = id.record;
+                    "{} is too slow with an attachment of private record {}", fetch.from, id.record
+                );
                 actor.end(&id, FetchOutcome::Done, ctx);
                 return;
             }
@@ -233,7 +236,10 @@ impl Custody {
         let Some(from) = self.end(id, FetchOutcome::Done, ctx) else { return };
         count(&self.metrics.messages_refused, "private-content");
         if let Some(more) = self.refusals.allow() {
-            log::warn!("{from} sent an attachment that does not fit its private record: {reason}{more}");
+            log::warn!(
+                peer:% = from, error:% = reason, held_back = more;
+                "{from} sent an attachment that does not fit its private record: {reason}{more}"
+            );
         }
     }
 

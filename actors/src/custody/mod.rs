@@ -240,7 +240,9 @@ impl Custody {
             if bad > 0 {
                 count(&actor.metrics.messages_refused, "private-content");
                 if let Some(more) = actor.refusals.allow() {
-                    log::warn!("{peer} sent contents that do not fit their private records{more}");
+                    log::warn!(
+                        peer:%, held_back = more; "{peer} sent contents that do not fit their private records{more}"
+                    );
                 }
             }
             actor.under_way.remove(&(peer, MessageKind::Got));

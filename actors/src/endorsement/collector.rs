@@ -321,7 +321,7 @@ impl Endorsement {
     fn pass_over(&mut self, peer: &Identity, reason: &str, what: &str) {
         count(&self.metrics.messages_refused, reason);
         if let Some(more) = self.refusals.allow() {
-            log::warn!("{peer} {what}{more}");
+            log::warn!(peer:%, reason, held_back = more; "{peer} {what}{more}");
         }
     }
 

@@ -101,7 +101,7 @@ pub async fn accept(
             let result = panics::contain_future(handshaker.accept(tcp, address)).await;
             let result = result.unwrap_or(Err(DisconnectReason::Panic)).map_err(|why| (address, why));
             if to.send(AcceptResult { result, place }).await.is_err() {
-                log::debug!("{address} connected after the listener's end");
+                log::debug!(address:%; "{address} connected after the listener's end");
             }
         });
     }

@@ -193,7 +193,7 @@ impl Listener {
         let counts = heard(me) || registry.nodes.get(me).is_none_or(|node| node.standing != MemberStatus::Revoked);
         let exclusion = members.exclusion(me);
         if let Some(why) = exclusion.as_ref().filter(|_| exclusion != self.exclusion) {
-            log::error!("{me} is not a node in good standing any more: {why}");
+            log::error!(error:% = why; "{me} is not a node in good standing any more: {why}");
         }
         self.exclusion = exclusion;
         let nodes: BTreeMap<&Identity, &Node> =
@@ -203,7 +203,7 @@ impl Listener {
             .values()
             .filter(|one| one.standing.is_active() || nodes.values().any(|node| node.organisation == one.name));
         if let Err(error) = tls.set_authority(organisations) {
-            log::error!("the organisations' CAs are not all believed yet: {error}");
+            log::error!(error:%; "the organisations' CAs are not all believed yet: {error}");
         }
         self.outgoing =
             heard(me) && registry.active_node(me).is_none() || nodes.values().any(|node| !node.standing.is_active());
@@ -251,7 +251,7 @@ impl Listener {
     }
 
     fn close(&mut self, peer: &Identity, session: Session, why: DisconnectReason, ctx: &mut Context<Self>) {
-        log::info!("the connection with {peer} is closed: {why}");
+        log::info!(peer:%, reason = why.kind(); "the connection with {peer} is closed: {why}");
         session.close(why);
         self.settings.members.programs().forget(peer);
         self.settings.metrics.peers_connected.dec();
@@ -343,7 +343,7 @@ impl Listener {
             }
         }
         if other.may_log_connected() {
-            log::info!("connected with {peer} at {address}");
+            log::info!(peer:%, address:%; "connected with {peer} at {address}");
             if is_ours && !is_regular {
                 // Its own attempt may be under way, for example if this node has just started.
                 let (id, peer, wait) = (self.sessions_started, peer.clone(), limits.handshake + limits.found_within);
@@ -373,6 +373,7 @@ impl Listener {
         let peers = members.peers();
         let Some(Node { address, .. }) = peers.nodes.get(me) else { return };
         log::warn!(
+            peer:%, address:%;
             "{peer} did not find this node at {address}, its address on the ledger; if it has another by now, an admin \
              of {} runs: minidlt node change {me} --address HOST:PORT (with the port of peers_listen)",
             me.organisation
@@ -457,7 +458,10 @@ impl Handler<DialResult> for Listener {
                     false => (why.kind(), ""),
                 };
                 if let Some(lasting) = other.may_log_trouble(reason) {
-                    log::warn!("no connection with {peer}: {}{hint}{lasting}", OneLine(&why));
+                    log::warn!(
+                        peer:%, reason = why.kind(), error:% = why;
+                        "no connection with {peer}: {}{hint}{lasting}", OneLine(&why)
+                    );
                 }
                 // Only the node whose part it is to dial counts the failure.
                 if self.settings.me < peer {
@@ -496,7 +500,10 @@ impl Handler<SessionEnded> for Listener {
             return;
         }
         if let Some(lasting) = other.may_log_trouble(why.kind()) {
-            log::warn!("the connection with {peer} ended: {}{lasting}", OneLine(why));
+            log::warn!(
+                peer:%, reason = why.kind(), error:% = why;
+                "the connection with {peer} ended: {}{lasting}", OneLine(&why)
+            );
         }
         metrics.peers_connected.dec();
         self.settings.members.programs().forget(&peer);

@@ -50,7 +50,10 @@ impl Refusals {
         let Some(lasting) = trouble.notice(kind, now) else { return };
         let Some(more) = self.log.entry(kind).or_default().allow() else { return };
         trouble.logged(kind, now);
-        let who = who.map_or_else(|| "those who connect".into(), |address| address.to_string());
-        log::warn!("no connection with {who}: {text}{lasting}{more}");
+        let address = who.map(|address| address.to_string());
+        let who = address.as_deref().unwrap_or("those who connect");
+        log::warn!(
+            address, reason = kind, error:% = why, held_back = more; "no connection with {who}: {text}{lasting}{more}"
+        );
     }
 }

@@ -126,6 +126,7 @@ impl ProofRequest<'_> {
             && let Some(more) = said.allow()
         {
             info!(
+                peer:% = self.peer, height = proven_members.height().get(), held_back = more;
                 "{} proves who is enrolled as of height {}: this node, at height {}, believes them by their new keys \
                  while it catches up{more}",
                 self.peer,

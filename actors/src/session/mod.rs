@@ -229,7 +229,7 @@ impl ReadLoop {
                 Some(more) => {
                     let shown: String = text.chars().take(MAX_LOGGED_CHARS).collect();
                     // The text is escaped, so that it cannot imitate lines of this log.
-                    log::info!("{peer} says {shown:?}{more}");
+                    log::info!(peer:%, held_back = more; "{peer} says {shown:?}{more}");
                 }
                 None => count(&self.surroundings.metrics.messages_refused, "text-too-soon"),
             },
@@ -244,7 +244,10 @@ impl ReadLoop {
             return Err(DisconnectReason::TooManyRefused(self.refused, error));
         }
         if let Some(more) = self.refusals.allow() {
-            log::warn!("refused a message of {}: {}{more}", self.peer, OneLine(error));
+            log::warn!(
+                peer:% = self.peer, error:%, held_back = more;
+                "refused a message of {}: {}{more}", self.peer, OneLine(&error)
+            );
         }
         Ok(())
     }

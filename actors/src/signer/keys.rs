@@ -144,6 +144,7 @@ impl Keys {
             let [current, next] =
                 [self.files.current().to_owned(), self.files.next()].map(|path| path.display().to_string());
             error!(
+                path = next;
                 "the ledger has the key {own} for {}, which is neither in {current} nor in {next}: what this node signs is \
                  refused, and it does not vote. Put the key in {next}, mode 0600{faults}",
                 self.me
@@ -187,6 +188,7 @@ impl Keys {
             Ok(()) => {
                 self.current = *own;
                 info!(
+                    path:% = current.display();
                     "the ledger has a new key for this node, {own}: it is in {} now; the one before is in {}, to be \
                      destroyed once it is good for nothing any more",
                     current.display(),
@@ -194,6 +196,7 @@ impl Keys {
                 );
             }
             Err(error) => warn!(
+                path:% = next.display(), error:%;
                 "the new key {own} is in use, and {} cannot take the place of {}: {error}",
                 next.display(),
                 current.display()

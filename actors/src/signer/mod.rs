@@ -153,7 +153,7 @@ impl Signer {
     /// sent.
     fn keep(&mut self, Entries { height, entries }: Entries) -> bool {
         if !entries.is_empty() && !self.enter(height) {
-            log::warn!("entries for the log of height {height}, which is done, were dropped");
+            log::warn!(height = height.get(); "entries for the log of height {height}, which is done, were dropped");
             return false;
         }
         entries.into_iter().for_each(|entry| self.append(&Record::Entry(entry)));
@@ -169,7 +169,10 @@ impl Signer {
 
     fn sign_vote(&mut self, vote: Vote) -> Option<Signature> {
         if !self.enter(vote.height) {
-            log::warn!("a vote for height {} was asked for, which is done", vote.height);
+            log::warn!(
+                height = vote.height.get(), round = vote.round.get();
+                "a vote for height {} was asked for, which is done", vote.height
+            );
             return None;
         }
         let slot = (vote.round, vote.phase);
@@ -177,7 +180,10 @@ impl Signer {
             if signed.vote == vote {
                 return Some(signed.signature);
             }
-            log::error!("refused to sign a second {:?} at height {} round {}", vote.phase, vote.height, vote.round);
+            log::error!(
+                height = vote.height.get(), round = vote.round.get();
+                "refused to sign a second {:?} at height {} round {}", vote.phase, vote.height, vote.round
+            );
             return None;
         }
         let signature = self.keys.of_votes(vote.height)?.sign(&vote.statement(&self.network));
@@ -189,7 +195,10 @@ impl Signer {
 
     fn sign_proposal(&mut self, proposal: Proposal) -> Option<Signature> {
         if !self.enter(proposal.height) {
-            log::warn!("a proposal for height {} was asked for, which is done", proposal.height);
+            log::warn!(
+                height = proposal.height.get(), round = proposal.round.get();
+                "a proposal for height {} was asked for, which is done", proposal.height
+            );
             return None;
         }
         let round = proposal.round;
@@ -197,7 +206,10 @@ impl Signer {
             if signed.proposal == proposal {
                 return Some(signed.signature);
             }
-            log::error!("refused to sign a second proposal at height {} round {round}", proposal.height);
+            log::error!(
+                height = proposal.height.get(), round = round.get();
+                "refused to sign a second proposal at height {} round {round}", proposal.height
+            );
             return None;
         }
         let signature = self.keys.of_votes(proposal.height)?.sign(&proposal.statement(&self.network));

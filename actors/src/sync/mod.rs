@@ -232,7 +232,7 @@ impl Sync {
         };
         self.links.progress.send_replace(progress);
         if progress == Progress::CaughtUp && self.responder.take().is_some() {
-            info!("height {height}: reached with blocks of other nodes");
+            info!(height = height.get(); "height {height}: reached with blocks of other nodes");
         }
     }
 
@@ -260,10 +260,10 @@ impl Sync {
                 self.tell(To::One(peer), SyncContent::Synchronise { at });
             }
             Output::GetBlocks { peer, from, bytes } => {
-                debug!("asking {peer} for blocks from height {from} on");
+                debug!(peer:%, height = from.get(); "asking {peer} for blocks from height {from} on");
                 // A node that is no validator fetches every block.
                 if self.responder.as_ref() != Some(&peer) && *self.links.progress.borrow() != Progress::CaughtUp {
-                    info!("height {}: {peer} is asked for blocks", self.head);
+                    info!(peer:%, height = self.head.get(); "height {}: {peer} is asked for blocks", self.head);
                     self.responder = Some(peer.clone());
                 }
                 self.tell(To::One(peer), SyncContent::GetBlocks { from, bytes: bytes as u64 });
@@ -272,11 +272,14 @@ impl Sync {
             Output::Unsolicited => count(&self.metrics.messages_refused, "unasked-blocks"),
             Output::DropAccepted => self.fetched.clear(),
             Output::Blame { peer, fault } => {
-                warn!("catching up: {peer}: {}", fault.kind());
+                warn!(peer:%, reason = fault.kind(); "catching up: {peer}: {}", fault.kind());
                 count(&self.metrics.messages_refused, fault.kind());
             }
             Output::VoteFrom(height) => {
-                warn!("the record of this node's votes was lost: it signs nothing below height {height}");
+                warn!(
+                    height = height.get();
+                    "the record of this node's votes was lost: it signs nothing below height {height}"
+                );
                 self.hand_over(self.links.vote_from.clone(), VoteFrom(height), ctx);
             }
             Output::StartVoting(from) if self.fork.is_none() => {
@@ -286,7 +289,10 @@ impl Sync {
                     }
                     self.hand_over(self.links.vote_from.clone(), VoteFrom(from), ctx);
                 }
-                info!("this node takes part, from height {} on", from.max(self.head.next()));
+                info!(
+                    height = from.max(self.head.next()).get();
+                    "this node takes part, from height {} on", from.max(self.head.next())
+                );
                 self.hand_over(self.links.take_part.clone(), StartVoting(from), ctx);
             }
             Output::StartVoting(_) => {}
@@ -308,6 +314,7 @@ impl Sync {
     /// Goes on as if the operator had claimed nothing.
     fn refute(&mut self, from: Height, block: Height, unclaimed: Synchroniser, ctx: &mut Context<Self>) {
         warn!(
+            height = block.get();
             "--vote-from {from} does not count: block {block} exists already, so this node may have voted there before \
              its votes were lost. It abstains until it knows by itself from which height on it may vote"
         );
@@ -350,12 +357,16 @@ impl Sync {
         let ours = self.links.reader.certified_header(place.height).unwrap_or_else(|error| fatal::stop(error));
         let (Some(theirs), Some(ours)) = (theirs, ours) else {
             // The peer has shown another header since. It is asked for this one again, which is the proof to keep.
-            error!("{peer} has another block at height {}: this node does not vote any more", place.height);
+            error!(
+                peer:%, height = place.height.get();
+                "{peer} has another block at height {}: this node does not vote any more", place.height
+            );
             self.asked.insert(peer.clone());
             return self.tell(To::One(peer), SyncContent::Synchronise { at: Some(place.height) });
         };
         let fork = Fork { ours, theirs, shown_by: peer, seen: clock::now() };
         error!(
+            peer:% = fork.shown_by, height = place.height.get(), block:% = fork.theirs.hash;
             "FORK at height {}: blocks {} (here) and {} (shown by {}) are both certified; these signed both: {}. This \
              node does not vote any more. Both are in {}; show them to all members",
             place.height,
@@ -392,12 +403,13 @@ impl Sync {
                 if !is_known {
                     return self.ask_below(peer, place);
                 }
-                warn!("{peer} stands nowhere: {reason}");
+                warn!(peer:%, error:% = reason; "{peer} stands nowhere: {reason}");
                 return count(&self.metrics.messages_refused, "bad-standing");
             }
             if place.height <= self.head && *validators != *self.validators {
                 // Old keys can sign any block of the heights in which they voted, so this proves no fork.
                 error!(
+                    peer:%, height = place.height.get(), block:% = place.block;
                     "{peer} shows another block {} of height {}, signed by a quorum that does not vote any more",
                     place.block, place.height
                 );
@@ -456,7 +468,7 @@ impl Sync {
                     actor.look_at_head(ctx);
                 }
                 Ok(Err(refused)) => {
-                    warn!("a block that {peer} sent does not hold: {}", refused.reason);
+                    warn!(peer:%, error = refused.reason; "a block that {peer} sent does not hold: {}", refused.reason);
                     actor.step(Input::Refused { peer, forked: refused.forked }, ctx);
                 }
                 Err(_) => return,

@@ -164,8 +164,8 @@ fn read_and_send(sync: &Sync, peer: Identity, question: PeerRequest, ctx: &mut C
                 let _ended_at_shutdown = signer.send(SignPrepared { class: Class::Sync, draft }).await;
                 return standing;
             }
-            Ok(Err(error)) => warn!("no answer for {asking}: {error}"),
-            Err(error) => warn!("no answer for {asking}: reading was broken off: {error}"),
+            Ok(Err(error)) => warn!(peer:% = asking, error:%; "no answer for {asking}: {error}"),
+            Err(error) => warn!(peer:% = asking, error:%; "no answer for {asking}: reading was broken off: {error}"),
         }
         None
     };

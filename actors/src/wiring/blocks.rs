@@ -151,7 +151,7 @@ async fn renew_proposals(store: Arc<ProposalStore>, mut registries: watch::Recei
         let dropped = spawn_blocking(move || store.drop_outdated(&registry)).await;
         dropped
             .unwrap_or_else(|error| fatal::stop(error))
-            .unwrap_or_else(|error| log::warn!("outdated endorsements of proposals: {error}"));
+            .unwrap_or_else(|error| log::warn!(error:%; "outdated endorsements of proposals: {error}"));
     }
 }
 

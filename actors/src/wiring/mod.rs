@@ -262,14 +262,14 @@ impl RunningNode {
         self.renewing.abort();
         self.server.stop().await;
         if let Err(error) = self.listener.send(CloseAll).await {
-            log::warn!("the connections with other nodes were not closed in order: {error}");
+            log::warn!(error:%; "the connections with other nodes were not closed in order: {error}");
         }
         self.health.stop().await;
         drop((self.listener, self.readiness));
         end(self.arbiters).await;
         let _ended = actix_rt::task::spawn_blocking(move || self.index.end()).await;
         if let Err(error) = self.store.send(Flush).await {
-            log::warn!("the ledger was not flushed: {error}");
+            log::warn!(error:%; "the ledger was not flushed: {error}");
         }
         end(self.disk).await;
     }

@@ -65,9 +65,11 @@ pub fn start(node: &Node, arbiters: &Arbiters, settings: Settings) -> Result<Net
     let next = node.reader.head().height.next();
     match record {
         VoteRecord::Kept(from) if next < from => log::warn!(
+            height = from.get();
             "the record of votes goes on at height {from}: blocks {next} and up are fetched from other nodes first"
         ),
         VoteRecord::Lost if vote_from.is_none() => log::warn!(
+            path:% = node.data_dir.display();
             "there is no record of this node's votes in {}: is data_dir right? If the record was lost, the node votes \
              again when it knows where it may have voted",
             node.data_dir.display()

@@ -16,7 +16,7 @@ pub fn stop_until_mended(what: impl Display) -> ! {
 
 fn end(what: impl Display, code: u8) -> ! {
     if log::log_enabled!(log::Level::Error) {
-        log::error!("stopping: {what}");
+        log::error!(error:% = what; "stopping: {what}");
         log::logger().flush();
     } else {
         eprintln!("stopping: {what}");

@@ -63,7 +63,10 @@ pub struct ForkError {
 pub fn load_of(data_dir: &Path, network: &Hash) -> Result<Option<Fork>, ForkError> {
     let found = load(data_dir)?;
     if found.as_ref().is_some_and(|fork| !fork.is_of(network)) {
-        log::warn!("{}: a fork of another network, which is ignored", data_dir.join(FORK_FILE).display());
+        log::warn!(
+            path:% = data_dir.join(FORK_FILE).display();
+            "{}: a fork of another network, which is ignored", data_dir.join(FORK_FILE).display()
+        );
     }
     Ok(found.filter(|fork| fork.is_of(network)))
 }

@@ -63,7 +63,10 @@ impl ProposalStore {
             // An error of the disk says nothing about the proposal.
             let bytes = fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
             if read(&path, &bytes, network, registry, &mut proposals).is_none() {
-                log::warn!("{}: left out, since it is no proposal that can be committed", path.display());
+                log::warn!(
+                    path:% = path.display();
+                    "{}: left out, since it is no proposal that can be committed", path.display()
+                );
                 // It does no harm there.
                 let _ = fs::remove_file(&path);
             }

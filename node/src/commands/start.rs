@@ -9,12 +9,12 @@ use actix_rt::{
 };
 use clap::Args;
 use futures_util::FutureExt;
-use log::{info, warn};
+use log::{Level, error, info, log_enabled, warn};
 use minidlt_actors::{
     fatal, panic_hook,
     wiring::{self, RunningNode},
 };
-use minidlt_config::Settings;
+use minidlt_config::{LogFormat, Settings};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Height;
 
@@ -41,7 +41,8 @@ pub struct Start {
 impl Start {
     pub fn run(self) -> Result<(), Failure> {
         let settings = minidlt_config::load(&self.path, self.flags.into()).map_err(Failure::of_node)?;
-        logging::to_stderr(settings.log_level);
+        let log_format = settings.log_format;
+        logging::to_stderr(settings.log_level, log_format);
         panic_hook::install();
         settings.warnings.iter().for_each(|warning| warn!("{warning}"));
         if settings.core_dumps {
@@ -50,6 +51,10 @@ impl Start {
         raise_descriptors(wiring::descriptors(&settings));
         fatal::exit(match System::new().block_on(serve(settings, self.vote_from.map(Height::new))) {
             Ok(()) => 0,
+            Err(failure) if log_format == LogFormat::Json && log_enabled!(Level::Error) => {
+                error!(error:% = failure; "not started: {failure}");
+                failure.code()
+            }
             Err(failure) => failure.tell(),
         })
     }
@@ -60,7 +65,7 @@ async fn serve(settings: Settings, vote_from: Option<Height>) -> Result<(), Fail
     let mut interrupts = Interrupts::listen_beside_hang_up()?;
     let mut hang_up = signal(SignalKind::hangup())?;
     let node = wiring::start(settings, vote_from).await?;
-    info!("{me} of network {network} serves its API at https://{}", node.api);
+    info!(address:% = node.api; "{me} of network {network} serves its API at https://{}", node.api);
     let why = told_to_end(&node, &mut interrupts, &mut hang_up).await;
     service::tell_stopping();
     info!("stopping, as told by {why}");
@@ -86,7 +91,7 @@ async fn told_to_end(node: &RunningNode, interrupts: &mut Interrupts, hang_up: &
 fn allow_core_dumps() {
     match nix::sys::prctl::set_dumpable(true) {
         Ok(()) => warn!("core_dumps is on: a dump holds this node's keys, and private records, also purged ones"),
-        Err(error) => warn!("core dumps cannot be turned on: {error}"),
+        Err(error) => warn!(error:%; "core dumps cannot be turned on: {error}"),
     }
 }
 
@@ -103,6 +108,6 @@ fn raise_descriptors(needed: u64) {
             "this process may open {limit} files, and its connections may come to {needed}: a flood of them can stop \
              this node. Raise the hard limit (ulimit -Hn, or LimitNOFILE of its service)"
         ),
-        Err(error) => warn!("the limit of open files cannot be raised to {needed}: {error}"),
+        Err(error) => warn!(error:%; "the limit of open files cannot be raised to {needed}: {error}"),
     }
 }

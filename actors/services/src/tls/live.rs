@@ -61,8 +61,12 @@ pub struct Certificates {
 fn say(bad: &BadCa, authority: &Authority) {
     let organisation = &bad.organisation;
     match authority.of(organisation).next() {
-        Some((other, _)) => log::error!("{bad}; members of {organisation} are believed by its {other} alone"),
-        None => log::error!("{bad}; nobody of {organisation} is believed until it is given another on the ledger"),
+        Some((other, _)) => log::error!(
+            organisation:%; "{bad}; members of {organisation} are believed by its {other} alone"
+        ),
+        None => log::error!(
+            organisation:%; "{bad}; nobody of {organisation} is believed until it is given another on the ledger"
+        ),
     }
 }
 

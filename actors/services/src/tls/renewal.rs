@@ -70,15 +70,23 @@ impl Renewal {
         let looked = self.take_up().unwrap_or_else(RenewalOutcome::Refused);
         match &looked {
             RenewalOutcome::Same if is_asked => {
-                log::info!("{} holds the certificate in use", self.files.certificate.display())
+                log::info!(
+                    path:% = self.files.certificate.display();
+                    "{} holds the certificate in use", self.files.certificate.display()
+                )
             }
             RenewalOutcome::Same => {}
             RenewalOutcome::Renewed => {
                 let until = self.live.now().certificate().map(|own| own.not_after().to_string()).unwrap_or_default();
-                log::info!("the certificate in {} is in use now, until {until}", self.files.certificate.display());
+                log::info!(
+                    path:% = self.files.certificate.display();
+                    "the certificate in {} is in use now, until {until}", self.files.certificate.display()
+                );
             }
             RenewalOutcome::Refused(why) if is_asked || self.refused.as_ref() != Some(why) => {
-                log::warn!("the certificate in the files is not used, the one before stays in use: {why}");
+                log::warn!(
+                    error:% = why; "the certificate in the files is not used, the one before stays in use: {why}"
+                );
             }
             RenewalOutcome::Refused(_) => {}
         }

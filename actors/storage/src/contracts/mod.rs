@@ -113,7 +113,7 @@ impl Compiler {
             let module = match self.engine.has(&hash) {
                 true => None,
                 false => state::value(ledger, version, &module_key(&hash)).unwrap_or_else(|error| {
-                    log::warn!("contract {contract} is not compiled ahead: {error}");
+                    log::warn!(contract:%, error:%; "contract {contract} is not compiled ahead: {error}");
                     None
                 }),
             };
@@ -164,13 +164,18 @@ impl Compiler {
                     Ok(code) => {
                         self.jobs().used.insert(code);
                     }
-                    Err(error) => log::warn!("contract {} is not compiled ahead: {error}", source.contract),
+                    Err(error) => log::warn!(
+                        contract:% = source.contract, error:%;
+                        "contract {} is not compiled ahead: {error}", source.contract
+                    ),
                 },
                 Job::Tidy(used) => {
                     if let Some(Err(error)) =
                         self.compiled_modules.as_ref().map(|compiled_modules| compiled_modules.keep_only(&used))
                     {
-                        log::warn!("compiled contracts that are not used any more could not be removed: {error}");
+                        log::warn!(
+                            error:%; "compiled contracts that are not used any more could not be removed: {error}"
+                        );
                     }
                 }
             }

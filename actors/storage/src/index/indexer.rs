@@ -127,6 +127,7 @@ impl Indexer {
         if !kept.iter().all(|(_, standing)| is_of_this_chain(standing)) {
             match kept.iter().filter_map(|(_, standing)| standing.next.previous()).max() {
                 Some(last) if last > chain.head() => log::info!(
+                    height = chain.head().get();
                     "the index goes up to block {last}, and the ledger only up to block {}: the index is made anew",
                     chain.head()
                 ),
@@ -203,7 +204,7 @@ impl Indexer {
                     }
                 }
                 Err(error) => {
-                    log::error!("{error}; tried again in {} s", RETRY_AFTER.as_secs());
+                    log::error!(error:%; "{error}; tried again in {} s", RETRY_AFTER.as_secs());
                     self.tell(Some(error.to_string()));
                     tokio::select! {
                         () = tokio::time::sleep(RETRY_AFTER) => {}
@@ -298,7 +299,7 @@ impl Indexer {
         self.tell(None);
         if let Some(Err(error)) = added_to.map(|rows| self.table.put_together(&rows)) {
             // The rows say the same without this.
-            log::warn!("rows that are often added to are not written whole: {error}");
+            log::warn!(error:%; "rows that are often added to are not written whole: {error}");
         }
         Ok(())
     }

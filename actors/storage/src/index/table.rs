@@ -154,7 +154,10 @@ impl Table {
         };
         match opened {
             Err(IndexError::Damaged { reason, .. }) => {
-                log::warn!("the index {} is made anew: {reason}", directory.display());
+                log::warn!(
+                    path:% = directory.display(), error:% = reason;
+                    "the index {} is made anew: {reason}", directory.display()
+                );
                 let unusable = |reason: String| IndexError::Unusable { path: directory.into(), reason };
                 // Only its own files: the directory may be a disk of its own.
                 DB::destroy(&Options::default(), directory).map_err(|error| unusable(error.to_string()))?;
@@ -205,7 +208,10 @@ impl Table {
         let reason = reason.to_string();
         self.noted.call_once(|| {
             if let Err(error) = fs::write(self.path.join(DAMAGED_FILE), &reason) {
-                log::error!("that the index {} is damaged cannot be noted: {error}", self.path.display());
+                log::error!(
+                    path:% = self.path.display(), error:%;
+                    "that the index {} is damaged cannot be noted: {error}", self.path.display()
+                );
             }
         });
         IndexError::Damaged { path: self.path.clone(), reason }

@@ -268,7 +268,10 @@ pub(super) fn cut_torn_write(directory: &Path) -> Result<Option<Mark>, OpenError
     let unfit = |trouble| unfit_log(directory, trouble);
     let mark = read_mark(directory)?;
     if let Some((path, at)) = wal::torn_end(directory, mark.as_ref()).map_err(unfit)? {
-        log::warn!("{}: the last write, at byte {at}, was torn; nothing had been told of it", path.display());
+        log::warn!(
+            path:% = path.display();
+            "{}: the last write, at byte {at}, was torn; nothing had been told of it", path.display()
+        );
         wal::cut(&path, at).map_err(unfit)?;
     }
     Ok(mark)

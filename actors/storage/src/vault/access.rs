@@ -65,7 +65,9 @@ impl Vault {
 
     /// Forgets something that is damaged. It is fetched again, if this organisation holds it.
     pub(super) fn lose(&self, room: &mut DiskSpace, id: &ContentId, reason: &str) -> Result<(), VaultError> {
-        log::warn!("something of private record {} is lost: {reason}", id.record);
+        log::warn!(
+            transaction:% = id.record, error = reason; "something of private record {} is lost: {reason}", id.record
+        );
         let term = self.read(HELD, id)?;
         let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
         self.doom(room, &mut batch, id, &mut doomed)?;

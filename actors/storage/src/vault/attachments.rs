@@ -350,7 +350,7 @@ impl Drop for IncomingAttachment {
         if !self.is_kept {
             self.vault.no_more(&self.wanted, self.waits);
             if let Err(error) = self.vault.remove(&self.path) {
-                log::warn!("{error}");
+                log::warn!(error:%; "{error}");
             }
         }
     }

@@ -227,6 +227,7 @@ impl Vault {
         let needed = self.min_free_bytes.saturating_add(room.arriving).saturating_add(bytes);
         if free < needed && room.may_warn() {
             log::warn!(
+                path:% = self.path.display();
                 "{}: {} MiB of the disk are free, and {} MiB must be: no new private records are taken",
                 self.path.display(),
                 free >> 20,

@@ -280,7 +280,7 @@ impl VoteLog {
         }
         if torn {
             let path = halves[active].path.display();
-            log::warn!("{path}: the last write was cut short at byte {end}; nothing of it had left this node");
+            log::warn!(path:%; "{path}: the last write was cut short at byte {end}; nothing of it had left this node");
         }
         let (end, pending, pending_promise) = (end as u64, Vec::new(), false);
         Ok(Some((Self { halves, secret, active, height, end, pending, pending_promise }, records)))

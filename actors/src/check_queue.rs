@@ -28,8 +28,10 @@ use tokio::sync::oneshot;
 
 use crate::fair_queue::FairQueue;
 
-/// Transactions in one job. In large jobs, signatures of Ed25519 take less time. In small ones, all threads share the
-/// work, and no job delays the next one for long.
+/// Limit: transactions in one job of the Verifiers.
+///
+/// In large jobs, signatures of Ed25519 take less time. In small ones, all threads share the work, and no job delays
+/// the next one for long.
 const JOB_TRANSACTIONS: RangeInclusive<usize> = 32..=256;
 /// Jobs that had to wait become one only up to this size.
 const JOINED_BYTES: usize = 1 << 20;
@@ -37,16 +39,16 @@ const JOINED_BYTES: usize = 1 << 20;
 /// only if the caller has nothing else being checked.
 const NEAR_TRANSACTIONS: usize = 4;
 const NEAR_BYTES: usize = 8 << 10;
-/// Jobs that are with the Verifiers at a time, for each of their threads. With several, no thread has to wait for its
-/// next job.
+/// Limit: jobs that are with the Verifiers at a time, for each of their threads. With several, no thread has to wait
+/// for its next job. Others wait for their turn.
 const JOBS_PER_THREAD: usize = 2;
 /// The cost of checking a signature, as the number of bytes that take as long to read.
 const SIGNATURE_BYTES: usize = 16 << 10;
-/// Most transactions of users that are checked at a time, including those that wait. One user may have a quarter of
-/// them. Beyond these limits, users are asked to try again later. A request that is larger than a quarter takes the
-/// whole quarter, and its user can have no other request meanwhile.
+/// Limit: most transactions of users that are checked at a time, including those that wait; for the mempool and for
+/// endorsements each. Shared. A request that is larger than a quarter takes the whole quarter, and its user can have no
+/// other request meanwhile. Beyond it: 429.
 pub const MAX_CHECKING: usize = 32_768;
-/// If a node has more than this being checked, its session reads no further until the batch is checked.
+/// Limit: if a node has more than this being checked, its session reads no further until the batch is checked.
 const PEER_WAITS_ABOVE: Amount = Amount { transactions: 1_024, bytes: 4 << 20 };
 
 /// The owner of a queue.

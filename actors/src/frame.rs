@@ -11,8 +11,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufWriter};
 
 use crate::progress::{Progress, Way};
 
-/// The largest frame during the handshake, in bytes. An `Alive` has a few hundred. A membership proof has its own,
-/// higher limit.
+/// Limit: the largest frame during the handshake. A larger one closes the connection before it is read. An `Alive` has
+/// a few hundred bytes, and a membership proof has its own limit.
 pub const MAX_HANDSHAKE_FRAME_BYTES: usize = 64 << 10;
 
 /// The size of the length before each frame, in bytes.
@@ -22,19 +22,25 @@ const CHUNK_BYTES: usize = 64 << 10;
 /// Frames are gathered up to the size of one TLS record, in bytes.
 const WRITE_BUFFER_BYTES: usize = 16 << 10;
 
-/// Why a connection can receive or send no more frames.
+/// Why a connection can receive or send no more frames. Counted in `connections_refused` and `sessions_ended`.
 #[derive(Debug, Error)]
 pub enum FrameError {
+    /// The other side sent too large a frame. Compare the versions; otherwise ask its operator.
     #[error("a frame of {announced} bytes was announced, at most {limit} are accepted{}", perhaps_an_api(*announced))]
     Oversized { announced: usize, limit: usize },
+    /// The other side closed the connection. Normal when a node restarts.
     #[error("the other side closed the connection")]
     Closed,
+    /// It closed the connection within a frame. If it repeats, ask its operator.
     #[error("the other side closed the connection within a frame")]
     Torn,
+    /// The other node sent nothing for too long. Look at that node, and at the network between.
     #[error("nothing was received for {} ms", .0.as_millis())]
     Idle(Duration),
+    /// The other node took nothing for too long. Do the same.
     #[error("the other side took nothing for {} ms", .0.as_millis())]
     Stalled(Duration),
+    /// The connection broke. Normal when a node restarts.
     #[error("the connection failed: {0}")]
     Io(#[from] io::Error),
 }

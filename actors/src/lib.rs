@@ -3,6 +3,9 @@
 //!
 //! Beside this crate lie those that it builds on: `storage` (what is on disk), `services` (messages, members, limits) and
 //! `api` (the HTTP API). Callers find all of them here.
+//!
+//! A mailbox without a limit of its own has actix's: 16 messages, and a place for each sender. Beyond it, the sender
+//! waits. Where it may not wait (`try_send`), the message can be lost.
 
 #![forbid(unsafe_code)]
 

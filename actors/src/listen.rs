@@ -8,7 +8,7 @@ use std::{
 use nix::errno::Errno;
 use socket2::{Domain, Socket, Type};
 
-/// The same as in the standard library. A caller that needs more sets it itself.
+/// Limit: connections that are not accepted yet, as in the standard library. The kernel makes others wait.
 const BACKLOG: i32 = 128;
 
 /// Listens at an address. `[::]` means all addresses of this machine, including IPv4. This holds whatever the system's

@@ -38,7 +38,7 @@ use minidlt_services::{
         signer::SignMessage,
         verifier::{Rules, VerifyTransactions},
     },
-    metrics::{Metrics, count},
+    metrics::{ASKED_TOO_SOON, Metrics, TOO_MANY_TRANSACTIONS, count},
 };
 pub use minidlt_storage::proposals::ProposalStore;
 use minidlt_storage::{fatal, ledger::reader::Reader};
@@ -51,6 +51,9 @@ use crate::{
 
 /// How often other nodes are told everything, and what is over is forgotten.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
+
+/// Counted in `messages_refused`: a proposal came that this node did not ask for, or not any more.
+const UNASKED_PROPOSAL: &str = "unasked-proposal";
 
 pub struct Links {
     pub store: Arc<ProposalStore>,
@@ -292,7 +295,7 @@ impl Proposals {
 
     fn give(&mut self, peer: Identity, ids: &BTreeSet<Hash>, ctx: &mut Context<Self>) {
         let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.is_giving) else {
-            return self.refuse("asked-too-soon");
+            return self.refuse(ASKED_TOO_SOON);
         };
         let mut bytes = 0;
         let found: Vec<TransactionBytes> = {
@@ -317,7 +320,7 @@ impl Proposals {
     /// Keeps what a node sent, and asks for the rest of what it has.
     fn got(&mut self, peer: Identity, mut proposals: Vec<TransactionBytes>, ctx: &mut Context<Self>) {
         let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.asked.is_empty()) else {
-            return self.refuse("unasked-proposal");
+            return self.refuse(UNASKED_PROPOSAL);
         };
         let mut asked = std::mem::take(&mut exchange.asked);
         let network = self.network;
@@ -409,7 +412,7 @@ impl Handler<FromPeer<ProposalMessage>> for Proposals {
             ProposalMessage::Got(proposals) if Amount::of(&proposals).bytes <= MAX_PROPOSED_BYTES => {
                 self.got(peer, proposals, ctx);
             }
-            _ => self.refuse("too-many-transactions"),
+            _ => self.refuse(TOO_MANY_TRANSACTIONS),
         }
     }
 }

@@ -32,7 +32,8 @@ use minidlt_services::{
 };
 use minidlt_storage::{fatal, ledger::reader::Reader};
 
-/// The time until the next validator reports, too. It is about as long as a round that a Byzantine validator spoils.
+/// Limit: the time until the next validator reports an equivocation, too. It is about as long as a round that a
+/// Byzantine validator spoils.
 const TURN: Duration = Duration::from_secs(2);
 
 /// The other actors that the Reporter uses, and the ledger.

@@ -65,22 +65,30 @@ impl fmt::Display for Purpose {
     }
 }
 
-/// Why a certificate is refused.
+/// Why a certificate is refused. Counted in `connections_refused` and `sessions_ended`.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Refusal {
+    /// A stranger showed no certificate.
     #[error("no certificate was shown")]
     NoCertificate,
+    /// The certificate names no member. If it is a node of yours, it has the wrong certificate.
     #[error("the certificate's subject needs exactly one {0}, a name")]
     Subject(&'static str),
+    /// The certificate names no organisation of this network. If it is a node of yours, it has the wrong certificate or
+    /// genesis.
     #[error("the certificate is for organisation {0}, which is not of this network")]
     UnknownOrganisation(Name),
+    /// The CA of the organisation that the certificate names did not issue it. Tell that organisation: somebody may be
+    /// using its name.
     #[error(
         "the CA of {} does not vouch for the certificate of {identity} as a {purpose}: {reason}",
         identity.organisation
     )]
     OtherAuthority { identity: Identity, purpose: Purpose, reason: String },
+    /// The certificate names no node in good standing. If it is yours, see `minidlt node show NAME@ORG`.
     #[error("the certificate is for {0}, which is not an enrolled node")]
     NotANode(Identity),
+    /// Not counted: only the API refuses for this.
     #[error("the certificate is for {0}, who is not enrolled on this ledger")]
     NotAMember(Identity),
 }

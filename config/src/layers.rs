@@ -17,7 +17,10 @@ use crate::{
     raw::{Defaults, NodeFile},
 };
 
-/// The prefix of environment variables. `MINIDLT_API_LISTEN` sets `api_listen`, `MINIDLT_TLS__KEY` sets `tls.key`.
+/// Each key of the node file has a variable: `MINIDLT_` and the key in capitals, with `__` for a dot, such as
+/// `MINIDLT_TLS__KEY`. Lists are written with commas. Paths in variables and flags are relative to the working
+/// directory. An unknown variable with this prefix is refused, except those that Kubernetes sets for a Service named
+/// `minidlt`.
 pub const ENVIRONMENT_PREFIX: &str = "MINIDLT_";
 
 const DEFAULTS: &str = "defaults";

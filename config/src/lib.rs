@@ -2,8 +2,8 @@
 //!
 //! A node's settings come from several layers: defaults, the node file, the environment, and flags. [`raw`] has them as
 //! they are written. [`Settings`] exist only if every value, path, key and certificate is valid. Otherwise, there is an
-//! error of one line: the key, where its value came from, what is wrong, and what to do. README.md of this crate lists
-//! all keys and bounds.
+//! error of one line: the key, where its value came from, what is wrong, and what to do. The comments on the keys
+//! become `node/docs/reference/settings.md`.
 
 #![forbid(unsafe_code)]
 

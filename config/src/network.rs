@@ -34,16 +34,24 @@ const TRADER: &str = "trader";
 const ADMIN_ROLES: [Role; 6] =
     [Role::Admin, Role::UserInvoker, Role::NodeInvoker, Role::PolicyInvoker, Role::ContractInvoker, Role::Submitter];
 
-/// The network file as it is written.
+/// The network that `minidlt init --network FILE` lays out.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct NetworkFile {
+    /// The network's name.
     network: Option<Name>,
+    /// `bft` or `full-consent`. The flag of `init` overrides it.
     consensus: Option<ConsensusMode>,
+    /// How many validators must confirm a node's last block before it votes after a start: `any`, `quorum` or `all`.
+    /// With `all`, it waits until all validators are there.
     #[serde(default)]
     synchronise: Synchronise,
+    /// The names of the organisations.
     organisations: Vec<Name>,
+    /// A list. Default names and ports count up in its order, also for nodes on different hosts.
     nodes: Vec<RawNode>,
+    /// A list. Each organisation needs a user with the role `admin`. By default each gets one with all roles but
+    /// `auditor`, and the first also a `trader` who may only submit.
     #[serde(default)]
     users: Vec<RawUser>,
 }
@@ -51,20 +59,33 @@ struct NetworkFile {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawNode {
+    /// The node's name, and that of its directory.
     name: Option<Name>,
+    /// Its organisation.
     organisation: Name,
+    /// A name or an IP address, IPv6 with or without brackets. A node with a loopback address or `localhost` listens
+    /// only there. Any other listens on all interfaces: for IPv4 only if this is an IPv4 address, otherwise for IPv6
+    /// and IPv4.
     #[serde(default = "local_host")]
     host: String,
+    /// A `peer` endorses, an `orderer` is a validator.
     roles: Option<BTreeSet<NodeRole>>,
+    /// The port of the API. The next two are for other nodes and for health. By default [`PORT_STRIDE`] more for each
+    /// node.
     port: Option<u16>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawUser {
+    /// The user's name, and that of its directory.
     name: Name,
+    /// Its organisation.
     organisation: Name,
+    /// Its roles. `admin` alone does not allow to enrol nodes (`nodeinvoker`), or to set policies and record types
+    /// (`policyinvoker`). An admin can take these later, with `minidlt user change`.
     roles: BTreeSet<Role>,
+    /// The nodes through which it submits. By default those of its organisation.
     gateways: Option<Vec<Name>>,
 }
 

@@ -9,28 +9,54 @@ pub const MAX_ORIGINS: usize = 16;
 /// Longest name of an indexed field, in bytes.
 pub const MAX_FIELD_BYTES: usize = 128;
 
-/// `nodeN/config.yaml` after all layers were merged. Paths in the file are relative to its directory.
+/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The three ports must
+/// differ. A file may have [`crate::files::MAX_FILE_BYTES`], unless its key says otherwise.
+///
+/// This is its content after all layers were merged. The comments on the fields are the reference of the manual.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeFile {
     pub identity: RawIdentity,
+    /// The network's genesis file, up to [`minidlt_protocol::limits::MAX_GENESIS_BYTES`].
     pub genesis: String,
-    /// Only needed by a node that knows only former members.
+    /// A file from `minidlt introduction`, for a node that knows only former members. It does no harm when it is not
+    /// needed any more. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub introduction: Option<String>,
+    /// The signing key, of any kind, as PKCS#8 PEM. Beside it lie `node.key.next`, the key that replaces it, and
+    /// `node.key.former`, the one before.
     pub key: String,
+    /// The ledger and the vote log (`signer-*.log`). To change it, move the whole directory: without its vote log, a
+    /// node does not vote.
     pub data_dir: String,
+    /// IP address and port for other nodes.
     pub peers_listen: String,
+    /// IP address and port of the API.
     pub api_listen: String,
+    /// Up to [`MAX_ORIGINS`] web applications whose pages may use the API with the certificates of their users, such as
+    /// `[https://app.example]`. They can do whatever the user may: name only sites that you trust.
     pub api_origins: RawOrigins,
+    /// Whose users with the role `admin` may administer this node, for example stop it: those of `all` organisations,
+    /// or only of its `own`. `init --network` and `init --join` write `own`.
     pub administrators: String,
+    /// A loopback address and port for health and metrics.
     pub health_listen: String,
     pub tls: RawTls,
+    /// `off`, `error`, `warn`, `info`, `debug` or `trace`. `info` also shows connections, catching up, and users whose
+    /// certificates were refused.
     pub log_level: String,
     /// `text`, or `json` for one object a line, with named fields.
     pub log_format: String,
+    /// Whether the system may dump the node's memory, with its keys and private records, and debuggers of its user may
+    /// read it. With `true`, `ulimit -c` or `LimitCORE=` decides.
     pub core_dumps: RawFlag,
+    /// What a node with the role `peer` endorses: `everything` that a policy asks its organisation for, `nothing`, or
+    /// up to [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. With a list, it
+    /// also endorses calls that only the call itself asks it for. It never endorses changes of contracts, and always
+    /// holds the private records of its organisation.
     pub endorse: RawEndorse,
+    /// Up to [`MAX_INDEXES`] fields of records that the node keeps an index of, such as `[ISIN, seller.name]`, each of
+    /// up to [`MAX_FIELD_BYTES`].
     pub indexes: RawIndexes,
     pub private: RawPrivate,
     pub limits: RawLimits,
@@ -68,7 +94,10 @@ pub enum RawIndexes {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivate {
+    /// Who of the node's organisation may read private records at this node: `everybody`, or the users with one of
+    /// these roles, such as `[admin, auditor]`.
     pub readers: RawReaders,
+    /// Whether the log tells who reads which private record.
     pub log_reads: RawFlag,
 }
 
@@ -91,22 +120,30 @@ pub enum RawFlag {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawIdentity {
+    /// The node's name, as `CN` in its certificate.
     pub name: String,
+    /// Its organisation, as `O` in its certificate.
     pub organisation: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawTls {
+    /// The node's certificate. With an expired one a node starts, and waits for the renewed one.
     pub certificate: String,
+    /// The certificate's key, as PEM, not encrypted. It may be in the same file as the certificate.
     pub key: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawLimits {
+    /// Connections with other nodes, up to [`crate::limits::MAX_SESSIONS`]; at least [`crate::limits::MIN_HANDSHAKES`]
+    /// more than the genesis has other nodes.
     pub sessions: u64,
+    /// API requests at the same time, 1 to [`crate::limits::MAX_REQUESTS`]. One caller may use a quarter.
     pub requests: u64,
+    /// Streams at the same time, 1 to [`crate::limits::MAX_SUBSCRIBERS`]. One caller may use a quarter.
     pub subscribers: u64,
     pub mempool: RawMempool,
     pub private: RawPrivateLimits,
@@ -115,14 +152,22 @@ pub struct RawLimits {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawMempool {
+    /// Transactions that wait for a block, at most the default. One user may use a quarter, and one organisation three
+    /// quarters of what the others leave free.
     pub transactions: u64,
+    /// Their size, from [`crate::limits::MIN_MEMPOOL_BYTES`] to the default, shared in the same way.
     pub bytes: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivateLimits {
+    /// What the private records of one organisation's users may take of this node's disk, with their attachments; from
+    /// [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not endorsed. What the ledger
+    /// says that the node holds always has room.
     pub organisation_bytes: u64,
+    /// The largest attachment of a private record, up to [`crate::limits::MAX_ATTACHMENT_BYTES`]. A larger one gets
+    /// 413, and is not endorsed.
     pub attachment_bytes: u64,
 }
 

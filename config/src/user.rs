@@ -30,19 +30,24 @@ use crate::{
 /// The name of the user file in the user's directory.
 pub const USER_FILE: &str = "user.yaml";
 
-/// The user file as it is written. Paths are relative to its directory.
+/// `users/NAME/user.yaml`. Paths are relative to the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UserFile {
+    /// The user's `name` and `organisation`.
     pub identity: Identity,
     /// The URLs of the nodes to use, as `https://host:port`, the preferred one first.
     pub nodes: Vec<String>,
+    /// The network's genesis file.
     #[serde(default = "default_genesis")]
     pub genesis: PathBuf,
-    /// The CAs that the genesis does not have, in one file: those of organisations that joined later, or have another CA
-    /// by now.
+    /// A PEM file with CAs that the genesis does not have, because organisations joined later or replaced their CA.
+    /// Each is trusted for the nodes of the organisation in its subject (`O`), in addition to the CAs in the genesis. A
+    /// single one is that of your own organisation if its subject has no such name, or if the genesis does not have
+    /// your organisation. `init --join` sets it. Release 0.1.0 refuses this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
+    /// The signing key. Commands that only read do not need it, and it can be in a token.
     #[serde(default = "default_key")]
     pub key: PathBuf,
     #[serde(default)]
@@ -53,7 +58,9 @@ pub struct UserFile {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UserTls {
+    /// The client certificate.
     pub certificate: PathBuf,
+    /// Its key.
     pub key: PathBuf,
 }
 

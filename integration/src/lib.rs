@@ -22,6 +22,7 @@
 //! | `checker` | compares the nodes' ledgers with the answers that clients received |
 //! | `figures` | measured values of a run, and settings for how much a run does |
 //! | [`released`] | networks as earlier releases left them on disk |
+//! | `reference` | makes the reference of settings, metrics and limits |
 //! | `random` | [`Random`]: random numbers from a seed that is printed |
 //! | [`fuzz`] | the fuzz targets, for libFuzzer and for an ordinary test |
 
@@ -44,6 +45,8 @@ pub mod peer;
 pub mod probe;
 mod process;
 mod random;
+#[cfg(test)]
+mod reference;
 pub mod released;
 mod samples;
 

@@ -19,10 +19,10 @@ use crate::clock;
 
 /// The length of a time window.
 const WINDOW: Duration = Duration::from_secs(5);
-/// A node that was not heard for this long may have another time by now.
+/// Limit: how long another node's clock is known without a message. It may have another time by then.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(15);
-/// A larger difference is logged. Clocks that are synchronised by NTP differ by a few milliseconds. From
-/// `CLOCK_WINDOW_MILLIS` on, nodes refuse each other's messages.
+/// Limit: largest difference from another node's clock, over [`WINDOW`]. Beyond it, the log warns, and the node goes by
+/// the time of most validators. From [`CLOCK_WINDOW_MILLIS`] on, nodes refuse each other's messages.
 pub const TOLERATED_MILLIS: u64 = 2_000;
 
 /// A shared handle to the measurements, cheap to clone and to read.

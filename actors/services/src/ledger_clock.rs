@@ -8,8 +8,10 @@ use minidlt_protocol::{limits::CLOCK_WINDOW_MILLIS, types::Timestamp};
 
 use crate::clocks::{Middle, TOLERATED_MILLIS};
 
-/// How far the time of a proposed block may be ahead, if this node knows the clocks of most validators. It leaves room
-/// for a proposer that knows none of them yet, and whose clock is not quite right.
+/// Limit: how far the time of a proposed block may be ahead, or the node does not vote for it. While it does not know
+/// the clocks of more than two thirds of the validators: [`CLOCK_WINDOW_MILLIS`].
+///
+/// This leaves room for a proposer that knows none of them yet, and whose clock is not quite right.
 const MAX_AHEAD_MILLIS: u64 = 5_000;
 
 #[derive(Debug, PartialEq, Eq)]

@@ -8,9 +8,9 @@ use std::{
 
 use log::kv::{ToValue, Value};
 
-/// The shortest time between two lines.
+/// Limit: the shortest time between two log lines about one kind of refusal. The next line counts those left out.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// How often a trouble that lasts is logged again.
+/// Limit: how often a trouble that lasts is logged again.
 const SAY_AGAIN: Duration = Duration::from_secs(3_600);
 /// A trouble is over when nothing of it was noticed for this time.
 const QUIET: Duration = Duration::from_secs(60);

@@ -1,5 +1,8 @@
 //! The metrics that `/metrics` shows, as OpenMetrics text. All actors share one struct. Counting never fails and never
-//! waits. `node/docs/counters.md` lists the reasons of each counter, and what to do about them.
+//! waits.
+//!
+//! A reason is declared where it is counted: as a constant, or as an enum with a method that names its variants. Its
+//! comment says `Counted in` and the counter. `node/docs/reference/metrics.md` is made from these comments.
 
 use std::{sync::atomic::AtomicU64, time::Duration};
 
@@ -14,6 +17,14 @@ use prometheus_client::{
 
 use crate::panic_hook::PANICS;
 
+/// Counted in `messages_refused`: a node asks for more while its earlier questions wait.
+pub const ASKED_TOO_SOON: &str = "asked-too-soon";
+/// Counted in `messages_refused`: one message held more transactions than it may. Its sender runs another version, or
+/// lies: ask its operator.
+pub const TOO_MANY_TRANSACTIONS: &str = "too-many-transactions";
+/// Counted in `frames_dropped`: this node is at its limit. Use a faster disk or machine, or submit less.
+pub const SIGNER_FULL: &str = "signer-full";
+
 /// The label of a counter for each reason.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Reason {
@@ -23,158 +34,110 @@ pub struct Reason {
 /// A counter for each reason.
 pub type ByReason = Family<Reason, Counter<u64, AtomicU64>>;
 
-/// Which certificate: `own`, `ca`, `former_ca` or `peer`. The last one is the first to expire among those of the
-/// connected peers.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Certificate {
     pub certificate: &'static str,
 }
 
-/// The field of an index.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Field {
     pub field: String,
 }
 
-/// The part of a commit: `execute`, `state` (updating the state tree) or `write`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Part {
     pub part: &'static str,
 }
 
-#[derive(Debug)]
-pub struct Metrics {
-    pub registry: Registry,
-    pub height: Gauge,
-    pub round: Gauge,
-    pub peers_connected: Gauge,
-    pub forks: Gauge,
-    pub voting: Gauge,
-    pub validator: Gauge,
-    /// How many blocks other nodes have and this one lacks.
-    pub blocks_behind: Gauge,
-    /// The height that the index has reached: for what every node indexes, and for each field that the operator chose.
-    pub indexed_height: Gauge,
-    pub index_height: Family<Field, Gauge>,
-    pub mempool_transactions: Gauge,
-    pub mempool_bytes: Gauge,
-    /// When each certificate expires, in seconds since 1970.
-    pub certificate_expires: Family<Certificate, Gauge>,
-    pub transactions_committed: Counter,
-    /// Committed transactions that failed: calls of contracts, and changes that were no longer possible.
-    pub transactions_failed: Counter,
-    /// In seconds.
-    pub commit_cpu: Family<Part, Counter<f64, AtomicU64>>,
-    pub transactions_dumped: Counter,
-    pub blocks_fetched: Counter,
-    /// Endorsements that this node gave.
-    pub endorsements_given: Counter,
-    /// Transactions for which this node collects endorsements.
-    pub endorsements_collecting: Gauge,
-    /// Endorsements that this node got from other nodes.
-    pub endorsements_collected: Counter,
-    /// Transactions that this node was asked to endorse and did not.
-    pub endorsements_refused: ByReason,
-    /// Contents of private records that this node must still get.
-    pub private_lacking: Gauge,
-    pub submissions_refused: ByReason,
-    pub messages_refused: ByReason,
-    /// Connections with other nodes that did not become a session.
-    pub connections_refused: ByReason,
-    pub sessions_ended: ByReason,
-    pub frames_dropped: ByReason,
-    pub requests_refused: ByReason,
+/// Registers each field under its name, with its comment as the help.
+macro_rules! metrics {
+    (pub struct Metrics { $($(#[doc = $help:literal])+ pub $name:ident: $kind:ty,)+ }) => {
+        #[derive(Debug)]
+        pub struct Metrics {
+            pub registry: Registry,
+            $($(#[doc = $help])+ pub $name: $kind,)+
+        }
+
+        impl Metrics {
+            pub fn new() -> Self {
+                let mut metrics = Self { registry: Registry::with_prefix("minidlt"), $($name: Default::default(),)+ };
+                metrics.panics = PANICS.clone();
+                $(
+                    // The registry adds a full stop.
+                    let help = concat!($($help),+).trim().trim_end_matches('.');
+                    metrics.registry.register(stringify!($name), help, metrics.$name.clone());
+                )+
+                metrics
+            }
+        }
+    };
 }
 
-impl Metrics {
-    pub fn new() -> Self {
-        let mut metrics = Self {
-            registry: Registry::with_prefix("minidlt"),
-            height: Gauge::default(),
-            round: Gauge::default(),
-            peers_connected: Gauge::default(),
-            forks: Gauge::default(),
-            voting: Gauge::default(),
-            validator: Gauge::default(),
-            blocks_behind: Gauge::default(),
-            indexed_height: Gauge::default(),
-            index_height: Family::default(),
-            mempool_transactions: Gauge::default(),
-            mempool_bytes: Gauge::default(),
-            certificate_expires: Family::default(),
-            transactions_committed: Counter::default(),
-            transactions_failed: Counter::default(),
-            commit_cpu: Family::default(),
-            transactions_dumped: Counter::default(),
-            blocks_fetched: Counter::default(),
-            endorsements_given: Counter::default(),
-            endorsements_collecting: Gauge::default(),
-            endorsements_collected: Counter::default(),
-            endorsements_refused: ByReason::default(),
-            private_lacking: Gauge::default(),
-            submissions_refused: ByReason::default(),
-            messages_refused: ByReason::default(),
-            connections_refused: ByReason::default(),
-            sessions_ended: ByReason::default(),
-            frames_dropped: ByReason::default(),
-            requests_refused: ByReason::default(),
-        };
-        metrics.register();
-        metrics
-    }
-
-    fn register(&mut self) {
-        let registry = &mut self.registry;
-        registry.register("height", "Height of the last committed block", self.height.clone());
-        registry.register("round", "Round of the height being agreed on", self.round.clone());
-        registry.register("peers_connected", "Other nodes connected", self.peers_connected.clone());
-        registry.register("forks", "1 where two certified blocks of one height were seen", self.forks.clone());
-        registry.register("voting", "1 while this node may propose and vote", self.voting.clone());
-        registry.register("validator", "1 while the ledger has this node among the validators", self.validator.clone());
-        registry.register(
-            "blocks_behind",
-            "Blocks that other nodes have and this one lacks",
-            self.blocks_behind.clone(),
-        );
-        let (indexed, index) = (self.indexed_height.clone(), self.index_height.clone());
-        registry.register(
-            "indexed_height",
-            "Height up to which transactions are found by who made them, and when",
-            indexed,
-        );
-        registry.register("index_height", "Height up to which the index of a field is made", index);
-        registry.register("mempool_transactions", "Transactions waiting", self.mempool_transactions.clone());
-        registry.register("mempool_bytes", "Bytes of transactions waiting", self.mempool_bytes.clone());
-        let expires = self.certificate_expires.clone();
-        registry.register("certificate_expires_seconds", "When a certificate runs out, since 1970", expires);
-        let committed = self.transactions_committed.clone();
-        registry.register("transactions_committed", "Transactions committed since start", committed);
-        let failed = self.transactions_failed.clone();
-        registry.register("transactions_failed", "Committed transactions that failed, since start", failed);
-        registry.register("commit_cpu_seconds", "CPU time that commits took, by part", self.commit_cpu.clone());
-        let dumped = self.transactions_dumped.clone();
-        registry.register("transactions_dumped", "Transactions that expired without being committed", dumped);
-        registry.register("blocks_fetched", "Blocks got from other nodes when behind", self.blocks_fetched.clone());
-        let (given, collected) = (self.endorsements_given.clone(), self.endorsements_collected.clone());
-        registry.register("endorsements_given", "Endorsements that this node gave", given);
-        registry.register("endorsements_collected", "Endorsements of other nodes that this node got", collected);
-        let collecting = self.endorsements_collecting.clone();
-        registry.register("endorsements_collecting", "Transactions being endorsed by others for this node", collecting);
-        let lacking = "Contents of private records that this node must still get, at most 10,000";
-        registry.register("private_lacking", lacking, self.private_lacking.clone());
-        registry.register("panics", "Faults of the program that ended a request or a connection", PANICS.clone());
-        let by_reason = [
-            ("endorsements_refused", "What this node was to endorse and did not", &self.endorsements_refused),
-            ("submissions_refused", "Transactions refused", &self.submissions_refused),
-            ("messages_refused", "Messages of other nodes refused", &self.messages_refused),
-            ("connections_refused", "Connections that became no session", &self.connections_refused),
-            ("sessions_ended", "Sessions with other nodes that ended", &self.sessions_ended),
-            ("frames_dropped", "Outgoing frames dropped, their queue being full", &self.frames_dropped),
-            ("requests_refused", "API requests refused", &self.requests_refused),
-        ];
-        for (name, help, family) in by_reason {
-            registry.register(name, help, family.clone());
-        }
+metrics! {
+    pub struct Metrics {
+        /// The height of the last committed block.
+        pub height: Gauge,
+        /// The round of the height that is being decided; above 0 if earlier rounds ended without a decision.
+        pub round: Gauge,
+        /// How many other nodes are connected.
+        pub peers_connected: Gauge,
+        /// 1 if the node has seen two certified blocks of one height.
+        pub forks: Gauge,
+        /// 1 while this node votes; always 0 if it is no validator.
+        pub voting: Gauge,
+        /// 1 while the ledger has this node among the validators.
+        pub validator: Gauge,
+        /// How many blocks other nodes have and this one lacks.
+        pub blocks_behind: Gauge,
+        /// The height up to which transactions are found by what every node indexes, such as author and time.
+        pub indexed_height: Gauge,
+        /// The same for each field in the setting `indexes`.
+        pub index_height: Family<Field, Gauge>,
+        /// Transactions that wait for a block.
+        pub mempool_transactions: Gauge,
+        /// Bytes of transactions that wait for a block.
+        pub mempool_bytes: Gauge,
+        /// When a certificate ends, in seconds since 1970: `own`, `ca` (of this organisation), `former_ca` (while it is
+        /// trusted), or `peer` (the first to end of those that the connected peers showed when they connected).
+        pub certificate_expires_seconds: Family<Certificate, Gauge>,
+        /// Committed transactions, also those in blocks from other nodes.
+        pub transactions_committed: Counter,
+        /// Committed transactions that failed: calls of contracts, and changes that came too late.
+        pub transactions_failed: Counter,
+        /// Transactions in the mempool that expired before they were committed.
+        pub transactions_dumped: Counter,
+        /// CPU time for commits: to `execute` the transactions, to update the `state`, to `write` the block.
+        pub commit_cpu_seconds: Family<Part, Counter<f64, AtomicU64>>,
+        /// Blocks that the node fetched from others. A node that is no validator fetches all.
+        pub blocks_fetched: Counter,
+        /// Endorsements that this node gave.
+        pub endorsements_given: Counter,
+        /// Transactions for which this node is collecting endorsements.
+        pub endorsements_collecting: Gauge,
+        /// Endorsements that this node got from others.
+        pub endorsements_collected: Counter,
+        /// Private records that this node should hold and has not got yet, counted up to 10,000.
+        pub private_lacking: Gauge,
+        /// Faults of the program that ended a request or a connection. The log says where: please report it.
+        pub panics: Counter,
+        /// Connections with other nodes that failed before they were established. If the first message does not hold,
+        /// the reason is one of `messages_refused`.
+        pub connections_refused: ByReason,
+        /// Established connections with other nodes that ended.
+        pub sessions_ended: ByReason,
+        /// Messages of other nodes that were ignored.
+        pub messages_refused: ByReason,
+        /// Messages to other nodes that were not sent. What matters is sent again later.
+        pub frames_dropped: ByReason,
+        /// Refused transactions, by the kind of problem. With `gossip-` before it, another node sent the transaction:
+        /// if no node can take it, ask that operator; `gossip-already-pending` and `gossip-already-committed` are
+        /// normal. With `waiting-`, a change of members or permissions made it invalid in the mempool.
+        pub submissions_refused: ByReason,
+        /// Transactions that this node was asked to endorse, and did not. A kind of problem as the reason means that
+        /// its ledger does not allow or need it: unless it is behind or its clock is wrong, ask the gateway's operator.
+        pub endorsements_refused: ByReason,
+        /// Refused requests to the API, by the kind of problem. One whose head does not come is not counted.
+        pub requests_refused: ByReason,
     }
 }
 
@@ -191,7 +154,7 @@ pub fn count(family: &ByReason, reason: &str) {
 
 impl Observer for Metrics {
     fn commit_took(&self, part: &'static str, cpu: Duration) {
-        self.commit_cpu.get_or_create(&Part { part }).inc_by(cpu.as_secs_f64());
+        self.commit_cpu_seconds.get_or_create(&Part { part }).inc_by(cpu.as_secs_f64());
     }
 
     fn failed(&self, transactions: usize) {
@@ -213,7 +176,7 @@ fn set(gauge: &Gauge, height: Height) {
 
 /// Shows when a certificate expires. If there is none, the value is removed.
 pub fn certificate_gauge(metrics: &Metrics, certificate: &'static str, validity: Option<Validity>) {
-    let (family, label) = (&metrics.certificate_expires, Certificate { certificate });
+    let (family, label) = (&metrics.certificate_expires_seconds, Certificate { certificate });
     match validity {
         Some(validity) => {
             family.get_or_create(&label).set(validity.seconds());

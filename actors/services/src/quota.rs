@@ -1,6 +1,8 @@
-//! Quotas: how much of a resource each user, node or source has in use. None can use more than its quota, so none can
-//! keep the others out. Only those that have something in use take memory. So the limit on the whole resource limits
-//! this, too.
+//! Where a limit is shared, one user, node or source may use a quarter, so that none can keep the others out. A source
+//! is an IPv4 address or an IPv6 /64. Another organisation than the node's own may use three quarters of what the
+//! others leave free.
+//!
+//! Only those that have something in use take memory. So the limit on the whole resource limits this, too.
 
 use std::{
     collections::BTreeMap,

@@ -51,7 +51,7 @@ const BETWEEN_NODES: SslVerifyMode = SslVerifyMode::PEER.union(SslVerifyMode::FA
 /// The API asks for a certificate, but does not demand one: a browser shows none when it asks whether a page of another
 /// site may use the API. Whoever shows none gets nothing else but help.
 const API: SslVerifyMode = SslVerifyMode::PEER;
-/// Most characters that are shown of the subject of an untrusted certificate.
+/// Limit: most characters that are shown of the subject of an untrusted certificate.
 const MAX_SUBJECT_CHARS: usize = 200;
 
 /// This node cannot use TLS at all.

@@ -11,8 +11,8 @@ use minidlt_protocol::{
     types::{Hash, Identity, Round},
 };
 
-/// Most blocks of one height for which offers are kept. An enrolled node can fill this with headers of its own. So
-/// blocks that no proposal names are replaced first, and then those of earlier rounds.
+/// Limit: most blocks of one height for which offers are kept. An enrolled node can fill this with headers of its own.
+/// So blocks that no proposal names are replaced first, and then those of earlier rounds.
 const MAX_OFFERED: usize = 16;
 
 /// The proposal that makes a block wanted.

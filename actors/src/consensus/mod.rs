@@ -80,8 +80,14 @@ use self::{
     watch::{PATIENCE, Watch},
 };
 
-/// How long a block with transactions waits for another block, before an empty one is proposed.
+/// Limit: how long a block with transactions waits for another block, before an empty one is proposed.
 const SEAL_AFTER: Duration = Duration::from_millis(500);
+
+/// Counted in `messages_refused`: a validator signed two conflicting votes or proposals, and both are put on the
+/// ledger. It lost its vote log, runs twice, or lies: have it stopped.
+const EQUIVOCATION: &str = "equivocation";
+/// Counted in `messages_refused`: a proposed block came that this node had not asked for.
+const UNASKED_BODY: &str = "unasked-body";
 
 /// The other actors that Consensus uses, and the ledger.
 pub struct Links {
@@ -321,9 +327,9 @@ impl Consensus {
                 }
                 Output::Decided(certificate) => self.on_decided(certificate, ctx),
                 Output::Equivocation(lie) => {
-                    count(&self.metrics.messages_refused, "equivocation");
+                    count(&self.metrics.messages_refused, EQUIVOCATION);
                     warn!(
-                        height = self.height().get(), reason = "equivocation";
+                        height = self.height().get(), reason = EQUIVOCATION;
                         "height {}: a validator contradicts itself: {lie:?}", self.height()
                     );
                     if self.links.reporter.try_send(Report(lie.into())).is_err() {
@@ -436,7 +442,7 @@ impl Consensus {
                 if self.bodies.offer(hash, &peer, block) {
                     self.find_body(hash, ctx);
                 } else {
-                    count(&self.metrics.messages_refused, "unasked-body");
+                    count(&self.metrics.messages_refused, UNASKED_BODY);
                 }
             }
         }

@@ -8,9 +8,10 @@ use minidlt_protocol::{
     types::{Height, Identity},
 };
 
-/// Most messages that are kept of one sender: a proposal, and the votes of some rounds.
+/// Limit: most messages about the next height that are kept of one sender: a proposal, and the votes of some rounds.
+/// Others are dropped, and sent again or fetched.
 const MAX_PER_SENDER: usize = 32;
-/// Most blocks among them. Each is at most as large as the list of a block's leaf hashes.
+/// Limit: most blocks among them. Each is at most as large as the list of a block's leaf hashes.
 const MAX_BODIES_PER_SENDER: usize = 2;
 
 #[derive(Default)]

@@ -5,6 +5,8 @@
 
 use std::time::{Duration, Instant};
 
+/// Limit: the longest pause after a block. It is no longer than the block took, or than a quarter of the time to
+/// propose.
 pub const MOST: Duration = Duration::from_millis(20);
 /// A block with fewer transactions brings no pause.
 const MANY: usize = 8;

@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 use super::bodies::{Bodies, Body};
 use crate::oneway::{send_oneway_blocking, wait};
 
-/// Log entries beyond this size are handed over even if nothing is to be signed or sent, in bytes.
+/// Limit: entries for the vote log beyond this size are handed over even if nothing is to be signed or sent.
 const GATHERED_BYTES: usize = 1 << 20;
 
 /// The entries of the core in the log of a height.

@@ -12,6 +12,10 @@ use minidlt_storage::fatal;
 
 use super::Consensus;
 
+/// Counted in `messages_refused`: a proposed block breaks the rules. Its proposer runs another version, or lies: ask
+/// its operator.
+const INVALID_BLOCK: &str = "invalid-block";
+
 impl Consensus {
     /// Takes the next step for a wanted block: offered, assembled, checked. This is called again whenever the core asks
     /// again, because the time and the node to fetch from may have changed.
@@ -83,7 +87,7 @@ impl Consensus {
             height = self.height().get(), block:% = hash, error:% = reason;
             "height {}: block {} is not valid: {reason}", self.height(), hash.short()
         );
-        count(&self.metrics.messages_refused, "invalid-block");
+        count(&self.metrics.messages_refused, INVALID_BLOCK);
         self.bodies.answered(&hash);
         self.step(Input::Body { block: hash, valid: false }, ctx);
     }

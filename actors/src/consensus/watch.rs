@@ -10,13 +10,14 @@ use std::{sync::Arc, time::Duration};
 use minidlt_protocol::types::{Identity, Round, Timestamp};
 use minidlt_services::messages::mempool::Stall;
 
-/// How long a round runs before it counts as waiting for somebody, and the time between two checks after that.
+/// Limit: how long a round runs before it counts as waiting for somebody, and the time between two checks after that.
 pub const PATIENCE: Duration = Duration::from_millis(1_500);
 /// A proposer without transactions waits for `SEAL_AFTER` before it proposes. Nobody is missing then.
 const _: () = assert!(PATIENCE.as_millis() >= 2 * super::SEAL_AFTER.as_millis());
 /// A round that fails sooner has waited for nobody: its proposer was known to be absent.
 const AT_ONCE_MILLIS: u64 = 250;
-/// Most changes of the missing validators that are kept for a height. The latest ones are kept.
+/// Limit: most changes of the missing validators that are kept for a height. The oldest are forgotten: transactions
+/// that expired then name nobody.
 pub const MAX_STALLS: usize = 64;
 
 /// The record of the height under way.

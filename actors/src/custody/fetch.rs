@@ -28,13 +28,16 @@ use super::{
     worker::{PIECES_AT_ONCE, Trouble},
 };
 
-/// An attachment of a new record is fetched only while fewer than these are; from the nodes of one organisation, a
-/// quarter. Of those that this node has lost, half as many are fetched, whatever else is: together at most 12.
+/// Limit: most attachments of new records that are fetched at a time; from the nodes of one organisation, a quarter.
+/// Besides, half as many that this node has lost. Others are asked for again later.
 const MOST: usize = 8;
-/// All pieces that were asked for must come within this time.
+/// Limit: the time for all pieces that were asked for. Then another node is asked.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// A node is asked again after this time without a piece, for a message may be lost.
+/// Limit: a node is asked again after this time without a piece, for a message may be lost.
 const SILENCE: Duration = Duration::from_secs(2);
+
+/// Counted in `messages_refused`: a part of an attachment came that this node did not ask for, or not any more.
+const UNASKED_PIECE: &str = "unasked-piece";
 
 /// The attachments that are being fetched.
 #[derive(Default)]
@@ -194,7 +197,7 @@ impl Custody {
         let fetch = self.fetching.all.get_mut(&id).filter(|fetch| fetch.from == *peer && fetch.next == number);
         let Some(fetch) = fetch.filter(|fetch| fetch.is_asked()) else {
             // It may have come after the node was given up, or twice because it was late.
-            count(&self.metrics.messages_refused, "unasked-piece");
+            count(&self.metrics.messages_refused, UNASKED_PIECE);
             return;
         };
         if piece.len() as u64 != fetch.size_of(number) {
@@ -234,7 +237,7 @@ impl Custody {
     /// Ends a fetch because of what the node sent.
     fn refuse(&mut self, id: &ContentId, reason: &str, ctx: &mut Context<Self>) {
         let Some(from) = self.end(id, FetchOutcome::Done, ctx) else { return };
-        count(&self.metrics.messages_refused, "private-content");
+        count(&self.metrics.messages_refused, super::PRIVATE_CONTENT);
         if let Some(more) = self.refusals.allow() {
             log::warn!(
                 peer:% = from, error:% = reason, held_back = more;

@@ -35,7 +35,7 @@ use minidlt_services::{
         network::{Class, FromPeer, PeerChanged},
         signer::SignMessage,
     },
-    metrics::{Metrics, count},
+    metrics::{ASKED_TOO_SOON, Metrics, TOO_MANY_TRANSACTIONS, count},
     throttle::Throttle,
 };
 use minidlt_storage::{fatal, ledger::reader::Reader, vault::Vault};
@@ -46,10 +46,14 @@ use self::{
     worker::{Asks, ContentCounts, SearchProgress, Trouble, Worker},
 };
 
-/// The time until another node is asked.
+/// Limit: the time until another node is asked for a private record.
 const ASK_AGAIN: Duration = Duration::from_secs(3);
 /// How often terms are looked at while there are no blocks, and whether a content was lost.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
+
+/// Counted in `messages_refused`: a node sent a private record or an attachment that is not the one on the ledger. Ask
+/// its operator.
+const PRIVATE_CONTENT: &str = "private-content";
 
 pub struct Links {
     pub reader: Reader,
@@ -238,7 +242,7 @@ impl Custody {
         let kept = self.blocking(move |worker| worker.keep(got)).into_actor(self);
         ctx.spawn(kept.map(move |ContentCounts { good, bad }, actor, ctx| {
             if bad > 0 {
-                count(&actor.metrics.messages_refused, "private-content");
+                count(&actor.metrics.messages_refused, PRIVATE_CONTENT);
                 if let Some(more) = actor.refusals.allow() {
                     log::warn!(
                         peer:%, held_back = more; "{peer} sent contents that do not fit their private records{more}"
@@ -300,7 +304,7 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
             }
         };
         if count_of > MAX_PROPOSED {
-            count(&self.metrics.messages_refused, "too-many-transactions");
+            count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS);
         } else if self.under_way.insert((peer.clone(), kind)) {
             match content {
                 PrivateMessage::Get(ids) => self.give(peer, ids, ctx),
@@ -313,7 +317,7 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
         } else if let PrivateMessage::GetPieces { record, attachment, from } = content {
             self.pieces_asked.insert(peer, (ContentId { record, root: attachment }, from));
         } else {
-            count(&self.metrics.messages_refused, "asked-too-soon");
+            count(&self.metrics.messages_refused, ASKED_TOO_SOON);
         }
     }
 }

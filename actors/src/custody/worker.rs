@@ -23,9 +23,9 @@ use thiserror::Error;
 const BLOCKS_AT_ONCE: u64 = 64;
 /// The progress is written down at least after so many blocks.
 const WRITE_DOWN_EVERY: u64 = 1_024;
-/// Up to this number, what is lacking is counted.
+/// Limit: up to this number, private records that the node lacks are counted.
 const COUNTED: usize = 10_000;
-/// Most pieces of an attachment that are sent for one request.
+/// Limit: most pieces of an attachment, of [`PIECE_BYTES`] each, that are sent for one request.
 pub const PIECES_AT_ONCE: u64 = 16;
 
 /// The disk fails. Then the node stops: it could not keep what it promises to hold.

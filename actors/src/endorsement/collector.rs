@@ -31,13 +31,17 @@ use tokio::{sync::oneshot, time::Instant};
 
 use super::{Endorsement, there};
 
-/// Most transactions for which endorsements are collected at a time. One user may have a quarter of them. Beyond these
-/// limits, users are asked to try again later.
+/// Limit: most transactions for which endorsements are collected at a time. One user may have a quarter. Beyond it:
+/// 429.
 const MAX_COLLECTING: usize = 16_384;
-/// Most KiB of these transactions.
+/// Limit: most KiB of these transactions.
 const MAX_COLLECTING_KIB: usize = 64 << 10;
-/// Most questions that are remembered when their answers are no longer needed.
+/// Limit: most questions that are remembered when their answers are no longer needed. The answer to an older one counts
+/// as `unasked-endorsement`.
 const MAX_TAKEN_BACK: usize = 16_384;
+
+/// Counted in `messages_refused`: a node sent an endorsement that it was not asked for. Ask its operator.
+const UNASKED_ENDORSEMENT: &str = "unasked-endorsement";
 
 /// The result for one transaction.
 type Outcome = Result<Hash, NotTaken>;
@@ -292,7 +296,7 @@ impl Endorsement {
                 }
                 let asked = self.taken_back.take(peer, &id) || self.is_handed_on(&id, peer);
                 if !asked {
-                    self.pass_over(peer, "unasked-endorsement", "answers about what it was not asked to endorse");
+                    self.pass_over(peer, UNASKED_ENDORSEMENT, "answers about what it was not asked to endorse");
                 }
                 continue;
             }

@@ -19,8 +19,16 @@ use minidlt_storage::fatal;
 use super::{Endorsement, there};
 use crate::check_queue::{Amount, CheckResults, Owner};
 
-/// Most transactions that are signed at a time. A vote may have to wait for them.
+/// Limit: most transactions that are signed at a time. A vote may have to wait for them. Others wait, so that votes
+/// come between.
 const SIGNED_AT_ONCE: usize = 32;
+
+/// Counted in `endorsements_refused`: this node does not have the role `peer`. See `minidlt node show NAME@ORG`.
+const NOT_A_PEER: &str = "not-a-peer";
+/// Counted in `endorsements_refused`: the setting `endorse` forbids it.
+const OPERATOR: &str = "operator";
+/// Counted in `endorsements_refused`: it changes a contract. Its author must get the endorsements from people.
+const PEOPLE_ALONE: &str = "people-alone";
 
 /// A transaction, and the private content that came with it.
 pub type Candidate = (SharedTransaction, Option<PrivateContent>);
@@ -162,16 +170,16 @@ fn may_endorse(
     type_of: impl Fn(&Hash) -> Option<Name>,
 ) -> Result<(), Reason> {
     if !registry.has_role(me, NodeRole::Peer.into()) {
-        return Err(Reason::new("not-a-peer", "this node has not the role 'peer'"));
+        return Err(Reason::new(NOT_A_PEER, "this node has not the role 'peer'"));
     }
-    let operator = |what: &str| Reason::new("operator", &format!("this node's operator endorses {what}"));
+    let operator = |what: &str| Reason::new(OPERATOR, &format!("this node's operator endorses {what}"));
     let about = match &transaction.effect {
         // People of the holders decide on this. A node that refused would keep what they agreed to destroy.
         Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
         // The same policy decides on calls and on changes of a contract. If nodes signed changes, too, whoever can have
         // a call signed could also have new rules signed.
         Effect::Contract(_) => {
-            return Err(Reason::new("people-alone", "a change of a contract is endorsed by people, and by no node"));
+            return Err(Reason::new(PEOPLE_ALONE, "a change of a contract is endorsed by people, and by no node"));
         }
         Effect::Records { record_type, .. } => record_type.clone().map(EntryKey::RecordType),
         Effect::Private(private) => private.record_type.clone().map(EntryKey::RecordType),

@@ -23,8 +23,8 @@ use tokio::time::timeout;
 
 use crate::verifier::refuse_on_panic;
 
-/// How long an endorsement waits for attachments. The gateway waits a little longer for the answer. What takes more time
-/// goes on, and the author submits the record again.
+/// Limit: how long an endorsement waits for attachments. The gateway waits a little longer for the answer. What takes
+/// more time goes on, and the author submits the record again.
 const PATIENCE: Duration = Duration::from_millis(800);
 
 /// A transaction, the content that its endorsers must hold, and that content if it came with it.

@@ -70,7 +70,8 @@ pub struct Links {
 pub struct Limits {
     /// The time for a node to answer, before another node of its organisation is asked.
     pub answer: Duration,
-    /// The longest time for all endorsements of a transaction.
+    /// The longest time for all endorsements of a transaction, or the request's `timeout` if that is less. Then it is
+    /// refused, with what each node said.
     pub collect: Duration,
 }
 

@@ -9,9 +9,10 @@ use minidlt_protocol::types::Identity;
 use minidlt_services::quota::Source;
 use tokio::{net::lookup_host, sync::watch, time::sleep};
 
-/// The time until names are looked up again.
+/// Limit: the time until the names of other nodes are looked up again. If one is not found any more, its address is
+/// kept.
 const LOOK_UP_EVERY: Duration = Duration::from_secs(10);
-/// Most names that are looked up at a time. Each lookup holds a thread until it is answered.
+/// Limit: most names that are looked up at a time. Each lookup holds a thread until it is answered.
 const LOOK_UPS: usize = 4;
 
 /// The addresses that are known so far.

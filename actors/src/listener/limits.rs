@@ -30,32 +30,38 @@ const STALL: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
-    /// The time for a handshake, from connecting to the other's `Alive`.
+    /// The time for a handshake, from connecting to the other's `Alive`; half of it for a membership proof. Then the
+    /// connection is closed.
     pub handshake: Duration,
-    /// The longest time without any byte from a peer.
+    /// The longest time without any byte from a peer. Then the session ends, or a dialled handshake is tried again.
     pub idle: Duration,
     /// The longest time without any byte in a dialled handshake, before another one begins beside it.
     pub beside: Duration,
-    /// The longest time in which a peer takes no byte.
+    /// The longest time in which a peer takes no byte. Then the session ends.
     pub stall: Duration,
     /// If it is the peer's part to dial: how long this node waits for that, and between its own attempts.
     pub found_within: Duration,
-    /// The waits before dialling again. A node that was cut off is connected again at the next attempt.
+    /// The wait before dialling again. It doubles, and up to half is taken off at random.
     pub backoff: Backoff,
-    /// Most connections with other nodes at a time: sessions, and handshakes of incoming connections.
+    /// Most sessions and handshakes at a time (`limits.sessions`). Others are closed at once. Each enrolled node has a
+    /// place that nobody else can take, and one session: a newer one replaces the older. The rest, and at least
+    /// [`LEAST_HANDSHAKES`], is for handshakes.
     pub connections: usize,
-    /// Most handshakes of incoming connections from addresses without an enrolled node, or beyond the places of such a
-    /// node.
+    /// Most handshakes from addresses without an enrolled node, or beyond the places of such a node. One source may
+    /// have a quarter. Others are closed at once, or a flood would fill the kernel's backlog.
     pub half_open: usize,
     /// The places for handshakes that each enrolled node has at its address. It has a second one, because a network
-    /// that fails during a handshake leaves that half open here.
+    /// that fails during a handshake leaves that half open here. Together they have at most half of what sessions
+    /// leave.
     pub half_open_enrolled: usize,
     /// This many refused messages end a session.
     pub most_refused: u32,
+    /// What may wait for one peer, of votes, proposals, transactions and sync. Beyond it, a frame is dropped and
+    /// counted. What matters is sent again, or asked for again.
     pub queues: Capacities,
-    /// Most bytes of large frames that wait for single peers, in the queues of all sessions. The nodes of one
-    /// organisation may have a quarter of it. Without this, an organisation with many nodes that read slowly could use
-    /// up the memory.
+    /// Most bytes of large frames that wait for single peers, in the queues of all sessions. Those for validators do
+    /// not count. Beyond it, they are dropped. The nodes of one organisation may have a quarter, so that many that read
+    /// slowly cannot use up the memory.
     pub waiting_bytes: usize,
 }
 

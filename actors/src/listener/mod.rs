@@ -56,10 +56,13 @@ pub use limits::Limits;
 use peer::PeerEntry;
 use refusals::Refusals;
 
-/// Frames up to this size take no part of what may wait for all peers together.
+/// Limit: frames up to this size take no part of what may wait for all peers together.
 const SMALL_FRAME_BYTES: usize = 64 << 10;
-/// Most messages that wait for the Listener. Beyond this, the Signer waits.
+/// Limit: most messages that wait for the Listener. Beyond this, the Signer waits.
 const MAILBOX_MESSAGES: usize = 1_024;
+
+/// Counted in `frames_dropped`: the other node had left.
+const NOT_CONNECTED: &str = "not-connected";
 
 pub struct Settings {
     pub me: Identity,
@@ -530,7 +533,7 @@ impl Handler<OutgoingFrame> for Listener {
                         count(dropped, class.name());
                     }
                 }
-                None => count(dropped, "not-connected"),
+                None => count(dropped, NOT_CONNECTED),
             },
         }
     }

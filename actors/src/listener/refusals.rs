@@ -16,9 +16,9 @@ use minidlt_services::{
 
 use crate::session::disconnect::DisconnectReason;
 
-/// How often each reason is logged at first for a source. A node that is refused comes again and again.
+/// Limit: how often each reason is logged at first for a source whose connections are refused. Then once an hour.
 const LINES: u32 = 5;
-/// Most sources and reasons that are remembered. Beyond this, all are forgotten, and logged as if they were new.
+/// Limit: most sources and reasons that are remembered. Beyond this, all are forgotten, and logged as if they were new.
 const SOURCES: usize = 256;
 
 pub struct Refusals {

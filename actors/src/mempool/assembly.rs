@@ -1,5 +1,8 @@
 //! Gathers the transactions of a block that another node proposed: those that are here, and those that other nodes
 //! send.
+//!
+//! One block is gathered at a time: the one that was wanted last. Each node gets one answer at a time, of at most the
+//! size of a block, and asks again for the rest.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,7 +31,7 @@ use minidlt_services::{
         signer::{SignMessage, SignPrepared},
         verifier::{Rules, VerifyTransactions},
     },
-    metrics::count,
+    metrics::{ASKED_TOO_SOON, SIGNER_FULL, count},
 };
 use minidlt_storage::{contracts::ModuleOrigin, fatal};
 use tokio::sync::oneshot;
@@ -36,9 +39,10 @@ use tokio::sync::oneshot;
 use super::Mempool;
 use crate::check_queue::{jobs, verified};
 
-/// How long a proposed block waits for gossip to bring its transactions, before they are asked for.
+/// Limit: how long a proposed block waits for gossip to bring its transactions, before they are asked for.
 const GRACE: Duration = Duration::from_millis(15);
-/// The time until they are asked for again, then from all nodes. It doubles each time, because they may be on a slow way.
+/// Limit: the time until they are asked for again, then from all nodes. It doubles each time, up to
+/// [`ASK_AGAIN_AT_LATEST`], because they may be on a slow way.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// It grows no longer than this: the nodes may have been out of reach, and the network may wait for this block.
 const ASK_AGAIN_AT_LATEST: Duration = Duration::from_secs(8);
@@ -114,7 +118,7 @@ impl Mempool {
         assembling.asked = true;
         let sign_message = SignMessage { recipient: whom, class: Class::Proposal, content: Content::Pool(request) };
         if lacks_any && self.links.signer.try_send(sign_message).is_err() {
-            count(&self.metrics.frames_dropped, "signer-full");
+            count(&self.metrics.frames_dropped, SIGNER_FULL);
         }
         let next = (2 * wait).min(ASK_AGAIN_AT_LATEST);
         assembling.timer = Some(ctx.run_later(wait, move |actor, ctx| actor.ask_for_missing(next, ctx)));
@@ -161,7 +165,7 @@ impl Mempool {
     /// again later.
     pub(super) fn answer_get(&mut self, peer: Identity, block: Hash, leaves: Vec<Hash>) -> ResponseActFuture<Self, ()> {
         if self.answering.contains(&peer) {
-            count(&self.metrics.messages_refused, "asked-too-soon");
+            count(&self.metrics.messages_refused, ASKED_TOO_SOON);
             return Box::pin(fut::ready(()));
         }
         let (mut transactions, mut bytes) = (Vec::new(), 0);

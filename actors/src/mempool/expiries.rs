@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, VecDeque};
 use minidlt_protocol::types::{Hash, Identity, Timestamp};
 use minidlt_services::messages::mempool::{Cause, PoolStatus, Stall};
 
-/// Most expired transactions that are remembered, to answer those who submitted them.
+/// Limit: most expired transactions that are remembered, to answer those who submitted them. The oldest becomes
+/// unknown.
 const MAX_EXPIRED: usize = 10_000;
 
 /// If the last block is ahead of the time of most validators by less, this counts as no cause.

@@ -16,16 +16,20 @@ use minidlt_storage::{contracts::ModuleOrigin, fatal};
 use super::Mempool;
 use crate::check_queue::Owner;
 
-/// Bytes of transactions after which a gossip message is full.
+/// Limit: bytes of transactions after which a gossip message is full.
 pub(super) const GOSSIP_BYTES: usize = 512 << 10;
-/// Most bytes that wait to be gossiped. Beyond this, transactions are gossiped later, if they still wait for a block.
+/// Limit: most bytes that wait to be gossiped. Beyond this, transactions are gossiped later, if they still wait for a
+/// block.
 const MAX_OUTBOX_BYTES: usize = 64 << 20;
+
+/// Counted in `frames_dropped`: this node is at its limit. Use a faster machine, or submit less.
+const GOSSIP_OUTBOX_FULL: &str = "gossip-outbox-full";
 
 impl Mempool {
     pub(super) fn gossip(&mut self, author: &Identity, transaction: TransactionBytes) {
         let size = transaction.as_slice().len();
         if self.outbox_bytes + size > MAX_OUTBOX_BYTES {
-            count(&self.metrics.frames_dropped, "gossip-outbox-full");
+            count(&self.metrics.frames_dropped, GOSSIP_OUTBOX_FULL);
             return;
         }
         self.outbox_bytes += size;

@@ -51,7 +51,7 @@ use minidlt_services::{
         store::CommittedBlock,
         verifier::{Rules, VerifyTransactions},
     },
-    metrics::{Metrics, count},
+    metrics::{Metrics, TOO_MANY_TRANSACTIONS, count},
     quota::{Quotas, quota_of},
 };
 use minidlt_storage::{
@@ -309,7 +309,7 @@ impl Handler<FromPeer<PoolContent>> for Mempool {
         match content {
             PoolContent::Get { block, leaves } => self.answer_get(peer, block, leaves),
             PoolContent::Gossip(transactions) if transactions.len() > MAX_BLOCK_TRANSACTIONS => {
-                count(&self.metrics.messages_refused, "too-many-transactions");
+                count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS);
                 Box::pin(fut::ready(()))
             }
             PoolContent::Gossip(transactions) => self.take_gossip(peer, transactions, ctx),

@@ -9,8 +9,7 @@ use minidlt_storage::contracts::{Compiler, Guard, ModuleOrigin};
 
 use crate::check_queue::CheckResults;
 
-/// Submitted modules that may wait to be compiled, a quarter of them from one organisation. Beyond this, submitters
-/// must try again later.
+/// Limit: submitted modules that may wait to be compiled, a quarter of them from one organisation. Beyond it: 429.
 const MAX_WAITING: usize = 16;
 
 /// The compiler, with a limit on what submitters can make it do. Cheap to clone.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use minidlt_protocol::{transaction::Refusal, types::Hash};
 
-/// Most rejected transactions that are remembered.
+/// Limit: most rejected transactions that are remembered. The oldest becomes unknown.
 const MAX_REJECTED: usize = 10_000;
 
 /// The transactions that were rejected lately, and why.

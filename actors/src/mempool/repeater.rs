@@ -13,11 +13,12 @@ use minidlt_services::messages::network::PeerChanged;
 
 use super::{Mempool, gossip::GOSSIP_BYTES};
 
-/// How long a transaction waits for a block until it is gossiped again. The time doubles with each repetition, up to
-/// [`REPEAT_LATEST`]: if blocks are slow, gossip must not slow them down more.
+/// Limit: how long a transaction waits for a block until it is gossiped again. The time doubles with each repetition,
+/// up to [`REPEAT_LATEST`]: if blocks are slow, gossip must not slow them down more. It begins anew when the first
+/// validator connects.
 const REPEAT_AFTER: Duration = Duration::from_secs(3);
 const REPEAT_LATEST: Duration = Duration::from_secs(60);
-/// The time between two messages with repeated transactions.
+/// Limit: the time between two messages with repeated transactions.
 pub(super) const REPEAT_EVERY: Duration = Duration::from_millis(500);
 /// Transactions that have left the pool and are still remembered, beside as many as wait there.
 const MAX_GONE: usize = 16_384;

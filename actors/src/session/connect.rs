@@ -12,10 +12,10 @@ use tokio::{
     time::{MissedTickBehavior, interval, timeout},
 };
 
-/// The time between two attempts. This is the longest delay after a network has healed.
+/// Limit: the time between two attempts to connect. This is the longest delay after a network has healed.
 const CONNECT_EVERY: Duration = Duration::from_millis(400);
-/// The time limit of an attempt. The first one may take as long as the whole handshake, for links that are slower. So
-/// at most three attempts run at a time.
+/// Limit: the time limit of an attempt. The first one may take as long as the whole handshake, for links that are
+/// slower. So at most three attempts run at a time.
 const ATTEMPT: Duration = Duration::from_millis(800);
 
 /// Connects to one of these addresses, which are tried in turn. It fails only if all refuse. The caller limits the

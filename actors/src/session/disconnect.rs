@@ -14,61 +14,85 @@ use thiserror::Error;
 
 use crate::frame::FrameError;
 
+/// Counted in `connections_refused` and `sessions_ended`.
 #[derive(Debug, Error)]
 pub enum DisconnectReason {
+    /// The system gave no connection. Raise the limit of open files.
     #[error("the system gives none: {0}")]
     NotAccepted(io::Error),
+    /// Many hosts flood the port: close it to strangers. Enrolled nodes have places of their own, if they connect from
+    /// their address.
     #[error("{0} handshakes are under way, the most this node takes at once")]
     HandshakesFull(usize),
+    /// One host floods the port, or many nodes are behind one address. Those get in one after another.
     #[error("{share} handshakes with {with} are under way, the most that one source may have")]
     SourceShareFull { with: Source, share: usize },
+    /// See whether the other node runs, and whether its address on the ledger is right (`minidlt node list`).
     #[error("it cannot be reached: {0}")]
     Unreachable(io::Error),
+    /// No trusted CA issued the certificate, or it is not valid now. If the log names a node of yours, renew its
+    /// certificate, and check the clocks of both.
     #[error("the certificate for {subject} that it shows was refused: {reason}")]
     UntrustedCertificate { subject: String, reason: String },
+    /// The other side does not speak TLS 1.3, or ended the handshake. If it repeats, find out who connects there.
     #[error("TLS failed: {0}")]
     Tls(String),
     #[error(transparent)]
     Refused(#[from] TlsRefusal),
+    /// The other node's program does not know the rules that are in force. Ask its operator to upgrade.
     #[error("its program knows version {knows} of the rules, and version {in_force} is in force: it takes minidlt {} or later", .in_force.release())]
     OldProgram { knows: RulesVersion, in_force: RulesVersion },
+    /// Rules are in force on the other node's ledger that this program does not know. Upgrade this node.
     #[error("{0}")]
     UnknownRules(UnfitRules),
+    /// The other node was suspended or revoked. See `minidlt node history NAME@ORG`.
     #[error("it is not a node in good standing any more")]
     NotEnrolled,
+    /// Another node answers at its address. Correct the address, or what listens there.
     #[error("{found} answers where {expected} should")]
     OtherNode { expected: Identity, found: Identity },
+    /// The node is connected already, or is this one. Make sure that no two nodes run under one name.
     #[error("{0} dialled, to which this node has a connection already, or which is this node itself")]
     WrongSide(Identity),
+    /// The handshake took too long. If it repeats, find out who connects there.
     #[error("the handshake was not done in time")]
     HandshakeTimeout,
+    /// The other node has another genesis. Give both the same file.
     #[error("it is of network {theirs}, this is {ours}")]
     OtherNetwork { theirs: Hash, ours: Hash },
+    /// The first message is of the wrong kind. Its sender runs another version, or lies: ask its operator.
     #[error("its first message is not an Alive")]
     NotAlive,
+    /// The first message belongs to another connection. Find out who relays between the two nodes.
     #[error("its Alive is bound to another connection: somebody relays it")]
     OtherBinding,
+    /// The other node signs with an unknown key, and says that it is ahead. Its membership proof is about others, or
+    /// comes after too many other messages: ask its operator. If none comes, `bad-signature` is counted.
     #[error("asked to introduce itself, it sends other things, or proves who others are and not who it is")]
     NotIntroduced,
+    /// Its membership proof does not hold. Ask its operator. This node catches up from the others.
     #[error("its introduction does not hold: {0}")]
     MembershipProof(MembershipProofError),
     #[error("{0}")]
     Message(#[from] MessageError),
+    /// Too many of its messages were refused. The log and `messages_refused` say why.
     #[error("{0} of its messages were refused, the last one: {1}")]
     TooManyRefused(u32, MessageError),
     #[error(transparent)]
     Frame(#[from] FrameError),
+    /// The other node connected again. Normal after network problems.
     #[error("it connected anew")]
     Replaced,
+    /// This node's program has a fault. Report the line of its log.
     #[error("this node's program has panicked on it")]
     Panic,
+    /// This node stops.
     #[error("this node is shutting down")]
     ShuttingDown,
 }
 
 impl DisconnectReason {
-    /// The name of the reason in metrics. No two reasons have the same name. `node/docs/counters.md` tells what to do
-    /// about each.
+    /// The name of the reason in metrics. No two reasons have the same name.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::NotAccepted(_) => "accept-failed",
@@ -121,95 +145,5 @@ impl From<actix::MailboxError> for DisconnectReason {
     /// Other actors stop only when the node shuts down.
     fn from(_: actix::MailboxError) -> Self {
         Self::ShuttingDown
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::{
-        collections::BTreeSet,
-        net::{IpAddr, Ipv4Addr},
-        time::Duration,
-    };
-
-    use minidlt_protocol::{
-        codec::CodecError, consensus::ConsensusMessageError, crypto::CryptoError, types::Timestamp,
-    };
-
-    use minidlt_config::authority::Purpose;
-
-    use super::*;
-
-    fn somebody() -> Identity {
-        "node0@Org01".parse().unwrap()
-    }
-
-    fn messages() -> Vec<MessageError> {
-        let (now, sender) = (Timestamp::from_millis(1), somebody());
-        vec![
-            CodecError::TooDeep.into(),
-            MessageError::Size { said: 1, found: 2 },
-            MessageError::Window { timestamp: now, now },
-            MessageError::UnknownSender(somebody()),
-            MessageError::OtherSender { said: somebody(), connected: somebody() },
-            MessageError::OtherRecipient(somebody()),
-            MessageError::Signature { sender: sender.clone(), reason: CryptoError::HighS },
-            MessageError::Content { sender, reason: ConsensusMessageError::NotAValidator(somebody()) },
-        ]
-    }
-
-    fn frames() -> Vec<FrameError> {
-        let second = Duration::from_secs(1);
-        vec![
-            FrameError::Oversized { announced: 2, limit: 1 },
-            FrameError::Closed,
-            FrameError::Torn,
-            FrameError::Idle(second),
-            FrameError::Stalled(second),
-            FrameError::Io(io::ErrorKind::ConnectionReset.into()),
-        ]
-    }
-
-    fn others() -> Vec<DisconnectReason> {
-        let error = || io::Error::from(io::ErrorKind::ConnectionRefused);
-        vec![
-            DisconnectReason::NotAccepted(error()),
-            DisconnectReason::HandshakesFull(1),
-            DisconnectReason::SourceShareFull { with: Source::from(IpAddr::from(Ipv4Addr::LOCALHOST)), share: 1 },
-            DisconnectReason::Unreachable(error()),
-            DisconnectReason::UntrustedCertificate { subject: "node0@Org01".into(), reason: "expired".into() },
-            DisconnectReason::Tls("cut off".into()),
-            TlsRefusal::NoCertificate.into(),
-            TlsRefusal::Subject("CN").into(),
-            TlsRefusal::UnknownOrganisation(somebody().organisation).into(),
-            TlsRefusal::OtherAuthority { identity: somebody(), purpose: Purpose::Client, reason: "expired".into() }
-                .into(),
-            TlsRefusal::NotANode(somebody()).into(),
-            DisconnectReason::OtherNode { expected: somebody(), found: somebody() },
-            DisconnectReason::OldProgram { knows: RulesVersion::FIRST, in_force: RulesVersion::SECOND },
-            DisconnectReason::UnknownRules(UnfitRules::Unknown(RulesVersion::SECOND)),
-            DisconnectReason::NotEnrolled,
-            DisconnectReason::WrongSide(somebody()),
-            DisconnectReason::HandshakeTimeout,
-            DisconnectReason::OtherNetwork { theirs: Hash::ZERO, ours: Hash::ZERO },
-            DisconnectReason::NotAlive,
-            DisconnectReason::OtherBinding,
-            DisconnectReason::TooManyRefused(16, CodecError::TooDeep.into()),
-            DisconnectReason::Replaced,
-            DisconnectReason::Panic,
-            DisconnectReason::ShuttingDown,
-        ]
-    }
-
-    #[test]
-    fn session_end_reasons_are_distinct_and_documented() {
-        let messages = messages().into_iter().map(DisconnectReason::from);
-        let frames = frames().into_iter().map(DisconnectReason::from);
-        let all: Vec<DisconnectReason> = others().into_iter().chain(messages).chain(frames).collect();
-        let kinds: BTreeSet<&str> = all.iter().map(DisconnectReason::kind).collect();
-        assert_eq!(kinds.len(), all.len());
-        let page = include_str!("../../../node/docs/counters.md");
-        let undocumented: Vec<&&str> = kinds.iter().filter(|kind| !page.contains(&format!("`{kind}`"))).collect();
-        assert!(undocumented.is_empty(), "{undocumented:?}");
     }
 }

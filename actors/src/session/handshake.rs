@@ -64,8 +64,8 @@ use crate::{
     progress::{Progress, ProgressStream, Way},
 };
 
-/// Most bytes that wait in the system to be sent, besides those that are on their way. Urgent frames cannot overtake
-/// them. And with many of them, this node would not notice whether the other side takes any.
+/// Limit: most bytes that wait in the system to be sent, besides those that are on their way. Urgent frames cannot
+/// overtake them. And with many of them, this node would not notice whether the other side takes any.
 const UNSENT_BYTES: u32 = 64 << 10;
 
 type Stream = SslStream<ProgressStream<TcpStream>>;

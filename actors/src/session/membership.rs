@@ -34,10 +34,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use super::disconnect::DisconnectReason;
 use crate::frame::{FrameReader, FrameWriter};
 
-/// Most peers that are asked at a time, each for one proof. Others are refused for their signature, and connect again.
+/// Limit: most peers that are asked at a time, each for one membership proof. Others are refused for their signature,
+/// and connect again.
 const MOST_ASKED: usize = 4;
-/// Most bytes of other messages before the proof. The peer sends them because its session has begun. They are ignored,
-/// and what is still needed is sent again.
+/// Limit: most bytes of other messages before the proof. Beyond it, the connection is closed, and tried again.
+///
+/// The peer sends them because its session has begun. They are ignored, and what is still needed is sent again.
 const PASSED_OVER_BYTES: usize = 8 << 20;
 
 /// The peers that this node is asking.

@@ -57,8 +57,12 @@ const URGENT_FRAME_BYTES: usize = 64 << 10;
 /// The time between empty frames, if there is nothing else to send. The session sends them itself, without the Signer:
 /// a busy disk must not end connections.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
-/// Most characters that are logged of another node's text.
+/// Limit: most characters that are logged of another node's text.
 const MAX_LOGGED_CHARS: usize = 1_000;
+
+/// Counted in `messages_refused`: administrators' messages to all nodes came faster than one a second, and are not in
+/// the log. Ask who sends them.
+const TEXT_TOO_SOON: &str = "text-too-soon";
 
 /// To the Listener: a session has ended.
 #[derive(Debug, Message)]
@@ -231,7 +235,7 @@ impl ReadLoop {
                     // The text is escaped, so that it cannot imitate lines of this log.
                     log::info!(peer:%, held_back = more; "{peer} says {shown:?}{more}");
                 }
-                None => count(&self.surroundings.metrics.messages_refused, "text-too-soon"),
+                None => count(&self.surroundings.metrics.messages_refused, TEXT_TOO_SOON),
             },
         }
         Ok(())

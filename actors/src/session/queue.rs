@@ -37,11 +37,13 @@ pub const BOUNDS: Capacities = [
 /// peers have none, because they are in memory only once.
 pub type Part = Option<Reservation<Name>>;
 
-/// How long a frame may wait. Peers refuse older messages than [`CLOCK_WINDOW_MILLIS`]. The rest of that time is for the way,
-/// and for clocks that differ.
+/// Limit: how long a frame may wait to be sent. Then it is dropped.
+///
+/// Peers refuse older messages than [`CLOCK_WINDOW_MILLIS`]. The rest of that time is for the way, and for clocks that
+/// differ.
 const GOOD_FOR: Duration = Duration::from_millis(CLOCK_WINDOW_MILLIS * 2 / 3);
-/// How long transactions may hold up sync. There can be more of them than the link takes, and the other node would never get
-/// the blocks that it lacks.
+/// Limit: how long transactions may hold up sync. There can be more of them than the link takes, and the other node
+/// would never get the blocks that it lacks.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 #[derive(Default)]

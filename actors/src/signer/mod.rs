@@ -50,7 +50,8 @@ pub use self::keys::Keys;
 use self::keys::LOOK_EVERY;
 use crate::oneway::send_oneway_blocking;
 
-/// Messages that may wait for the Signer. Beyond this, senders wait or get an error.
+/// Limit: messages that may wait for the Signer. Beyond this, senders wait. Those of Sync, and the Mempool's requests
+/// for transactions, are dropped and counted.
 const MAILBOX_MESSAGES: usize = 1_024;
 
 /// What was signed at the height of the vote log. It prevents equivocation.

@@ -51,7 +51,7 @@ use minidlt_services::{
         signer::{HeldKeys, SignMessage, SignPrepared, VoteFrom},
         sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
-    metrics::{Metrics, count},
+    metrics::{Metrics, SIGNER_FULL, count},
 };
 use minidlt_storage::{
     fatal,
@@ -62,12 +62,25 @@ use tokio::{sync::watch, time::Instant};
 
 use self::server::{PeerRequest, Server};
 
-/// A node that lacks more blocks than this is behind. Light load makes the most blocks, 60 a second and more: these are the
-/// blocks of some three seconds. A node may lack some of them for a moment, above all if it is no validator and fetches
-/// every block.
+/// Limit: a node that lacks more blocks than this is not ready, until it lacks no more than [`NEARLY_THERE`].
+///
+/// Light load makes the most blocks, 60 a second and more: these are the blocks of some three seconds. A node may lack
+/// some of them for a moment, above all if it is no validator and fetches every block.
 const FAR_BEHIND: u64 = 200;
 /// A node that was behind has caught up when it lacks no more blocks than this.
 const NEARLY_THERE: u64 = 2;
+
+/// Counted in `messages_refused`: blocks came that this node had not asked for.
+const UNASKED_BLOCKS: &str = "unasked-blocks";
+/// Counted in `messages_refused`: a node told where it stands without being asked.
+const UNASKED_STANDING: &str = "unasked-standing";
+/// Counted in `messages_refused`: a membership proof came that this node had not asked for.
+const UNASKED_INTRODUCTION: &str = "unasked-introduction";
+/// Counted in `messages_refused`: a node claims a height, and its certificate for that does not hold. Ask its operator.
+const BAD_STANDING: &str = "bad-standing";
+/// Counted in `messages_refused`: a second block of an old height came, signed by a quorum of former validators. Their
+/// keys were not kept safe: tell all members.
+const FORMER_VOTERS: &str = "former-voters";
 
 /// The other actors that Sync uses, and the ledger.
 pub struct Links {
@@ -269,7 +282,7 @@ impl Sync {
                 self.tell(To::One(peer), SyncContent::GetBlocks { from, bytes: bytes as u64 });
             }
             Output::Accept => {}
-            Output::Unsolicited => count(&self.metrics.messages_refused, "unasked-blocks"),
+            Output::Unsolicited => count(&self.metrics.messages_refused, UNASKED_BLOCKS),
             Output::DropAccepted => self.fetched.clear(),
             Output::Blame { peer, fault } => {
                 warn!(peer:%, reason = fault.kind(); "catching up: {peer}: {}", fault.kind());
@@ -341,7 +354,7 @@ impl Sync {
     fn tell(&self, recipient: To, content: SyncContent) {
         let sign_message = SignMessage { recipient, class: Class::Sync, content: Content::Sync(content) };
         if self.links.signer.try_send(sign_message).is_err() {
-            count(&self.metrics.frames_dropped, "signer-full");
+            count(&self.metrics.frames_dropped, SIGNER_FULL);
         }
     }
 
@@ -383,7 +396,7 @@ impl Sync {
 
     fn on_standing(&mut self, peer: Identity, shown: Option<CertifiedHeader>, ctx: &mut Context<Self>) {
         if !self.asked.remove(&peer) {
-            return count(&self.metrics.messages_refused, "unasked-standing");
+            return count(&self.metrics.messages_refused, UNASKED_STANDING);
         }
         let network = self.links.reader.network();
         let place = match &shown {
@@ -404,7 +417,7 @@ impl Sync {
                     return self.ask_below(peer, place);
                 }
                 warn!(peer:%, error:% = reason; "{peer} stands nowhere: {reason}");
-                return count(&self.metrics.messages_refused, "bad-standing");
+                return count(&self.metrics.messages_refused, BAD_STANDING);
             }
             if place.height <= self.head && *validators != *self.validators {
                 // Old keys can sign any block of the heights in which they voted, so this proves no fork.
@@ -413,7 +426,7 @@ impl Sync {
                     "{peer} shows another block {} of height {}, signed by a quorum that does not vote any more",
                     place.block, place.height
                 );
-                return count(&self.metrics.messages_refused, "former-voters");
+                return count(&self.metrics.messages_refused, FORMER_VOTERS);
             }
             self.showing = Some(shown);
         }
@@ -591,7 +604,7 @@ impl Handler<FromPeer<SyncContent>> for Sync {
                 server::answer(self, peer, PeerRequest::MembershipProof { from }, ctx)
             }
             // Membership proofs are asked for only in handshakes.
-            SyncContent::MembershipProof(_) => count(&self.metrics.messages_refused, "unasked-introduction"),
+            SyncContent::MembershipProof(_) => count(&self.metrics.messages_refused, UNASKED_INTRODUCTION),
         }
         Box::pin(fut::ready(()))
     }

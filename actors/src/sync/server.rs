@@ -16,7 +16,7 @@ use minidlt_protocol::{
 use minidlt_services::{
     clock,
     messages::{network::Class, signer::SignPrepared},
-    metrics::count,
+    metrics::{ASKED_TOO_SOON, count},
 };
 use minidlt_storage::ledger::reader::{ReadError, Reader};
 
@@ -144,7 +144,7 @@ pub fn answer(sync: &mut Sync, peer: Identity, question: PeerRequest, ctx: &mut 
     match sync.serving.begin(&peer, question) {
         Admission::Now => read_and_send(sync, peer, question, ctx),
         Admission::Waits => {}
-        Admission::InPlaceOfAnother => count(&sync.metrics.messages_refused, "asked-too-soon"),
+        Admission::InPlaceOfAnother => count(&sync.metrics.messages_refused, ASKED_TOO_SOON),
     }
 }
 

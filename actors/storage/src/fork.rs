@@ -17,7 +17,8 @@ use crate::atomic_file;
 
 /// The name of the file in the node's data directory.
 pub const FORK_FILE: &str = "fork.json";
-/// The largest size of the file: two headers, with the signatures of a quorum of the largest possible validator set.
+/// Limit: the largest `fork.json`: two headers, with the signatures of a quorum of the largest possible validator set.
+/// With a larger one, the node does not start.
 const MAX_BYTES: u64 = 1 << 20;
 /// The file contains nothing secret.
 const MODE: u32 = 0o666;

@@ -63,8 +63,9 @@ async fn renewed_certificate_is_shown_on_new_connections() {
     let mut zero = network.start(0, limits()).await;
     zero.hear_change(1, true).await;
     assert_eq!(zero.view(1).await.certificate, validity(&renewed));
-    let gauge =
-        |metrics: &Metrics, certificate| metrics.certificate_expires.get_or_create(&Certificate { certificate }).get();
+    let gauge = |metrics: &Metrics, certificate| {
+        metrics.certificate_expires_seconds.get_or_create(&Certificate { certificate }).get()
+    };
     assert_eq!(Some(gauge(&one.metrics, "own")), validity(&renewed).map(Validity::seconds));
     zero.hear_change(2, true).await;
     let first = [zero.view(1).await, zero.view(2).await].iter().filter_map(|peer| peer.certificate).min();

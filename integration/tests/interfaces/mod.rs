@@ -34,6 +34,10 @@ fn read(release: &Path, file: &str) -> String {
     fs::read_to_string(release.join(file)).unwrap_or_else(|error| panic!("{file} of {}: {error}", release.display()))
 }
 
+fn manual(page: &str) -> String {
+    fs::read_to_string(root().join("node/docs").join(page)).expect("a page")
+}
+
 /// Writes what today's program offers, if it is to be a release.
 fn record(file: &str, text: &str) {
     if let Some(directory) = env::var_os("TEST_RECORD") {
@@ -44,9 +48,28 @@ fn record(file: &str, text: &str) {
 /// Operators copy them from the installed page, which is plain text.
 #[test]
 fn interfaces_alerts_can_be_copied_from_the_page() {
-    let page = fs::read_to_string(root().join("node/docs/metrics.md")).expect("a page");
+    let (page, metrics) = (manual("operate/monitoring.md"), manual("reference/metrics.md"));
     let (_, alerts) = page.split_once("| alert when |").expect("the alerts");
     assert!(!alerts.contains('\\') && alerts.contains("minidlt_height"), "{alerts}");
+    let words = alerts.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_');
+    for name in words.filter(|word| word.starts_with("minidlt_")) {
+        assert!(["`", "{"].iter().any(|end| metrics.contains(&format!("| `{name}{end}"))), "there is no {name}");
+    }
+}
+
+#[test]
+fn interfaces_take_the_settings_of_the_page() {
+    let (page, folder) = (manual("operate/settings.md"), tempfile::tempdir().expect("a directory"));
+    let blocks = |language| page.split("```").filter_map(|block| block.strip_prefix(language)).collect::<Vec<_>>();
+    let [node, network] = blocks("yaml\n")[..] else { panic!("two files") };
+    let script = format!(
+        "minidlt() {{ \"$0\" \"$@\"; }}; echo \"$1\" > network.yaml; minidlt init --network network.yaml
+        echo \"$2\" >> network/node0/config.yaml; {}",
+        blocks("sh\n").concat()
+    );
+    let said =
+        run(Command::new("bash").args(["-ec", &script]).arg(binary()).args([network, node]).current_dir(&folder));
+    assert_eq!(said.matches("ok: ").count(), 2, "{said}");
 }
 
 #[test]
@@ -112,15 +135,13 @@ fn interfaces_take_the_settings_of_each_release() {
 #[test]
 fn interfaces_have_all_metrics_of_each_release() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let shown = cluster.metrics(0);
-    let page = |name: &str| fs::read_to_string(root().join("node/docs").join(name)).expect("a page");
-    let (metrics, counters) = (page("metrics.md"), page("counters.md"));
+    let (shown, page) = (cluster.metrics(0), manual("reference/metrics.md"));
     for release in releases() {
         for line in read(&release, "metrics").lines() {
-            let (name, _) = line.split_once(' ').expect("a name and a type");
-            let with_reasons = format!("**`{}`**", name.trim_start_matches("minidlt_"));
-            let has_labels = counters.contains(&with_reasons)
-                || [format!("{name}{{"), format!("{name}_total{{")].iter().any(|name| metrics.contains(name));
+            let (name, kind) = line.split_once(' ').expect("a name and a type");
+            let total = if kind == "counter" { "_total" } else { "" };
+            let mut rows = page.lines().filter(|row| row.starts_with(&format!("| `{name}{total}{{")));
+            let has_labels = rows.any(|row| row.contains(&format!("| {kind} |")));
             assert!(shown.contains(&format!("# TYPE {line}\n")) || has_labels, "{line}: {shown}");
         }
     }

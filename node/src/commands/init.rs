@@ -37,7 +37,7 @@ pub struct Init {
     /// Write this many nodes, one for each organisation, all on this machine
     #[arg(long, value_name = "N", default_value_t = 4, conflicts_with = "network")]
     nodes: usize,
-    /// Write the organisations, nodes and users of this YAML file, in place of --nodes; config/README.md describes it
+    /// Write the organisations, nodes and users of this YAML file, in place of --nodes; see settings.md in the manual
     #[arg(long, value_name = "FILE")]
     network: Option<PathBuf>,
     /// Join the network of this genesis file: write the organisation's CA, a node and an admin, and a copy of the

@@ -18,8 +18,9 @@ use tokio::{sync::Notify, time::timeout};
 
 use super::{Certificates, Credentials, Current, Live, issuer};
 
-/// How often the node looks at the files. inotify does not work for files behind links, in mounts of containers or on
-/// network file systems.
+/// Limit: how often the node looks at the files of its certificate, besides on SIGHUP.
+///
+/// inotify does not work for files behind links, in mounts of containers or on network file systems.
 pub const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// How often the warning about an expiring or expired certificate is repeated.
 const SAY_AGAIN: Duration = Duration::from_secs(24 * 3_600);

@@ -23,7 +23,8 @@ use openssl::sha::Sha256;
 
 use crate::{atomic_file, own_files::own_files};
 
-/// The largest file that is read. Even the largest module compiles to much less.
+/// Limit: the largest file of a compiled contract that is read. Even the largest module compiles to much less. There is
+/// one for each contract that is more than proposed.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
 const SEAL_BYTES: usize = 32;

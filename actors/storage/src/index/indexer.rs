@@ -47,9 +47,9 @@ use crate::{
 
 /// The name for everything that is always indexed. No field has an empty name.
 const ALWAYS: &str = "";
-/// A batch ends when the blocks that were read, or the entries to write, have this many bytes.
+/// Limit: a write to the index ends when the blocks that were read, or the entries to write, have this many bytes.
 pub const BATCH_BYTES: usize = 1 << 20;
-/// Most blocks in a batch: blocks may be empty.
+/// Limit: most blocks in one write: blocks may be empty.
 const BATCH_BLOCKS: usize = 256;
 /// After so many batches, the rows to which the last one has added are written as a whole. Otherwise a row to which
 /// each block adds, such as that of an author, would consist of thousands of additions, which each reader would have to

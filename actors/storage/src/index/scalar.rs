@@ -16,7 +16,7 @@ use std::borrow::Cow;
 use openssl::sha::sha256;
 use serde_json::{Number, Value};
 
-/// Most bytes of a text in its key.
+/// Limit: most bytes of a text in its key. A hash stands for the rest, and the ledger decides.
 pub const KEY_TEXT_BYTES: usize = 96;
 const HASH_BYTES: usize = 8;
 

@@ -39,9 +39,10 @@ use crate::{
     vault::{MemberView, VaultError, Visibility},
 };
 
-/// Most transactions that are read for a query without an index.
+/// Limit: most transactions that are read for a query without an index. Beyond it: 409, with the missing fields.
 pub const SCANNED_TRANSACTIONS: u64 = 20_000;
-/// Most work for a page, measured in looks into a list. One look takes about ten microseconds.
+/// Limit: most work for a page, in looks of about ten microseconds. A list costs one. So does a transaction, with one
+/// more for each [`LOOK_BYTES`] and each [`LOOK_RECORDS`] records. Then the page ends, with a place to continue from.
 pub const COST: usize = 20_000;
 /// A transaction costs one look, one more for each so many bytes, and one more for each so many records.
 const LOOK_BYTES: usize = 1 << 10;
@@ -49,7 +50,7 @@ const LOOK_RECORDS: usize = 16;
 /// The whole piece that contains the transaction is read, too. It costs one look for each so many bytes: less, because
 /// its other transactions are not decoded.
 const PIECE_BYTES: usize = 16 << 10;
-/// A page ends with the transaction with which it reaches this size.
+/// Limit: a page ends with the transaction with which it reaches this size.
 pub const PAGE_BYTES: usize = 2 << 20;
 
 /// Why a query was not answered.

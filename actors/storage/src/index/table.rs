@@ -61,10 +61,12 @@ pub const PART_PLACES: u32 = 10_000;
 /// Most bytes of an encoded [`IndexProgress`].
 const MAX_STANDING_BYTES: usize = 256;
 
-/// These limit the memory of RocksDB to about 32 MiB.
+/// Limit: the cache of the index's database. With two write buffers, it takes about 32 MiB.
 const CACHE_BYTES: usize = 16 << 20;
+/// Limit: each of its write buffers.
 const WRITE_BUFFER_BYTES: usize = 8 << 20;
 const MAX_LOG_BYTES: u64 = 16 << 20;
+/// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 128;
 const INFO_LOG_BYTES: usize = 1 << 20;
 

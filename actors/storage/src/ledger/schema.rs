@@ -104,7 +104,8 @@ pub mod meta {
 /// The height of a transaction, its position in the block from 0, and its execution result.
 pub type Place = (Height, u32, ExecutionResult);
 
-/// Most bytes of an entry in an index or in `meta`. The longest part is what a contract returned, with its events.
+/// Limit: most bytes of an entry in an index or in `meta`. The longest part is what a contract returned, with its
+/// events. A larger one is taken for damage.
 const MAX_ENTRY_BYTES: usize = 128 << 10;
 
 const _: () = assert!(MAX_OUTPUT_BYTES + MAX_EVENTS * (MAX_EVENT_BYTES + 128) + 1_024 <= MAX_ENTRY_BYTES);
@@ -144,17 +145,20 @@ pub fn decode_height(bytes: &[u8]) -> Option<Height> {
     bytes.try_into().ok().map(u64::from_be_bytes).map(Height::new)
 }
 
-/// These limit the memory of RocksDB to about 100 MiB.
+/// Limit: the cache of the ledger's database. With the write buffers, it takes about 100 MiB.
 const BLOCK_CACHE_BYTES: usize = 32 << 20;
 const WRITE_BUFFER_BYTES: usize = 16 << 20;
+/// Limit: all its write buffers, each of at most [`WRITE_BUFFER_BYTES`]. Then they are written to tables.
 const ALL_WRITE_BUFFERS_BYTES: usize = 48 << 20;
-/// Limits the disk space of the log, and the time to read it again at the start.
+/// Limit: its write-ahead log. This bounds the disk space, and the time to read it again at the start.
 const MAX_LOG_BYTES: u64 = 64 << 20;
+/// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 256;
 const BACKGROUND_JOBS: i32 = 2;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// The part of a write buffer that is used for a Bloom filter.
 const BLOOM_SHARE: f64 = 0.02;
+/// Limit: each of the two files of its text log.
 const INFO_LOG_BYTES: usize = 1 << 20;
 
 pub fn database_options() -> Options {

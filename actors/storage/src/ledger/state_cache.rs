@@ -9,7 +9,8 @@ use minidlt_protocol::{
 };
 use quick_cache::{Equivalent, Weighter, sync::Cache};
 
-/// Memory for rows with their keys. All pages of a state with a million keys would need about 140 MiB.
+/// Limit: memory for rows of the state. The least used go. All pages of a state with a million keys would need about
+/// 140 MiB.
 const BYTES: u64 = 96 << 20;
 /// The number of rows to expect, at least. The cache decides by it how to divide itself.
 const ROWS: usize = 1_000;

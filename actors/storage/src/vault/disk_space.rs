@@ -18,8 +18,8 @@ pub struct Limits {
     pub attachment_bytes: u64,
 }
 
-/// Most bytes that wait for the commit of their transactions, of one organisation's users. What never gets on the ledger
-/// takes at most twice this of the disk.
+/// Limit: most bytes of private records that wait for their commit, of one organisation's users. Beyond it: 429, and no
+/// endorsement. What never gets on the ledger takes at most twice this of the disk.
 pub const MAX_WAITING_BYTES: u64 = 1 << 30;
 
 /// The time between two warnings that the disk is nearly full.

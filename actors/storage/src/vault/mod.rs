@@ -60,13 +60,16 @@ const DIRECTORY: &str = "private";
 const ATTACHMENTS: &str = "private.attachments";
 const KEYS_FILE: &str = "private.keys";
 
+/// Limit: each of the two write buffers of the database of private records.
 const WRITE_BUFFER_BYTES: usize = 4 << 20;
+/// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 64;
 /// What a content takes on disk besides its record, rounded up.
 const OVERHEAD_BYTES: u64 = 1 << 10;
 /// What an attachment takes in the content of its record, besides its name.
 const ATTACHMENT_BYTES: u64 = 64;
-/// If less of the disk is free, no new contents are kept: a full disk would stop the node.
+/// Limit: if less of the disk is free, new private records get 429, and are neither endorsed nor fetched: a full disk
+/// would stop the node.
 const MIN_FREE_BYTES: u64 = 1 << 30;
 /// Most contents that are forgotten in one write.
 const FORGOTTEN_AT_ONCE: usize = 4_096;

@@ -64,7 +64,7 @@ const GROW_BYTES: u64 = 1 << 20;
 /// A file beyond this size shrinks when a new height begins in it. A height of many rounds needs more, and each start
 /// reads the files. In bytes.
 const KEPT_BYTES: u64 = 16 << 20;
-/// Most bytes that gather in memory. Beyond this, they are written at once.
+/// Limit: most bytes of the vote log that gather in memory. Beyond this, they are written at once.
 const PENDING_BYTES: usize = 1 << 20;
 /// The length of a record's head, which has its kind and length, in bytes.
 const RECORD_HEAD_BYTES: usize = 5;

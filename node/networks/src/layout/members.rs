@@ -104,7 +104,8 @@ impl Members<'_> {
         for (file, nothing_signed) in vote_log::of_a_new_node()? {
             self.staging.private(&format!("{at}/{}/{file}", config.data_dir), &nothing_signed)?;
         }
-        let head = "# Paths are relative to this file. All keys, defaults and bounds: config/README.md.\n";
+        let head =
+            "# Paths are relative to this file. All keys, defaults and bounds: node/docs/reference/settings.md.\n";
         let end = if self.network.administrators == Administrators::Own { OWN_ADMINISTRATORS } else { "" };
         let text = [head, &yaml_serde::to_string(&config)?, end].concat();
         self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;

@@ -10,10 +10,10 @@ use minidlt_protocol::{
 
 use super::{ReadError, Reader};
 
-/// Most bytes of entries and their proofs in an answer to a peer. This is enough for the peer to connect and fetch the
-/// rest. A slow line transfers it in a second.
+/// Limit: most bytes of members and their proofs in a membership proof for a peer. Validators come first. This is
+/// enough for the peer to connect and fetch the rest. A slow line transfers it in a second.
 const ANSWER_MEMBERS_BYTES: usize = 128 << 10;
-/// The same limit for a file. As text the entries become longer, and the changes of validators need space, too.
+/// Limit: the same limit for a file. As text the entries become longer, and the changes of validators need space, too.
 const MAX_MEMBERS_BYTES: usize = MAX_MEMBERSHIP_PROOF_BYTES / 4;
 
 /// The last proof that was made for a file. Many callers may ask for the same one.

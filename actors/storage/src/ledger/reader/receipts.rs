@@ -19,8 +19,8 @@ use minidlt_protocol::{
 
 use super::{Inclusion, ReadError, Reader};
 
-/// The number of blocks whose shared parts are kept. Each needs at most the size of a block, 4 MiB, its hashes,
-/// and the proofs of all changes of validators.
+/// Limit: the number of blocks whose shared parts of receipts are kept. Each needs at most the size of a block, its
+/// hashes, and the proofs of all changes of validators. Others are prepared again.
 const KEPT_BLOCKS: usize = 4;
 
 /// The parts that all receipts of one block share.

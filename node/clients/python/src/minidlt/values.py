@@ -20,7 +20,7 @@ Json = Any
 """What JSON can express."""
 
 _INTEGERS = range(-(1 << 63), 1 << 64)
-# Of the 32 levels in `protocol/docs/bounds.md`, the innermost has no lists or maps.
+# Of the 32 levels in `node/docs/reference/limits.md`, the innermost has no lists or maps.
 _MAX_DEPTH = 31
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _INSTEAD: list[tuple[tuple[type, ...], str]] = [

@@ -150,7 +150,11 @@ impl Genesis {
         changes: &[ValidatorSetChange],
         last: Height,
     ) -> Result<ValidatorHistory, ValidatorHistoryError> {
-        validator_history::follow(&self.id(), &self.registry(), changes, last)
+        // Not the whole registry: reading record types takes the engine for schemas, which is twice the size of all else
+        // in the clients' verifier.
+        let nodes = self.predecessor.as_ref().map_or_else(|| self.nodes.clone(), |predecessor| predecessor.nodes());
+        let known = Registry::new(self.consensus, nodes.into_iter().map(Entry::Node));
+        validator_history::follow(&self.id(), &known, changes, last)
     }
 
     /// Checks what must hold for the registry as a whole, and the timeouts.

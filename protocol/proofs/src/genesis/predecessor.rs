@@ -47,14 +47,14 @@ use crate::{
 use minidlt_core::{
     codec::{self, CodecError},
     crypto::{CryptoError, Domain, SecretKey, Signature, Statement},
-    limits::MAX_PREDECESSORS,
+    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_PREDECESSORS},
     types::{Hash, Height, Identity, Timestamp},
     vote::ConsensusMode,
 };
 use minidlt_rules::{
     block::BlockError,
     governance::ChangeRefused,
-    registry::{EntryKey, Registry, policies},
+    registry::{EntryKey, Node, Registry, policies},
 };
 use minidlt_state::StateError;
 
@@ -189,6 +189,14 @@ impl Predecessor {
 
     pub fn registry(&self, mode: ConsensusMode) -> Result<Registry, CodecError> {
         Registry::read(mode, self.initial_state())
+    }
+
+    /// The nodes of [`Self::registry`]. Empty if one of them cannot be decoded.
+    pub(super) fn nodes(&self) -> Vec<Node> {
+        let is_node = |key: &[u8]| matches!(EntryKey::of_bytes(key), Some(EntryKey::Node(_)));
+        let entries = self.initial_state().into_iter().filter(|(key, _)| is_node(key));
+        let nodes = entries.map(|(_, value)| codec::decode_canonical(&value, MAX_BULK_TRANSACTION_BYTES));
+        nodes.collect::<Result<_, _>>().unwrap_or_default()
     }
 
     /// The entry about the old network in the new network's state.

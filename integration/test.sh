@@ -135,14 +135,6 @@ lints() {
     cargo clippy --release --locked --all-targets "${unity_build[@]}" -- -D warnings
 }
 
-# The crates that clients in browsers use. They have a target directory of their own, because their dependencies have other
-# features there.
-in_browsers() {
-    has_wasm "${RUSTC:-rustc}" || { say "NOT RUN: this rust has no target wasm32-unknown-unknown"; return; }
-    cargo check --locked -p minidlt-import -p minidlt-proofs --target wasm32-unknown-unknown \
-        --target-dir "$CARGO_TARGET_DIR/browser"
-}
-
 # client_for_python: checks the client for Python. Its tests with a network are among all others.
 client_for_python() {
     local python="${TEST_PYTHON%/*}"
@@ -184,7 +176,6 @@ console() {
 what_tests_of_nodes_need() {
     step "packages for Python" ensure_python_packages
     step "packages for Node.js" ensure_node_packages
-    step "what checks proofs in our clients: cargo build" node/clients/verifier.sh
     step "the program: cargo build" cargo build --release --locked "${fast[@]}" -p minidlt
 }
 
@@ -193,7 +184,7 @@ everyday() {
     step "shell scripts: shellcheck" check_shell
     step "features: the same for the program and its tests" same_features
     quick
-    step "what clients in browsers use: cargo check" in_browsers
+    step "the modules of WebAssembly are those of the source" node/clients/wasm/build.sh --check
     step "examples in the SDK's documentation" cargo test --release --locked --doc -p minidlt-contract
     what_tests_of_nodes_need
     step "the client for Python" client_for_python
@@ -232,6 +223,8 @@ long_fault_points() {
 }
 
 long_fuzzing() { TEST_FUZZ_SECONDS=60 integration/faults.sh fuzzing; }
+
+long_install() { integration/install.sh; }
 
 # Also the limits that take minutes to meet, or thousands of connections.
 long_limits() { TEST_ALL_LIMITS=1 TEST_ATTACKS=1000 tests --test everyday hostile_requests:: -- --nocapture; }

@@ -16,7 +16,10 @@ generate_reference() {
     UPDATE_EXPECT=1 cargo test --quiet --release --locked --workspace --lib --bins ${CARGO_FLAGS:-} generated_
 }
 
-parts=(reference)
+# The verifier and the reader, as WebAssembly.
+generate_modules() { node/clients/wasm/build.sh; }
+
+parts=(modules reference)
 
 [ "$#" -gt 0 ] || set -- "${parts[@]}"
 for part in "$@"; do

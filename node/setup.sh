@@ -132,20 +132,6 @@ ensure_wasm() {
     has_wasm "$WASM_RUSTC" || die "contracts need a rust with the target wasm32-unknown-unknown: see protocol/sdk/README.md"
 }
 
-# ensure_browser_tools: installs what compiles crates of this workspace for WebAssembly. Contracts can do with an older rustc;
-# these need cargo's own.
-ensure_browser_tools() {
-    local missing=()
-    command -v cc >/dev/null || missing+=(build-essential)
-    command -v clang >/dev/null || missing+=(clang)
-    ! command -v apt-get >/dev/null || [ -e /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
-    [ "${#missing[@]}" -eq 0 ] || install_packages "${missing[@]}"
-    ensure_rust
-    has_wasm "${RUSTC:-rustc}" || rustup target add wasm32-unknown-unknown >&2 || true
-    has_wasm "${RUSTC:-rustc}" ||
-        die "$("${RUSTC:-rustc}" --version) lacks a target; run: rustup target add wasm32-unknown-unknown"
-}
-
 # build_release FLAG…: builds what the flags for cargo name, as it is given to users.
 build_release() {
     cargo build --release --locked "$@" ||

@@ -1,9 +1,7 @@
-// Bundles the console into the files that a node's program holds. With --check, it only compares them. With --verifier, it
-// also packs the verifier anew.
+// Bundles the console into the files that a node's program holds. With --check, it only compares them.
 
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { gzipSync } from "node:zlib";
 
 import { build } from "esbuild";
 
@@ -46,12 +44,9 @@ function licences(inputs) {
   return Buffer.from(texts.join(`\n${"=".repeat(100)}\n\n`));
 }
 
-/** What checks proofs. Compilers of two machines may make different code of one source, so it is not compared. */
-export const verifier = () => gzipSync(readFileSync(place("node_modules/minidlt/dist/verifier.wasm")), { level: 9 });
-
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  if (process.argv.includes("--verifier")) writeFileSync(new URL("verifier.wasm.gz", target), verifier());
-  for (const [name, content] of await files()) {
+  const { template } = await import("../clients/typescript/page/build.mjs");
+  for (const [name, content] of [...(await files()), ["verify.html", Buffer.from(template)]]) {
     const file = new URL(name, target);
     if (!process.argv.includes("--check")) writeFileSync(file, content);
     else if (!content.equals(readFileSync(file))) {

@@ -1,107 +1,94 @@
-//! The console: a web application for members, at `/`. Its files are built by `node/console`, and this program holds them.
+//! The console, a web application for members, at `/`, and the page for auditors. `node/console` and `node/clients/wasm`
+//! build their files, and this program holds them.
 
-use std::{io::Read as _, sync::OnceLock};
+use std::{io::Read as _, sync::LazyLock};
 
 use actix_web::{
     HttpRequest, HttpResponse,
-    http::header::{self, HeaderValue},
+    http::header::{self, HeaderName, HeaderValue},
     web,
 };
-use flate2::read::GzDecoder;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use flate2::{Compression, bufread::GzEncoder};
 
 use super::{blocking, form::takes_gzip, kept, problem::Problem};
 
-/// The page may load only what this node serves, and no text can become code.
+/// The console may load only what this node serves, and no text can become code.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' data:; \
                       connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
                       require-trusted-types-for 'script'; trusted-types 'none'";
 
-#[derive(Clone, Copy)]
-struct File {
-    path: &'static str,
-    kind: &'static str,
-    content: &'static [u8],
-    is_packed: bool,
-}
+const HTML: &str = "text/html; charset=utf-8";
 
-const FILES: [File; 6] = [
-    File {
-        path: "/",
-        kind: "text/html; charset=utf-8",
-        content: include_bytes!("console/index.html"),
-        is_packed: false,
-    },
-    File {
-        path: "/console/app.css",
-        kind: "text/css; charset=utf-8",
-        content: include_bytes!("console/app.css"),
-        is_packed: false,
-    },
-    File {
-        path: "/console/app.js",
-        kind: "text/javascript; charset=utf-8",
-        content: include_bytes!("console/app.js"),
-        is_packed: false,
-    },
-    // Of what others wrote and the page contains.
-    File {
-        path: "/console/licences.txt",
-        kind: "text/plain; charset=utf-8",
-        content: include_bytes!("console/licences.txt"),
-        is_packed: false,
-    },
-    // What checks proofs, as in the client libraries.
-    File {
-        path: "/console/verifier.wasm",
-        kind: "application/wasm",
-        content: include_bytes!("console/verifier.wasm.gz"),
-        is_packed: true,
-    },
-    // What reads files of records, as `minidlt submit` does.
-    File {
-        path: "/console/reader.wasm",
-        kind: "application/wasm",
-        content: include_bytes!("console/reader.wasm.gz"),
-        is_packed: true,
-    },
+/// Each with its path, type and content.
+const FILES: [(&str, &str, &[u8]); 4] = [
+    ("/", HTML, include_bytes!("console/index.html")),
+    ("/console/app.css", "text/css; charset=utf-8", include_bytes!("console/app.css")),
+    ("/console/app.js", "text/javascript; charset=utf-8", include_bytes!("console/app.js")),
+    // Of what others wrote and the console contains.
+    ("/console/licences.txt", "text/plain; charset=utf-8", include_bytes!("console/licences.txt")),
 ];
 
-/// The packed files for callers that do not take gzip, each from the first time that one asks for it.
-static UNPACKED: [OnceLock<Vec<u8>>; FILES.len()] = [const { OnceLock::new() }; FILES.len()];
+/// Bytes that are made when they are first asked for, which takes too long for a thread of the server.
+type Lazy = LazyLock<Vec<u8>>;
+
+static VERIFIER: &[u8] = include_bytes!("../../../node/clients/wasm/verifier.wasm");
+static READER: &[u8] = include_bytes!("../../../node/clients/wasm/reader.wasm");
+static VERIFIER_GZIP: Lazy = Lazy::new(|| gzip(VERIFIER));
+static READER_GZIP: Lazy = Lazy::new(|| gzip(READER));
+static AUDITORS_PAGE: Lazy = Lazy::new(|| {
+    include_str!("console/verify.html").replacen("{verifier}", &STANDARD.encode(&*VERIFIER_GZIP), 1).into()
+});
 
 pub fn configure(config: &mut web::ServiceConfig) {
-    for (file, unpacked) in FILES.into_iter().zip(&UNPACKED) {
-        config.route(file.path, web::get().to(move |request| answer(request, file, unpacked)));
+    for (path, kind, content) in FILES {
+        config.route(path, web::get().to(move |request| async move { file(&request, kind, content, &[]) }));
     }
+    config
+        .route("/console/verifier.wasm", web::get().to(|request| module(request, VERIFIER, &VERIFIER_GZIP)))
+        .route("/console/reader.wasm", web::get().to(|request| module(request, READER, &READER_GZIP)))
+        .route("/console/verify.html", web::get().to(auditors_page));
 }
 
-async fn answer(
-    request: HttpRequest,
-    file: File,
-    unpacked: &'static OnceLock<Vec<u8>>,
-) -> Result<HttpResponse, Problem> {
-    let stays_packed = file.is_packed && takes_gzip(&request);
-    let content = match file.is_packed && !stays_packed {
-        true => blocking(move || Ok(unpacked.get_or_init(|| unpack(file.content)).as_slice())).await?,
-        false => file.content,
-    };
-    let mut response = kept::until_it_changes(&request, file.kind, content);
-    let headers = response.headers_mut();
-    let mut add = |name, value| drop(headers.insert(name, HeaderValue::from_static(value)));
-    add(header::CONTENT_SECURITY_POLICY, POLICY);
-    add(header::REFERRER_POLICY, "no-referrer");
-    add(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
-    if file.is_packed {
-        add(header::VARY, "accept-encoding");
-    }
-    if stays_packed {
-        add(header::CONTENT_ENCODING, "gzip");
-    }
-    Ok(response)
+async fn module(request: HttpRequest, plain: &'static [u8], gzip: &'static Lazy) -> Result<HttpResponse, Problem> {
+    const WASM: &str = "application/wasm";
+    let vary = (header::VARY, "accept-encoding");
+    Ok(match takes_gzip(&request) {
+        true => file(&request, WASM, force(gzip).await?, &[vary, (header::CONTENT_ENCODING, "gzip")]),
+        false => file(&request, WASM, plain, &[vary]),
+    })
 }
 
-fn unpack(packed: &[u8]) -> Vec<u8> {
-    let mut content = Vec::new();
-    GzDecoder::new(packed).read_to_end(&mut content).expect("the console's build has packed it");
-    content
+/// Browsers save it instead of showing it. So it needs no other policy than the one that it has in itself.
+async fn auditors_page(request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let save = (header::CONTENT_DISPOSITION, "attachment; filename=\"verify.html\"");
+    Ok(file(&request, HTML, force(&AUDITORS_PAGE).await?, &[save]))
+}
+
+fn file(
+    request: &HttpRequest,
+    kind: &'static str,
+    content: &'static [u8],
+    headers: &[(HeaderName, &'static str)],
+) -> HttpResponse {
+    let mut response = kept::until_it_changes(request, kind, content);
+    let always = [
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::REFERRER_POLICY, "no-referrer"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ];
+    for (name, value) in always.iter().chain(headers) {
+        response.headers_mut().insert(name.clone(), HeaderValue::from_static(value));
+    }
+    response
+}
+
+async fn force(lazy: &'static Lazy) -> Result<&'static [u8], Problem> {
+    blocking(move || Ok(lazy.as_slice())).await
+}
+
+fn gzip(content: &[u8]) -> Vec<u8> {
+    let mut compressed = Vec::new();
+    GzEncoder::new(content, Compression::best()).read_to_end(&mut compressed).expect("memory can be read");
+    compressed
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the client and runs its tests twice: with the oldest Python and dependencies that pyproject.toml allows, and
-# with the newest. Prints the Python of each run, for tests with a network. It needs node/clients/verifier.sh to have run.
+# with the newest. Prints the Python of each run, for tests with a network.
 #
 #   node/clients/python/versions.sh
 #
@@ -31,12 +31,10 @@ try() {
     local python place="$cache/$1"
     python="$(find_python "$1" "${3:-}")" || { say "NOT RUN: there is no Python ${3:-3}; install it, or micromamba"; return; }
     "$python" -m venv --clear "$place"
-    # From a copy, which does not build the verifier again. Only wheels: users need no compiler for the dependencies.
-    mkdir "$place/source"
-    cp -r pyproject.toml hatch_build.py README.md LICENSE src "$place/source"
+    # Only wheels: users need no compiler for the dependencies.
     echo "$2" >"$place/constraints.txt"
     "$place/bin/python" -m pip install --quiet --no-compile --disable-pip-version-check --only-binary :all: \
-        --constraint "$place/constraints.txt" "$place/source[fast]" numpy >&2
+        --constraint "$place/constraints.txt" ".[fast]" numpy >&2
     say "$1: $("$python" --version), $("$place/bin/python" -m pip list --format freeze --disable-pip-version-check | xargs)"
     "$place/bin/python" -m unittest discover --start-directory tests >&2
     echo "$place/bin/python"

@@ -4,7 +4,6 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
 
 import { readUser } from "minidlt";
 import { chromium } from "playwright-core";
@@ -18,8 +17,6 @@ export const skip =
 export function launch() {
   return chromium.launch({ executablePath });
 }
-
-const reader = new URL("../../../actors/api/src/console/reader.wasm.gz", import.meta.url);
 
 /**
  * Opens a window with the certificate of the user whose directory this is, at the user's first node or at `node`. The other
@@ -52,9 +49,6 @@ async function show(page, address) {
     const path = name === "index.html" ? "/" : `/console/${name}`;
     await page.route(`${origin}${path}`, async (route) => route.fulfill({ response: await route.fetch(), body }));
   }
-  await page.route(`${origin}/console/reader.wasm`, async (route) =>
-    route.fulfill({ contentType: "application/wasm", body: gunzipSync(await readFile(reader)) }),
-  );
   await page.goto(address);
   return page;
 }

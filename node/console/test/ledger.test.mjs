@@ -2,8 +2,11 @@
 // network/users/trader.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
 
 import { Ledger, hide, readUser, verify } from "minidlt";
 
@@ -243,6 +246,29 @@ describe("the console", { skip }, () => {
         assert.equal(receipt, text, "byte for byte");
         assert.deepEqual(await violations(page), []);
       });
+    });
+
+    test("gives a page to save, which checks its receipt from a disk and offline", async (t) => {
+      const { id } = await submit({ audited: 1 });
+      const folder = await mkdtemp(join(tmpdir(), "minidlt-"));
+      t.after(() => rm(folder, { recursive: true }));
+      const files = [];
+      await on(`transaction/${id}`, async (page) => {
+        for (const text of ["Download page for auditors", "Download genesis file", "Download receipt"]) {
+          const [download] = await Promise.all([page.waitForEvent("download"), page.getByText(text).click()]);
+          files.push(join(folder, download.suggestedFilename()));
+          await download.saveAs(files.at(-1));
+        }
+      });
+      files.push(join(folder, "edited.json"));
+      await writeFile(files[3], (await readFile(files[2], "utf8")).replace(/"height": /, "$&1"));
+
+      const page = await browser.newPage({ offline: true });
+      await page.goto(pathToFileURL(join(folder, "verify.html")).href);
+      await page.getByLabel("Choose files").setInputFiles(files.slice(1));
+      await page.getByText("1 of 2 proofs hold.").waitFor();
+      assert.match(await page.locator("#results .good").innerText(), /"audited": 1/);
+      await page.close();
     });
 
     test("waits for its receipt, and does not believe a damaged one", async () => {

@@ -13,6 +13,8 @@
 
 mod batch;
 mod public_key;
+#[cfg(any(target_arch = "wasm32", test))]
+mod pure_secp256k1;
 mod secret_key;
 mod signature;
 #[cfg(test)]
@@ -20,6 +22,10 @@ mod unusual;
 
 use std::{borrow::Cow, fmt, str::FromStr};
 
+#[cfg(not(target_arch = "wasm32"))]
+use ::secp256k1;
+#[cfg(target_arch = "wasm32")]
+use pure_secp256k1 as secp256k1;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;

@@ -1,4 +1,5 @@
 // Makes one HTML file of the page, its style, its script and the verifier. It works from a disk, without any server.
+// Nodes hold the template, and put in the verifier as this script does.
 
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -12,6 +13,7 @@ const hash = (text) => `'sha256-${createHash("sha256").update(text).digest("base
 
 const bundle = await build({
   entryPoints: [fileURLToPath(new URL("main.ts", import.meta.url))],
+  absWorkingDir: fileURLToPath(new URL("..", import.meta.url)),
   bundle: true,
   format: "esm",
   target: "es2023",
@@ -31,19 +33,22 @@ const policy = [
   "require-trusted-types-for 'script'",
   "trusted-types 'none'",
 ].join("; ");
-const verifier = gzipSync(read("../dist/verifier.wasm"), { level: 9 }).toString("base64");
 
 // What the page refers to, and what stands there instead.
 const parts = [
   ["{policy}", policy],
   ['<link rel="stylesheet" href="verify.css" />', `<style>${style}</style>`],
-  [' src="verifier.wasm">', `>${verifier}`],
+  [' src="verifier.wasm">', ">{verifier}"],
   [' src="main.ts">', `>${script}`],
 ];
-let page = read("verify.html").toString();
-for (const [reference, content] of parts) {
+/** The page, with `{verifier}` in the place of the module, which is compressed with gzip and in base64. */
+export const template = parts.reduce((page, [reference, content]) => {
   if (!page.includes(reference)) throw new Error(`verify.html has no ${reference}`);
-  page = page.replace(reference, () => content);
+  return page.replace(reference, () => content);
+}, read("verify.html").toString());
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const verifier = gzipSync(read("../../wasm/verifier.wasm"), { level: 9 }).toString("base64");
+  mkdirSync(new URL("dist", import.meta.url), { recursive: true });
+  writeFileSync(new URL("dist/verify.html", import.meta.url), template.replace("{verifier}", verifier));
 }
-mkdirSync(new URL("dist", import.meta.url), { recursive: true });
-writeFileSync(new URL("dist/verify.html", import.meta.url), page);

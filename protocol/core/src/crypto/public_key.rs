@@ -5,10 +5,13 @@ use std::fmt;
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use ed25519_zebra::{Signature as EdSignature, VerificationKey};
 use p256::ecdsa::{VerifyingKey, signature::hazmat::PrehashVerifier as _};
-use secp256k1::Message;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
-use super::{CryptoError, KeyKind, Signature, Statement, signature};
+use super::{
+    CryptoError, KeyKind, Signature, Statement,
+    secp256k1::{self, Message},
+    signature,
+};
 use crate::types::fixed_bytes;
 
 /// The first byte of a key of Ed25519. Its 32 bytes follow.

@@ -1,10 +1,12 @@
 //! Private keys.
 
 use p256::ecdsa::signature::hazmat::PrehashSigner as _;
-use secp256k1::Message;
 use zeroize::Zeroize as _;
 
-use super::{CryptoError, KeyKind, PublicKey, Signature, Statement};
+use super::{
+    CryptoError, KeyKind, PublicKey, Signature, Statement,
+    secp256k1::{self, Message},
+};
 
 /// A private key. It must never get into a log, an error or a response. Therefore it implements neither `Debug`,
 /// `Display`, `Serialize` nor `Clone`.

@@ -2,10 +2,9 @@
 
 use std::fmt;
 
-use secp256k1::ecdsa;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{CryptoError, KeyKind};
+use super::{CryptoError, KeyKind, secp256k1::ecdsa};
 use crate::types::fixed_bytes;
 
 /// A signature of 64 bytes that was not checked yet.

@@ -24,7 +24,7 @@ if hasattr(os, "register_at_fork"):
 def _compiled() -> tuple[wasmtime.Engine, wasmtime.Module]:
     """Compile it only once: that needs threads which the child of a fork does not have."""
     config = wasmtime.Config()
-    # Compiling takes two seconds, once for each user of a machine.
+    # Compiling takes a second, once for each user of a machine.
     with suppress(wasmtime.WasmtimeError):
         config.cache = True
     engine = wasmtime.Engine(config)
@@ -35,9 +35,7 @@ class _Verifier:
     def __init__(self) -> None:
         engine, module = _compiled()
         store = wasmtime.Store(engine)
-        # What a dependency would need for random numbers in browsers. Nothing calls it.
-        imports = [_never(store, one.type) for one in module.imports]
-        exports = wasmtime.Instance(store, module, imports).exports(store)
+        exports = wasmtime.Instance(store, module, []).exports(store)
         self._store = store
         self._question: Any = exports["question"]
         self._answer: Any = exports["answer"]
@@ -50,13 +48,6 @@ class _Verifier:
         size = int.from_bytes(self._memory.read(self._store, at, at + 4), "little")
         answer: dict[str, Any] = json.loads(bytes(self._memory.read(self._store, at + 4, at + 4 + size)))
         return answer
-
-
-def _never(store: wasmtime.Store, kind: Any) -> wasmtime.Func:
-    def called(*_: Any) -> None:
-        raise RuntimeError("the verifier asked for something that it does not need")
-
-    return wasmtime.Func(store, kind, called)
 
 
 @cache

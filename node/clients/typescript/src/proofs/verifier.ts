@@ -72,16 +72,9 @@ interface Exports {
 /** Checks proofs without any node. */
 export class Verifier {
   readonly #module: WebAssembly.Module;
-  readonly #imports: WebAssembly.Imports = {};
 
   private constructor(module: WebAssembly.Module) {
     this.#module = module;
-    for (const { module: from, name } of WebAssembly.Module.imports(module)) {
-      // What a dependency would need for random numbers in browsers. Nothing calls it.
-      (this.#imports[from] ??= {})[name] = () => {
-        throw new Error(`the verifier asked for ${name}, which it does not need`);
-      };
-    }
   }
 
   /** Prepares the code of `verifier.wasm`. */
@@ -122,7 +115,7 @@ export class Verifier {
 
   async #askText(question: string, wrong: ErrorClass = BadProof): Promise<unknown> {
     // A new instance for each question takes 2 ms, keeps no memory, and does not depend on what was asked before.
-    const { exports } = await WebAssembly.instantiate(this.#module, this.#imports);
+    const { exports } = await WebAssembly.instantiate(this.#module);
     const answer = parseJson(exchange(exports as unknown as Exports, question)) as { ok?: unknown; error?: string };
     if (answer.error !== undefined) throw new wrong(answer.error);
     return answer.ok;

@@ -55,3 +55,16 @@ pub extern "C" fn answer() -> *const u8 {
     *room = [&size.to_le_bytes(), answer.as_slice()].concat();
     room.as_ptr()
 }
+
+/// Gives the crate `getrandom` random bytes from the page. The hash maps of the engine for schemas begin with them.
+#[cfg(target_arch = "wasm32")]
+#[unsafe(no_mangle)]
+unsafe extern "Rust" fn __getrandom_v03_custom(place: *mut u8, size: usize) -> Result<(), getrandom::Error> {
+    #[link(wasm_import_module = "page")]
+    unsafe extern "C" {
+        fn random(place: *mut u8, size: usize);
+    }
+    // SAFETY: the caller has room for so many bytes there, and the page writes no others.
+    unsafe { random(place, size) };
+    Ok(())
+}

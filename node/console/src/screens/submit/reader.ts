@@ -104,7 +104,7 @@ export class Reader {
     const code = await module;
     const imports: WebAssembly.Imports = {};
     for (const { module: from, name } of WebAssembly.Module.imports(code)) {
-      (imports[from] ??= {})[name] = name.startsWith("__wbg_getRandomValues") ? random : needless(name);
+      (imports[from] ??= {})[name] = name === "random" ? random : needless(name);
     }
     const exports = (await WebAssembly.instantiate(code, imports)).exports as unknown as Exports;
     return new Reader(exports);

@@ -62,6 +62,7 @@ function Verification({ proof, again }: { readonly proof: Proof; readonly again:
       <div class="row">
         <button onClick={() => save(`receipt-${proof.about?.slice(0, 12)}.json`, proof.text)}>Download receipt</button>
         <button onClick={() => save("genesis.yaml", proof.genesis)}>Download genesis file</button>
+        <a href="/console/verify.html">Download page for auditors</a>
       </div>
       <p class="quiet small">
         Anybody who has the genesis file can check the receipt without a node:{" "}

@@ -14,7 +14,7 @@ use thiserror::Error;
 
 pub use self::json::Json;
 
-/// Limit: deepest nesting of arrays and maps in CBOR. The outermost one counts as 1.
+/// Limit: deepest nesting of values in CBOR. The innermost level holds no array or map, so these nest 31 deep.
 pub const MAX_DEPTH: usize = 32;
 
 /// Limit: most items in one CBOR value: numbers, strings, arrays, maps, and the items in them.

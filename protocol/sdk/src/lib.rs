@@ -42,6 +42,11 @@
 //! | `scan` | a fast search for characters that need an escape |
 //! | `host`, `runtime` | for WebAssembly: imported functions; memory and panics |
 //! | `fake` | a ledger for tests |
+//!
+//! The crate has no dependencies: JSON libraries read fractions as floats, and procedural macros need a newer compiler
+//! than Debian has. JSON is read directly into the type that wants it, and written directly as text, because every
+//! instruction costs fuel: with a tree of values in between, a settlement takes 1.7 times as long. `state`, `caller`
+//! and the others are plain functions, since a contract runs alone, and in tests each thread has one call at a time.
 #![cfg_attr(all(target_arch = "wasm32", not(feature = "std")), no_std)]
 #![warn(missing_docs)]
 

@@ -1,5 +1,32 @@
-//! Traps of the consensus library. Each test fails if the code that avoids its trap is removed. `docs/consensus.md`
-//! lists these traps, and those that are tested elsewhere.
+//! Traps of the consensus library, and what avoids each. A test fails if that is removed: one of this file, unless
+//! another place is named.
+//!
+//! - After a restart, a node may vote differently: a fetched block can skip rounds, and is not in the log. So fetched
+//!   blocks bypass the core, both guards learn the votes in the log, nothing is signed during replay, and the log is
+//!   synced before anything is sent (also the simulation, and the Signer's tests).
+//! - An effect that is answered with an error counts as done. So effects become outputs, and a failing disk ends the
+//!   process (`disk` and `fault_points` in `integration`).
+//! - A timeout does not name its height, and a cancelled one may be on its way. So `Timer` names it, and only timers
+//!   that are set are accepted.
+//! - Two bodies without a proposal keep the proposed block out. So a verdict is passed on only after a signed proposal,
+//!   also during replay.
+//! - Repeated and contradictory messages are logged and checked each time. So `admission` refuses them first.
+//! - The queue for later heights takes unverified input, first come, first served. So it stays empty: the core refuses
+//!   other heights, and the driver keeps some verified messages of each sender.
+//! - Certificates that nobody asked for pile up. So only the answer to a request is accepted, and it bypasses the core
+//!   (`sync/tests.rs`).
+//! - Lost messages leave it stuck. So votes, proposal, polka and body are repeated, missing bodies are asked for again,
+//!   and a node that is behind fetches blocks (also the simulation).
+//! - Input before the first height, or during a restart, fails or is dropped. So a core is made at its height, and gets
+//!   its log first (the simulation compares steps with a replay).
+//! - Unverified input can reach a round without a proposer. So every round has one, also nil (`engine.rs`).
+//! - A loosely checked certificate makes it panic, and the first round follows the last. So `ValidatorSet` counts
+//!   quorums as the library does, each signer once, and rounds end at `LAST_ROUND` (also `engine.rs`).
+//! - It hands out evidence only when the height ends. So `admission` reports it at once, also from certificates.
+//! - The end of its log may be torn after a crash. The vote log recognises this (its tests in `actors/storage`).
+//! - Full consent as "more than n - 1 of n" is met by all but one after a validator was added. So the threshold is
+//!   "more than 999,999 of 1,000,000", and each height has a new core (`engine.rs`).
+//! - With a target time, it reads the clock. So none is set (`single_validator_decides_alone`).
 
 use super::*;
 

@@ -17,12 +17,17 @@ use thiserror::Error;
 use crate::say;
 
 /// Shown by `minidlt --help`.
-pub const EXIT_CODES: &str = "\
-Exit codes:
+pub fn exit_codes() -> String {
+    let (failed, misused) = (End::Failed.code(), End::Misused.code());
+    let [ctrl_c, hang_up, terminate] = [Signal::Interrupt, Signal::HangUp, Signal::Terminate].map(Signal::exit_code);
+    format!(
+        "Exit codes:
   0    done
-  1    it was tried and did not succeed, or what was checked does not hold
-  2    wrong usage or configuration; nothing was tried
-  130  ended by Ctrl-C (129: by SIGHUP, 143: by SIGTERM); the last line says what was done until then";
+  {failed}    it was tried and did not succeed, or what was checked does not hold
+  {misused}    wrong usage or configuration; nothing was tried
+  {ctrl_c}  ended by Ctrl-C ({hang_up}: by SIGHUP, {terminate}: by SIGTERM); the last line says what was done until then"
+    )
+}
 
 /// Takes the place of an error that would repeat a private key.
 const KEY_GIVEN: &str = "a private key itself was given, and is not shown here; where a key is asked for, give the path of its \
@@ -36,6 +41,17 @@ enum End {
     Failed,
     Misused,
     Interrupted(Signal),
+}
+
+impl End {
+    fn code(self) -> u8 {
+        match self {
+            Self::NobodyReads => 0,
+            Self::Failed => 1,
+            Self::Misused => 2,
+            Self::Interrupted(signal) => signal.exit_code(),
+        }
+    }
 }
 
 /// Why a command ended without success.
@@ -106,12 +122,7 @@ impl Failure {
     }
 
     pub fn code(&self) -> u8 {
-        match self.end {
-            End::NobodyReads => 0,
-            End::Failed => 1,
-            End::Misused => 2,
-            End::Interrupted(signal) => signal.exit_code(),
-        }
+        self.end.code()
     }
 }
 

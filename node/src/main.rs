@@ -15,6 +15,8 @@ mod logging;
 mod manual;
 mod output;
 mod progress;
+#[cfg(test)]
+mod reference;
 mod say;
 mod service;
 
@@ -23,7 +25,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand, error::ErrorKind};
 
 use crate::{
-    failure::{EXIT_CODES, Failure, Misuse},
+    failure::{Failure, Misuse, exit_codes},
     manual::Manual,
 };
 
@@ -39,8 +41,21 @@ First steps:
   minidlt submit --as network/users/trader --wait FILE";
 
 /// Run and use a permissioned ledger between organisations
+///
+/// Results go to standard output; progress, notes and a node's log go to standard error. An error is one line that
+/// begins with `minidlt:`, a warning begins with `minidlt: warning:`. Characters that control a terminal or turn text
+/// around are printed as JSON escapes them; only files and pipes get receipts, proofs and a contract's answer that is
+/// not JSON as they are. A file appears complete or not at all, and may be /dev/stdout. If the reader of the output
+/// stops early, as `head` does, the exit code is 0.
+///
+/// With HTTPS_PROXY=`http://HOST:PORT` or `http://USER:PASSWORD@HOST:PORT`, commands reach nodes through this proxy, by
+/// CONNECT. They connect directly to this machine, and to what NO_PROXY lists with commas: hosts, domains, addresses
+/// and ranges such as 10.0.0.0/8, each with or without a port, or `*`. `https_proxy` and `no_proxy` come first. Nodes
+/// use no proxy.
+///
+/// `minidlt manual DIR` writes manual pages, and completions for bash, zsh and fish. The Debian package has them.
 #[derive(Debug, Parser)]
-#[command(name = "minidlt", version, propagate_version = true, after_help = format!("{FIRST_STEPS}\n\n{EXIT_CODES}"))]
+#[command(name = "minidlt", version, propagate_version = true, after_help = format!("{FIRST_STEPS}\n\n{}", exit_codes()))]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -111,6 +126,11 @@ mod tests {
     #[test]
     fn command_line_definition_is_consistent() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn generated_reference_of_commands_is_up_to_date() {
+        expect_test::expect_file!["../docs/reference/commands.md"].assert_eq(&reference::page(Arguments::command()));
     }
 
     #[test]

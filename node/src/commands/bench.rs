@@ -19,6 +19,8 @@ use crate::{
 };
 
 /// Measure the speed of a throwaway cluster on this machine, or of a running network
+///
+/// Prints transactions a second, and latencies.
 #[derive(Debug, clap::Args)]
 pub struct Bench {
     /// Run this many nodes in the throwaway cluster

@@ -12,6 +12,9 @@ use thiserror::Error;
 use crate::{failure::Failure, flags::settings::NodeFlags, say};
 
 /// Check a node's or user's directory: files, keys, certificates and genesis
+///
+/// It tells whether the node would start, or the user could submit. An expired certificate is an error here, although a
+/// node starts with it.
 #[derive(Debug, Args)]
 pub struct CheckConfig {
     /// Check this directory of a node or user, such as network/node0 or network/users/admin

@@ -31,6 +31,19 @@ use crate::{
 };
 
 /// Write keys, certificates, genesis and node files of a new network, or of an organisation that joins one
+///
+/// DIR gets genesis.yaml and ca.crt, which are public; organisations/NAME with each CA; a directory for each node, with
+/// config.yaml, its signing key node.key, tls.crt, tls.key and its vote log; and users/NAME with user.yaml, user.key,
+/// tls.crt, tls.key, and tls.p12 for browsers. The password of tls.p12 is minidlt, and only its mode protects it. TLS
+/// keys are of P-256; all keys are in PKCS#8 PEM, with mode 0600. CAs last 10 years, other certificates 825 days.
+///
+/// With --nodes, each node is a validator and an endorsing peer of an organisation of its own: Org01, Org02 and so on.
+/// Their admins are admin, admin-Org02 and so on, and each may administer all nodes; with --network, only those of its
+/// own organisation. The user trader may only submit records, through any node. Changes of validators, organisations
+/// and policies need the admins of a majority of the organisations.
+///
+/// The directory appears complete or not at all, and a network is never overwritten. After SIGKILL or a power failure,
+/// .DIR.init-PID stays beside it: remove that, because it holds private keys.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("of").args(["join", "network"])))]
 pub struct Init {

@@ -23,6 +23,9 @@ use crate::{failure::Failure, flags::settings::NodeFlags, logging, service};
 /// Run a node until Ctrl-C, SIGTERM or an administrator stops it
 ///
 /// The node logs to standard error. On SIGHUP, it reads its certificate's files again.
+///
+/// The exit code is 0 after Ctrl-C or SIGTERM. It is 1 if a later start may succeed: the machine lacks the address to
+/// listen at, or the certificate is not valid yet. All else that keeps the node from starting gives 2.
 #[derive(Debug, Args)]
 pub struct Start {
     /// Run the node in this directory, such as network/node0

@@ -19,6 +19,8 @@ use yaml_serde::{Mapping, Value};
 use crate::{failure::Failure, say};
 
 /// Check the whole chain of a stopped node, or of a backup: hashes, links, roots, signatures, state
+///
+/// Exits with 1 if something is bad, and with 2 if the ledger is in use.
 #[derive(Debug, clap::Args)]
 pub struct Verify {
     /// Check the node in this directory, such as network/node0; its keys are not needed

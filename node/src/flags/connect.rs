@@ -13,6 +13,10 @@ pub struct Connect {
     pub user: PathBuf,
     /// Trust the CAs in this PEM file, each of them for all nodes [default: those of the user's genesis and `ca`, each
     /// for its own organisation's nodes]
+    ///
+    /// By default, a node's certificate must come from the CA of its own organisation, and name the host in the URL.
+    /// With this flag, any certificate from these CAs is accepted, but private records still go only to a node whose
+    /// certificate is from a holder's own CA.
     #[arg(long, value_name = "FILE")]
     pub ca: Option<PathBuf>,
 }
@@ -22,6 +26,9 @@ pub struct ConnectNode {
     #[command(flatten)]
     pub connect: Connect,
     /// Ask this node, https://HOST:PORT [default: the first of the user's own that answers]
+    ///
+    /// Without this flag, the next node in user.yaml is asked if one does not answer or is not trusted. One that is not
+    /// trusted gets nothing, and a warning names it. If a node refuses the user's certificate, the command ends.
     #[arg(long, value_name = "URL")]
     pub node: Option<String>,
 }

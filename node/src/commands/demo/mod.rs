@@ -65,6 +65,18 @@ use crate::{
 };
 
 /// Run a whole network on this machine, commit sample trades, and prove one by its receipt, until Ctrl-C
+///
+/// It makes a network as init does, or takes the one in the directory, which keeps its number of nodes, mode and ports.
+/// Each run submits the records again, as trader or else the first user who may, and keeps one receipt as
+/// DIR/receipt.json. After Ctrl-C, the exit code is 1 if some records were not committed. For a second network at the
+/// same time, give another --dir and --base-port.
+///
+/// Each node has its log in DIR/nodeI/node.log, and its process id in DIR/nodeI/node.pid. `demo stop` stops only the
+/// nodes that demo has started, and kills one that has not ended after 30 s. If the directory has only some of its
+/// network's nodes, say how many.
+///
+/// In the source code, `node/launch.sh 4` builds the program and runs this in the directory `network`. It has the same
+/// flags, and submits only what --data gives.
 #[derive(Debug, clap::Args)]
 pub struct Demo {
     /// Run this many nodes, from 1 to 100, one for each organisation; or stop those that were left running [default: 4,

@@ -32,6 +32,13 @@ use crate::{
 };
 
 /// Sign and submit the records of a file: a table, a workbook or JSON
+///
+/// It names the first ten rejected transactions with the reason and their place in the file, and each one that was
+/// dumped, which means that it expired before it was committed. If it is interrupted, it names the first ten undecided
+/// ones, which may still be committed: give the same command again, and it continues.
+///
+/// A transaction says when it was signed. A command warns if this machine's clock differs from the node's by more than
+/// 30 s, and signs nothing if it is more than 90 s ahead.
 #[derive(Debug, clap::Args)]
 pub struct Submit {
     #[command(flatten)]

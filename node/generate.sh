@@ -13,7 +13,7 @@ cd "$root"
 generate_reference() {
     ensure_build_tools
     # shellcheck disable=SC2086 # flags, one a word
-    UPDATE_EXPECT=1 cargo test --quiet --release --locked --workspace --lib --bins ${CARGO_FLAGS:-} generated_
+    UPDATE_EXPECT=1 cargo test --quiet --release --locked --workspace --lib --bins --test description ${CARGO_FLAGS:-} generated_
 }
 
 # The verifier and the reader, as WebAssembly.

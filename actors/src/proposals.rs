@@ -32,7 +32,7 @@ use minidlt_services::{
     members::Members,
     messages::{
         endorsement::Collect,
-        mempool::{NotAdmitted, Submit},
+        mempool::{Admission, Submit},
         network::{Class, FromPeer, PeerChanged},
         proposals::{Propose, Withdraw},
         signer::SignMessage,
@@ -200,10 +200,10 @@ impl Proposals {
         let (mempool, endorsement) = (self.links.mempool.clone(), self.links.endorsement.clone());
         let submitted = async move {
             let submit = Submit { caller: caller.clone(), transactions: vec![proposal.bytes.clone()] };
-            let Some(Err(answer)) = there(mempool.send(submit).await, "mempool").pop() else { return };
-            let refusal = match answer {
-                NotAdmitted::Refused(refusal) => refusal,
-                NotAdmitted::LacksEndorsements(_, transaction) => {
+            let refusal = match there(mempool.send(submit).await, "mempool").pop() {
+                Some(Ok(Admission::Admitted(_))) | None => return,
+                Some(Err(refusal)) => refusal,
+                Some(Ok(Admission::LacksEndorsements { transaction, .. })) => {
                     let collect = Collect { caller, transactions: vec![transaction], within: Duration::MAX };
                     match there(endorsement.send(collect).await, "endorsement").pop() {
                         Some(Err(not_taken)) => not_taken.refusal,

@@ -26,7 +26,7 @@ use minidlt_services::{
     members::Members,
     messages::{
         evidence::Report,
-        mempool::{NotAdmitted, Submit},
+        mempool::{Admission, Submit},
         signer::SignEvidence,
     },
 };
@@ -128,7 +128,7 @@ impl Reporter {
             actor.links.mempool.send(submit).into_actor(actor)
         });
         ctx.spawn(reported.map(move |answers, actor, ctx| match there(answers, "mempool").pop() {
-            Some(answer) => actor.on_answer(case, answer.map_err(NotAdmitted::refusal), expires, ctx),
+            Some(answer) => actor.on_answer(case, answer.and_then(Admission::admitted), expires, ctx),
             None => fatal::stop("the mempool answers for fewer transactions than it was given"),
         }));
     }

@@ -161,11 +161,9 @@ impl BadEndorsement {
 }
 
 /// What a node answered instead of an endorsement. Shown to the submitter.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerRefusal {
-    #[serde(flatten)]
     pub peer: Identity,
-    #[serde(flatten)]
     pub reason: Reason,
 }
 

@@ -1,6 +1,7 @@
 //! Blocks and transactions as JSON, for people, the API and the event stream.
 
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::{
     block::{Block, Header},
@@ -9,28 +10,40 @@ use crate::{
     state::ExecutionResult,
     transaction::{Body, Content, Endorsement, Refusal, SignedTransaction, TransactionBytes, id_of, open},
     types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
+    vote::Certificate,
 };
 
 /// A transaction as JSON: the fields of its body, its id and its signatures.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Transaction")]
 pub struct TransactionView {
     pub id: Hash,
     #[serde(flatten)]
     pub body: Body,
-    /// The content of a private record, for those who may see it. `Some(None)`, or `null` in JSON, if it has to be asked
-    /// for by itself.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The content of a private record, for those who may see it. Null if it must be asked for by itself: there is too
+    /// much in the block, or this node is still getting it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    #[schemars(schema_with = "object_or_null")]
     pub content: Option<Option<Content>>,
     /// The files that belong to it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
     pub signature: Signature,
     /// Signatures of others over the id.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endorsements: Vec<Endorsement>,
-    /// The execution result, if it is given.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// In blocks: what came of it. Records cannot fail, so they have it only on request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub result: Option<ExecutionResult>,
+}
+
+/// Tells a null from a member that is left out.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<Content>>, D::Error> {
+    Option::deserialize(deserializer).map(Some)
+}
+
+fn object_or_null(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({ "oneOf": [{ "type": "object", "additionalProperties": true }, { "type": "null" }] })
 }
 
 impl TransactionView {
@@ -55,8 +68,9 @@ impl TransactionView {
 }
 
 /// A block as JSON, with its transactions as `content`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BlockView {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Block")]
+pub struct BlockView<T = TransactionView> {
     pub height: Height,
     pub hash: Hash,
     pub previous: Hash,
@@ -67,9 +81,12 @@ pub struct BlockView {
     pub results_root: Hash,
     pub state_root: Hash,
     /// Left out in the first version.
-    #[serde(skip_serializing_if = "RulesVersion::is_first")]
+    #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
     pub rules: RulesVersion,
-    pub content: Vec<TransactionView>,
+    pub content: Vec<T>,
+    /// The certificate that decided it, on request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<Certificate>,
 }
 
 impl BlockView {
@@ -91,6 +108,7 @@ impl BlockView {
             state_root,
             rules,
             content,
+            certificate: None,
         })
     }
 }

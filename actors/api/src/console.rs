@@ -11,7 +11,10 @@ use actix_web::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use flate2::{Compression, bufread::GzEncoder};
 
-use super::{blocking, form::takes_gzip, kept, problem::Problem};
+use super::{
+    blocking,
+    server::{cache, format::takes_gzip, problem::Problem},
+};
 
 /// The console may load only what this node serves, and no text can become code.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' data:; \
@@ -71,7 +74,7 @@ fn file(
     content: &'static [u8],
     headers: &[(HeaderName, &'static str)],
 ) -> HttpResponse {
-    let mut response = kept::until_it_changes(request, kind, content);
+    let mut response = cache::until_it_changes(request, kind, content);
     let always = [
         (header::CONTENT_SECURITY_POLICY, POLICY),
         (header::REFERRER_POLICY, "no-referrer"),

@@ -1,71 +1,20 @@
 //! The HTTP API for users, operators and programs: HTTPS with TLS 1.3 and client certificates. The registry on the
-//! ledger decides who may do what. `openapi.json` specifies the API, and [`limits`] contains its limits.
+//! ledger decides who may do what. The crate `minidlt-wire` has all that is asked and answered, and the limits.
 //!
 //! ```text
-//! connection → connections::admit → auth::on_connect: certificate → member?
-//! request    → passage::outer (own pages; explain and count errors) → browsers::cross_origin
-//!              → passage::inner (no forms; members; their shares; form of the answer) → handler
-//! handler    → Mempool, Consensus, …; → Ledger (reads only)
+//! connection → server: quota of its source → certificate → member?
+//! request    → server: own page? → member? → its quotas → routes: handler → server: format, cache, count problems
+//! handler    → Gateway, PrivateRecords, actors; → Ledger (reads only)
 //! ```
 //!
-//! Handlers keep no state of the ledger. They read the ledger, and send messages to the actors.
-//!
-//! | to | modules |
-//! |---|---|
-//! | admit connections, callers and requests | [`connections`], [`passage`], [`auth`], [`browsers`], [`shares`], [`turns`], [`body`] |
-//! | give answers the form that callers want | [`form`], [`integers`], [`kept`], [`help`] |
-//! | take transactions | [`submit`], [`signed`], [`mistakes`], [`private`], [`attachments`], [`prepare`], [`explain`], [`wait`] |
-//! | show the ledger | [`transactions`], [`blocks`], [`history`], [`registry`], [`questions`], [`contracts`], [`events`], [`readers`] |
-//! | operate the node | [`status`], [`control`], [`backup`], [`health`], [`readiness`] |
-//! | read parameters, and say what is wrong | [`parameters`], [`problem`] |
+//! Handlers keep no state of the ledger. They read it, and call services and actors.
 
 #![forbid(unsafe_code)]
 
-mod activity;
-mod attachments;
-mod audit;
-mod auth;
-mod backup;
-mod blocks;
-mod body;
-mod browsers;
-mod connections;
 mod console;
-mod contracts;
-mod control;
-mod events;
-mod explain;
-mod form;
 pub mod health;
-mod help;
-mod history;
-mod integers;
-mod kept;
-mod ledger;
-pub mod limits;
-mod me;
-mod mistakes;
-mod openapi;
-mod parameters;
-mod passage;
-mod prepare;
-mod private;
-mod problem;
-mod proposals;
-mod questions;
-mod readers;
-pub mod readiness;
-mod registry;
 mod routes;
-mod shares;
-mod signed;
-mod status;
-mod submit;
-mod transaction_query;
-mod transactions;
-mod turns;
-mod value;
-mod wait;
+mod server;
 
 use std::{
     io,
@@ -80,16 +29,16 @@ use actix_web::{
     App, HttpServer,
     dev::ServerHandle,
     http::KeepAlive,
-    middleware::{self, Condition},
-    rt::task::spawn_blocking,
+    middleware::{Condition, from_fn},
     web,
 };
 use minidlt_config::{Administrators, PrivateReading};
 use minidlt_protocol::{
     genesis::{Genesis, Origin},
-    types::{Hash, Height, Identity},
+    types::{Hash, Identity},
 };
 use minidlt_services::{
+    gateway::Gateway,
     log_limit::LogLimit,
     members::Members,
     messages::{
@@ -102,24 +51,38 @@ use minidlt_services::{
         sync::{GetSyncStatus, Progress},
     },
     metrics::Metrics,
+    private_records::PrivateRecords,
     quota::{Quotas, quota_of},
     tls::Live,
 };
 use minidlt_storage::{index::Index, ledger::reader::ReadError, panics, proposals::ProposalStore, vault::Vault};
 use openssl::ssl::SslAcceptorBuilder;
 use socket2::SockRef;
-use tokio::sync::{Notify, Semaphore, oneshot, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 
 use self::{
-    activity::Activity,
-    connections::Connections,
-    events::Frames,
     limits::{PAGES, PREPARATIONS, PREPARATIONS_PER_CALLER, QUERIES, QUESTIONS, REPLAYS, SHOWN, TRANSFERS},
-    problem::Problem,
-    shares::Bound,
-    turns::Turns,
+    routes::{
+        activity::{self, Samples},
+        events::Frames,
+    },
+    server::{
+        auth,
+        connections::{self, Connections},
+        cors, middleware,
+        problem::Problem,
+        quota::Limit,
+        turns::Turns,
+    },
 };
-pub use self::{ledger::Ledger, limits::Limits};
+
+pub use minidlt_services::ledger::Ledger;
+pub use minidlt_wire::{
+    BadBlock, Verification,
+    limits::{self, Limits},
+};
+
+pub use self::health::readiness;
 
 /// The recipients of messages to the Mempool.
 #[derive(Clone)]
@@ -131,25 +94,10 @@ pub struct MempoolRecipients {
 
 /// The proposals of this node, and who changes them.
 #[derive(Clone)]
-pub struct Proposing {
+pub struct ProposalLinks {
     pub store: Arc<ProposalStore>,
     pub propose: Recipient<Propose>,
     pub withdraw: Recipient<Withdraw>,
-}
-
-/// The result of verifying the whole chain.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Verification {
-    /// The height of the head up to which the chain was verified.
-    pub height: Height,
-    pub first_bad: Option<BadBlock>,
-}
-
-/// An invalid block.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BadBlock {
-    pub height: Height,
-    pub reason: String,
 }
 
 /// Verifies the whole chain. Called on a blocking thread, one call at a time.
@@ -170,7 +118,7 @@ pub struct Api {
     pub me: Identity,
     pub mempool: MempoolRecipients,
     pub endorsement: Recipient<Collect>,
-    pub proposals: Proposing,
+    pub proposals: ProposalLinks,
     pub consensus: Recipient<GetConsensusStatus>,
     pub peers: Recipient<GetPeers>,
     pub sync: Recipient<GetSyncStatus>,
@@ -193,6 +141,8 @@ pub struct Api {
 /// The state that all handlers share.
 struct State {
     api: Api,
+    gateway: Gateway,
+    private: Arc<PrivateRecords>,
     network: Hash,
     /// The network that this one continues, after a recovery genesis. Computed only once, since this hashes the whole
     /// former genesis.
@@ -201,14 +151,14 @@ struct State {
     connections: Connections,
     strangers: Mutex<LogLimit>,
     /// Requests under way.
-    requests: Bound,
+    requests: Limit,
     /// Memory for bodies of requests, in KiB.
-    bodies: Bound,
+    bodies: Limit,
     /// Memory for large responses, in KiB.
-    answers: Bound,
+    answers: Limit,
     /// Requests that wait for a commit.
-    waiters: Bound,
-    subscribers: Bound,
+    waiters: Limit,
+    subscribers: Limit,
     /// Frames that are being made or sent and that streams do not share.
     replays: Turns,
     /// Pages of blocks that are being made.
@@ -228,7 +178,7 @@ struct State {
     preparing: Arc<Semaphore>,
     preparing_callers: Arc<Quotas<Identity>>,
     frames: Frames,
-    activity: Activity,
+    activity: Samples,
     /// The genesis as JSON, once somebody has asked for it.
     genesis_text: OnceLock<web::Bytes>,
     /// Becomes `true` when the server stops, to end streams and waiting requests.
@@ -239,18 +189,28 @@ impl State {
     fn new(api: Api, closing: watch::Receiver<bool>) -> Self {
         let Limits { requests, body_bytes, bodies_bytes, answers_bytes, waiters, subscribers, .. } = api.limits;
         let (bodies, host) = (bodies_bytes / 1024, &api.me.organisation);
+        let private = Arc::new(PrivateRecords {
+            me: api.me.clone(),
+            members: api.members.clone(),
+            vault: api.vault.clone(),
+            ledger: api.ledger.clone(),
+            reading: api.private.clone(),
+        });
+        let (mempool, endorsement) = (api.mempool.submit.clone(), api.endorsement.clone());
         Self {
+            gateway: Gateway { mempool, endorsement, private: private.clone() },
+            private,
             network: api.genesis.id(),
             origin: api.genesis.predecessor.as_ref().map(|predecessor| predecessor.origin()),
             started: Instant::now(),
             strangers: Mutex::default(),
             connections: Connections::new(api.limits.workers * api.limits.connections_per_worker, host),
-            requests: Bound::new(requests, host),
+            requests: Limit::new(requests, host),
             // A share is large enough for any single body.
-            bodies: Bound::with_quota(bodies, quota_of(bodies).max(body_bytes.div_ceil(1024)), host),
-            answers: Bound::new(answers_bytes / 1024, host),
-            waiters: Bound::new(waiters, host),
-            subscribers: Bound::new(subscribers, host),
+            bodies: Limit::with_quota(bodies, quota_of(bodies).max(body_bytes.div_ceil(1024)), host),
+            answers: Limit::new(answers_bytes / 1024, host),
+            waiters: Limit::new(waiters, host),
+            subscribers: Limit::new(subscribers, host),
             replays: Turns::new(REPLAYS),
             pages: Turns::new(PAGES),
             shown: Turns::new(SHOWN),
@@ -262,7 +222,7 @@ impl State {
             preparing: Arc::new(Semaphore::new(PREPARATIONS)),
             preparing_callers: Quotas::new(PREPARATIONS_PER_CALLER),
             frames: Frames::default(),
-            activity: Activity::read(&api.activity),
+            activity: Samples::read(&api.activity),
             genesis_text: OnceLock::new(),
             closing,
             api,
@@ -295,16 +255,11 @@ where
     T: Send + 'static,
     F: FnOnce() -> Result<T, Problem> + Send + 'static,
 {
-    let (done, result) = oneshot::channel();
-    // In a box, so that the runtime is not compiled again for each kind of work.
-    let work: Box<dyn FnOnce() + Send> =
-        Box::new(move || drop(done.send(panics::contain(work).unwrap_or_else(|_| Err(Problem::panic())))));
-    drop(spawn_blocking(work));
-    result.await.map_err(|_| Problem::not_ready("the node is stopping"))?
+    minidlt_services::blocking::run(work).await?
 }
 
 /// A running server.
-pub struct Running {
+pub struct Server {
     pub address: SocketAddr,
     handle: ServerHandle,
     closing: watch::Sender<bool>,
@@ -317,7 +272,7 @@ const STOP_SECONDS: u64 = 5;
 const LINGER: Duration = Duration::from_secs(2);
 const BACKLOG: i32 = 1_024;
 
-impl Running {
+impl Server {
     /// Accepts no more connections, and ends event streams and waits. Returns when all requests are answered or their
     /// time is over.
     pub async fn stop(self) {
@@ -328,7 +283,7 @@ impl Running {
 
 /// Serves the API on a listener that is already bound. The acceptor comes from [`Live::acceptor`]. Must be called
 /// within an actix system.
-pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> io::Result<Running> {
+pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> io::Result<Server> {
     let address = listener.local_addr()?;
     // The standard library has set the backlog to 128 when it bound the listener.
     SockRef::from(&listener).listen(BACKLOG)?;
@@ -341,9 +296,9 @@ pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> i
         panics::contain_thread();
         App::new()
             .app_data(state.clone())
-            .wrap(middleware::from_fn(passage::inner))
-            .wrap(Condition::new(!state.api.origins.is_empty(), browsers::cross_origin(&state.api.origins)))
-            .wrap(middleware::from_fn(passage::outer))
+            .wrap(from_fn(middleware::inner))
+            .wrap(Condition::new(!state.api.origins.is_empty(), cors::cross_origin(&state.api.origins)))
+            .wrap(from_fn(middleware::outer))
             .configure(routes::configure)
     })
     .on_connect(move |connection, data| {
@@ -371,5 +326,5 @@ pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> i
             log::error!("API: {error}");
         }
     });
-    Ok(Running { address, handle, closing })
+    Ok(Server { address, handle, closing })
 }

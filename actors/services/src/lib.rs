@@ -3,6 +3,9 @@
 //! | module | does |
 //! |---|---|
 //! | [`messages`] | the typed messages between actors |
+//! | [`gateway`] | leads a submitted transaction into the mempool |
+//! | [`private_records`] | takes private records from their authors, and shows them to members |
+//! | [`ledger`], [`blocking`] | read the ledger; do long work aside |
 //! | [`members`] | tells who is enrolled: by the node's own ledger, and by newer membership proofs |
 //! | [`tls`] | holds the certificate and the trusted CAs of this moment, and takes up renewed ones |
 //! | [`quota`] | keeps one user, node or source from using more than its quota |
@@ -15,8 +18,12 @@
 
 #![forbid(unsafe_code)]
 
+pub mod blocking;
 pub mod clock;
 pub mod clocks;
+mod error;
+pub mod gateway;
+pub mod ledger;
 pub mod ledger_clock;
 pub mod log_limit;
 mod member_overlay;
@@ -24,7 +31,10 @@ pub mod members;
 pub mod messages;
 pub mod metrics;
 pub mod panic_hook;
+pub mod private_records;
 pub mod programs;
 pub mod quota;
 pub mod throttle;
 pub mod tls;
+
+pub use self::error::ServiceError;

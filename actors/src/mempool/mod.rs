@@ -43,7 +43,7 @@ use minidlt_services::{
     messages::{
         consensus::Work,
         mempool::{
-            FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, NotAdmitted, PinTransactions, PoolStatus,
+            Admission, FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, PinTransactions, PoolStatus,
             SelectTransactions, Submit, SubmitEndorsed,
         },
         network::FromPeer,
@@ -232,17 +232,17 @@ impl Handler<Wake> for Mempool {
 }
 
 impl Handler<Submit> for Mempool {
-    type Result = ResponseActFuture<Self, Vec<Result<Hash, NotAdmitted>>>;
+    type Result = ResponseActFuture<Self, Vec<Result<Admission, Refusal>>>;
 
     fn handle(&mut self, Submit { caller, transactions }: Submit, _: &mut Self::Context) -> Self::Result {
         let place = match self.checking.room_for(&caller, transactions.len()) {
             Ok(place) => place,
-            Err(full) => return Box::pin(fut::ready(vec![Err(full.into()); transactions.len()])),
+            Err(full) => return Box::pin(fut::ready(vec![Err(full); transactions.len()])),
         };
         let amount = transactions.len().min(quota_of(MAX_CHECKING));
         let Some(room) = self.organisations.take(&caller.organisation, amount) else {
             let full = Refusal::MempoolFull("too many transactions of this organisation are being checked");
-            return Box::pin(fut::ready(vec![Err(full.into()); transactions.len()]));
+            return Box::pin(fut::ready(vec![Err(full); transactions.len()]));
         };
         let checked = self.check(Owner::User(caller), &transactions);
         let checked = checked.then(|checked, actor, _| actor.compile(checked, ModuleOrigin::Submitted));
@@ -271,14 +271,14 @@ impl Handler<SubmitEndorsed> for Mempool {
         let checked = transactions.into_iter().zip(committed).map(possible).collect();
         Box::pin(self.compile(checked, ModuleOrigin::Submitted).map(|checked, actor, ctx| {
             let admitted = actor.admit_submitted(checked, ctx).into_iter();
-            admitted.map(|one| one.map_err(NotAdmitted::refusal)).collect()
+            admitted.map(|one| one.and_then(Admission::admitted)).collect()
         }))
     }
 }
 
 impl Mempool {
     /// Admits what users submitted to this node, and gossips it to all other nodes.
-    fn admit_submitted(&mut self, checked: CheckResults, ctx: &mut Context<Self>) -> Vec<Result<Hash, NotAdmitted>> {
+    fn admit_submitted(&mut self, checked: CheckResults, ctx: &mut Context<Self>) -> Vec<Result<Admission, Refusal>> {
         let now = self.links.members.ledger_clock().now;
         let admit = |checked: Result<SharedTransaction, Refusal>| {
             let transaction = checked?;
@@ -286,12 +286,10 @@ impl Mempool {
                 Ok(id) => {
                     self.gossip(&transaction.author, transaction.bytes.clone());
                     self.repeating.add(id);
-                    Ok(id)
+                    Ok(Admission::Admitted(id))
                 }
-                Err(refusal) if refusal.is_lack_of_endorsements() => {
-                    Err(NotAdmitted::LacksEndorsements(refusal, transaction))
-                }
-                Err(refusal) => Err(refusal.into()),
+                Err(lack) if lack.is_lack_of_endorsements() => Ok(Admission::LacksEndorsements { transaction, lack }),
+                Err(refusal) => Err(refusal),
             }
         };
         let admitted = checked.into_iter().map(admit).collect();

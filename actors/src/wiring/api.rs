@@ -3,8 +3,8 @@
 use std::{net::TcpListener, sync::Arc};
 
 use minidlt_api::{
-    self as api, Api, BadBlock, MempoolRecipients, Proposing, Verification,
-    health::{self, Health, RunningHealth},
+    self as api, Api, BadBlock, MempoolRecipients, ProposalLinks, Verification,
+    health::{self, Health, HealthServer},
     readiness::Readiness,
 };
 use minidlt_config::{Administrators, Limits, PrivateReading};
@@ -32,8 +32,8 @@ pub struct Settings {
 }
 
 pub struct Servers {
-    pub server: api::Running,
-    pub health: RunningHealth,
+    pub server: api::Server,
+    pub health: HealthServer,
     pub index: IndexerHandle,
     pub readiness: Readiness,
     /// Notified when an administrator asks the node to stop.
@@ -60,7 +60,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
             status: blocks.mempool.clone().recipient(),
         },
         endorsement: blocks.endorsement.clone().recipient(),
-        proposals: Proposing {
+        proposals: ProposalLinks {
             store: node.proposals.clone(),
             propose: blocks.proposals.clone().recipient(),
             withdraw: blocks.proposals.clone().recipient(),
@@ -97,6 +97,6 @@ fn verify_all(reader: Reader) -> api::VerifyChain {
         let height = reader.head().height;
         let first_bad = verify::verify(&reader).err();
         let first_bad = first_bad.map(|bad| BadBlock { height: bad.height, reason: bad.what });
-        Ok(Verification { height, first_bad })
+        Ok(Verification { ok: first_bad.is_none(), height, first_bad })
     })
 }

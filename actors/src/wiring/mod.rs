@@ -13,7 +13,7 @@ use std::{io, net::SocketAddr, path::PathBuf, sync::Arc};
 
 use actix::{Actor, Addr, Arbiter};
 use minidlt_api::{
-    health::{self, RunningHealth},
+    health::{self, HealthServer},
     readiness::{Connections, Readiness, Unready},
 };
 use minidlt_config::{Settings, tls::Tls};
@@ -106,8 +106,8 @@ pub struct RunningNode {
     /// Notified when a connection with another node begins or ends.
     connections: Arc<Notify>,
     listener: Addr<Listener>,
-    server: minidlt_api::Running,
-    health: RunningHealth,
+    server: minidlt_api::Server,
+    health: HealthServer,
     store: Addr<Store>,
     index: IndexerHandle,
     /// In the order in which they end: first those that data passes through, then those that write to disk.

@@ -13,7 +13,7 @@ use minidlt_actors::{
     messages::{
         consensus::Work,
         mempool::{
-            FindPending, GetMempoolStatus, HeightEnded, NotAdmitted, PoolStatus, ReassembleBlock, SelectTransactions,
+            Admission, FindPending, GetMempoolStatus, HeightEnded, PoolStatus, ReassembleBlock, SelectTransactions,
             Submit, SubmitEndorsed,
         },
         network::{FromPeer, PeerChanged},
@@ -155,7 +155,7 @@ impl World {
 
     async fn submit(&self, transaction: &Transaction) -> Result<Hash, Refusal> {
         let submit = Submit { caller: identity(0), transactions: vec![transaction.bytes.clone()] };
-        self.mempool.send(submit).await.unwrap().pop().unwrap().map_err(NotAdmitted::refusal)
+        self.mempool.send(submit).await.unwrap().pop().unwrap().and_then(Admission::admitted)
     }
 
     async fn waiting(&self, id: Hash) -> PoolStatus {
@@ -409,7 +409,9 @@ async fn transaction_that_lacks_endorsements_comes_back_verified() {
 
     let submit = Submit { caller: identity(0), transactions: vec![lacking.bytes.clone()] };
     let answer = world.mempool.send(submit).await.unwrap().pop().unwrap();
-    let Err(NotAdmitted::LacksEndorsements(refusal, verified)) = answer else { panic!("{answer:?}") };
+    let Ok(Admission::LacksEndorsements { transaction: verified, lack: refusal }) = answer else {
+        panic!("{answer:?}")
+    };
     assert_eq!((refusal.kind(), verified.id, world.proposed().await), ("policy-not-met", lacking.id, vec![]));
 
     let endorsement =

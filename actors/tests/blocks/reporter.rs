@@ -10,7 +10,7 @@ use minidlt_actors::{
     messages::{
         consensus::StartVoting,
         evidence::Report,
-        mempool::{HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Submit},
+        mempool::{Admission, HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Submit},
         network::{FromPeer, OutgoingFrame},
         store::{Commit, CommittedBlock},
     },
@@ -60,7 +60,7 @@ impl Handler<Submit> for Mock {
         let answer = |bytes: TransactionBytes| {
             let parsed = Transaction::parse(bytes.clone(), &self.network).unwrap();
             self.submitted.send(bytes).unwrap();
-            self.refusals.pop_front().map_or(Ok(parsed.id), |refusal| Err(refusal.into()))
+            self.refusals.pop_front().map_or(Ok(Admission::Admitted(parsed.id)), Err)
         };
         MessageResult(transactions.into_iter().map(answer).collect())
     }

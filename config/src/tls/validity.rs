@@ -4,7 +4,6 @@ use std::time::SystemTime;
 
 use minidlt_protocol::types::Timestamp;
 use openssl::{asn1::Asn1Time, error::ErrorStack, x509::X509Ref};
-use serde::{Serialize, Serializer, ser::SerializeStruct};
 
 /// The warnings begin this many days before a certificate expires.
 pub const WARNING_DAYS: i64 = 30;
@@ -54,16 +53,6 @@ impl Validity {
             days if days < WARNING_DAYS => Some(Lapse::Soon(words(Some(days)))),
             _ => None,
         }
-    }
-}
-
-/// The form in the API.
-impl Serialize for Validity {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut fields = serializer.serialize_struct("Validity", 2)?;
-        fields.serialize_field("expires", &self.timestamp())?;
-        fields.serialize_field("days_left", &self.days_left())?;
-        fields.end()
     }
 }
 

@@ -85,7 +85,7 @@ fn interfaces_have_all_commands_and_flags_of_each_release() {
 
 #[test]
 fn interfaces_have_all_of_the_api_of_each_release() {
-    let today = fs::read_to_string(root().join("actors/api/src/openapi.json")).expect("the API's description");
+    let today = fs::read_to_string(root().join("actors/wire/openapi.json")).expect("the API's description");
     for release in releases() {
         let gone = without_corrected(&release, api::missing(&read(&release, "openapi.json"), &today));
         assert!(gone.is_empty(), "{}: {gone:#?}", release.display());

@@ -1,5 +1,6 @@
 //! JSON values inside other structures: records, schemas, and the arguments of calls.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error as _};
 use serde_bytes::ByteBuf;
 
@@ -10,7 +11,8 @@ use crate::{
 
 /// One record: any JSON value, encoded as CBOR inside a byte string. So nodes can agree on a record without decoding
 /// it. In JSON, it is shown as the value itself.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
+#[schemars(inline, with = "serde_json::Value", description = "Any JSON.")]
 pub struct Content(ByteBuf);
 
 impl Content {

@@ -12,6 +12,7 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -29,13 +30,15 @@ use crate::{
 const LEAST_LEAVES: usize = 16;
 
 /// The content of a private record: the record itself, which is a JSON object, and the seed of its salts.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub struct PrivateContent {
     /// Who submits the record.
     pub author: Identity,
     /// 32 random bytes, which only the holders know.
     seed: Hash,
+    #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
     pub record: Content,
     /// The files that belong to the record. They travel and are stored apart.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -52,7 +55,7 @@ impl PrivateContent {
 }
 
 /// A file that belongs to a private record.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Attachment {
     /// Its name, without a directory. No field of the record has the same.

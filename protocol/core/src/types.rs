@@ -5,6 +5,7 @@
 
 use std::{fmt, str::FromStr, sync::Arc};
 
+use schemars::JsonSchema;
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
     de::{self, Error as _},
@@ -14,8 +15,9 @@ use thiserror::Error;
 use crate::codec::clip;
 
 /// The position of a block in the chain. Genesis has height 0.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
+#[schemars(inline, description = "")]
 pub struct Height(u64);
 
 impl Height {
@@ -48,8 +50,9 @@ impl fmt::Display for Height {
 
 /// A version of the rules by which all nodes judge a block and compute its results. `rules/src/registry/rules.rs` tells
 /// how another version comes in force.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
+#[schemars(inline, description = "")]
 pub struct RulesVersion(u32);
 
 impl RulesVersion {
@@ -91,8 +94,9 @@ impl fmt::Display for RulesVersion {
 }
 
 /// One attempt to decide a height. The first one is round 0.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
+#[schemars(inline, description = "")]
 pub struct Round(u32);
 
 impl Round {
@@ -114,8 +118,9 @@ impl fmt::Display for Round {
 }
 
 /// Milliseconds since 1970-01-01 UTC.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
+#[schemars(rename = "Time")]
 pub struct Timestamp(u64);
 
 impl Timestamp {
@@ -143,7 +148,8 @@ impl fmt::Display for Timestamp {
 }
 
 /// A SHA-256 hash.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, JsonSchema)]
+#[schemars(with = "String", extend("pattern" = "^[0-9a-f]{64}$"))]
 pub struct Hash([u8; 32]);
 
 impl Hash {
@@ -272,7 +278,8 @@ pub const MAX_NAME_CHARS: usize = 64;
 
 /// The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`, starting with a letter or
 /// digit. So it is safe in a file name, a URL and the subject of a certificate.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
+#[schemars(with = "String", extend("pattern" = "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"))]
 pub struct Name(Arc<str>);
 
 /// The error for a text that is not a name or an identity.
@@ -349,7 +356,7 @@ impl de::Visitor<'_> for NameVisitor {
 }
 
 /// The identity of a node or user: its name within its organisation. In text, it is `name@organisation`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
     pub name: Name,

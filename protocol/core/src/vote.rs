@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -12,8 +13,9 @@ use crate::{
 };
 
 /// The consensus mode of a network. It determines the quorum.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
 pub enum ConsensusMode {
     /// More than two thirds of the validators.
     Bft,
@@ -33,8 +35,9 @@ impl ConsensusMode {
 
 /// How many validators must match before a node takes part after a start. A validator matches if it has proven its last
 /// block, and this node has that block, too. This node counts as one of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(inline)]
 pub enum Synchronise {
     /// One other validator. None if the network has only one.
     Any,
@@ -99,15 +102,16 @@ impl ValidatorSet {
 }
 
 /// The two voting steps of a round.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(inline)]
 pub enum Phase {
     Prevote,
     Precommit,
 }
 
 /// A vote for a block, or for no block (nil), at a height and round.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Vote {
     pub phase: Phase,
@@ -125,7 +129,7 @@ impl Vote {
 
 /// A proposal of a block. `polka_round` is the round of an earlier polka for this block, if there was one: it lets
 /// validators that are locked on another block accept it.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Proposal {
     pub height: Height,
@@ -142,7 +146,7 @@ impl Proposal {
 }
 
 /// A vote with its validator and signature, which were not checked yet.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignedVote {
     pub voter: Identity,
@@ -157,7 +161,7 @@ impl SignedVote {
 }
 
 /// A proposal with its proposer and signature, which were not checked yet.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignedProposal {
     pub proposer: Identity,
@@ -172,7 +176,7 @@ impl SignedProposal {
 }
 
 /// The signature of one validator in a certificate.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommitSignature {
     pub voter: Identity,
@@ -181,7 +185,7 @@ pub struct CommitSignature {
 
 /// A commit certificate: the precommits of a quorum for a block. It proves the decision to everybody who knows the
 /// validators.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
     pub height: Height,

@@ -5,11 +5,12 @@ use minidlt_core::{
     vote::{Certificate, CertificateError, ValidatorSet},
 };
 use minidlt_rules::block::Header;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 /// A header with the certificate of its block.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CertifiedHeader {
     pub hash: Hash,

@@ -5,6 +5,7 @@ mod predecessor;
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -23,7 +24,7 @@ use minidlt_rules::registry::{
 pub use self::predecessor::{Consent, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError};
 
 /// The content of block 0: YAML in `genesis.yaml`, CBOR in the digest.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Genesis {
     pub network: Name,
@@ -42,11 +43,16 @@ pub struct Genesis {
     pub policies: std::collections::BTreeMap<Name, Policy>,
     /// Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "any_object")]
     pub predecessor: Option<Box<Predecessor>>,
 }
 
+fn any_object(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({ "type": "object" })
+}
+
 /// The timeouts of a round, in milliseconds. Each grows by `delta_ms` with every round.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Timeouts {
     pub propose_ms: u64,

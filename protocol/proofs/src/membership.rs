@@ -18,6 +18,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -46,10 +47,12 @@ pub const MEMBERSHIP_PROOF_VERSION: u32 = 1;
 const WHAT: &str = "introduction";
 
 /// A membership proof: entries of organisations and nodes with their proofs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "Introduction")]
 pub struct MembershipProof {
     /// The version of the format.
+    #[schemars(extend("const" = 1))]
     pub minidlt_introduction: u32,
     pub network: Hash,
     /// The changes of validators up to the header, the oldest first.

@@ -7,6 +7,7 @@ use minidlt_core::{
     types::{Hash, MAX_NAME_CHARS},
 };
 use prost::Message as _;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use thiserror::Error;
 
@@ -24,7 +25,8 @@ const _: () = {
 };
 
 /// Bytes that are base64 text in JSON.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
+#[schemars(inline, with = "String", extend("contentEncoding" = "base64"), description = "")]
 pub struct Base64(pub Vec<u8>);
 
 impl Serialize for Base64 {
@@ -42,8 +44,9 @@ impl<'de> Deserialize<'de> for Base64 {
 }
 
 /// A key of the state, its value or `None`, and the proof.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "Proven")]
 pub struct ProvenEntry {
     pub key: String,
     /// The value as it is in the state: CBOR, except for modules and what contracts store. `None` if the key is absent.

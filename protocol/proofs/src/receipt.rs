@@ -9,6 +9,7 @@
 //! A receipt has one canonical text, and its certificates have exactly as many signatures as decide a block. So nobody
 //! can edit a receipt or leave out a part unnoticed.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -38,8 +39,9 @@ use minidlt_rules::{
 pub const MAX_RECEIPT_BYTES: usize = 64 << 20;
 
 /// The proof that a leaf is in a Merkle tree.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "Inclusion")]
 pub struct InclusionProof {
     /// The position of the leaf, from 0.
     pub position: u64,
@@ -67,10 +69,11 @@ impl InclusionProof {
 }
 
 /// The proof of one transaction.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Receipt {
     /// The version of the format.
+    #[schemars(extend("const" = 1))]
     pub minidlt_receipt: u32,
     pub network: Hash,
     pub id: Hash,

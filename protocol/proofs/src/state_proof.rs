@@ -9,6 +9,7 @@
 //! verifier can check the inner proof, with the specification [`minidlt_state::specification`]. The file has one
 //! canonical text, as a receipt does.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -37,10 +38,11 @@ pub const STATE_PROOF_VERSION: u32 = 1;
 const WHAT: &str = "state proof";
 
 /// The proof of one entry of the state, or of its absence, as a file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StateProof {
     /// The version of the format.
+    #[schemars(extend("const" = 1))]
     pub minidlt_state_proof: u32,
     pub network: Hash,
     /// The changes of validators up to the header, the oldest first.

@@ -8,6 +8,7 @@
 //! certify that header. So each change is proven by the validators before it. This assumes that no quorum of former
 //! validators signs a false header after they stopped voting.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -24,8 +25,9 @@ use minidlt_core::{
 use minidlt_rules::registry::{EntryKey, Registry, ValidatorEntry, ValidatorEpoch, epoch_at};
 
 /// A change of validators: the last header that the former ones certify, and the entry of the state with the new ones.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "VoterChange")]
 pub struct ValidatorSetChange {
     pub header: CertifiedHeader,
     pub proven: ProvenEntry,

@@ -4,6 +4,7 @@
 //! content has this root and fits the record type. This is a rule of blocks. So no private record is on the ledger whose
 //! holders lack it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -18,10 +19,10 @@ use minidlt_core::{
 };
 
 /// A private record as it is on the ledger.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PrivateRecord {
-    /// The root of the content ([`PrivateContent::root`]).
+    /// The Merkle root of the content.
     pub root: Hash,
     /// The organisations that hold the content, each once and in order. The author's is one of them.
     pub holders: Vec<Name>,
@@ -58,7 +59,7 @@ impl ContentId {
 }
 
 /// A change of who holds the content of a private record that is on the ledger.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum CustodyChange {
     Share(Share),
@@ -66,8 +67,9 @@ pub enum CustodyChange {
 }
 
 /// Gives the content to a further organisation. A peer of it endorses this, when it has the content.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub struct Share {
     /// The id of the record's transaction.
     pub record: Hash,
@@ -77,8 +79,9 @@ pub struct Share {
 }
 
 /// Has all who hold the content destroy it. A peer of each holder endorses this, and promises to do so.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub struct Purge {
     /// The id of the record's transaction.
     pub record: Hash,

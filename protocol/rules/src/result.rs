@@ -4,11 +4,13 @@ use minidlt_core::{
     codec, merkle,
     types::{Hash, Name},
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The execution result of a committed transaction.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", tag = "status", deny_unknown_fields)]
+#[schemars(rename = "Result")]
 pub enum ExecutionResult {
     /// It took effect.
     Ok,
@@ -48,7 +50,7 @@ impl ResultLeaf {
 }
 
 /// An event that a contract emitted.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Event {
     pub name: Name,
@@ -57,7 +59,7 @@ pub struct Event {
 }
 
 /// The result of a successful call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "struct Returned")]
 pub struct CallOutput {
     /// Usually JSON. Empty if the contract set none.

@@ -12,6 +12,7 @@ mod misfit;
 use std::{fmt, sync::Arc};
 
 use boon::{CompileError, Compiler, Draft, SchemaIndex, Schemas, UrlLoader, ValidationError};
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 use thiserror::Error;
@@ -72,7 +73,8 @@ pub enum SchemaMismatch {
 }
 
 /// A compiled JSON Schema. Two are equal if their encoded bytes are.
-#[derive(Clone)]
+#[derive(Clone, JsonSchema)]
+#[schemars(inline, with = "bool", extend("type" = ["object", "boolean"]), description = "")]
 pub struct Schema(Arc<CompiledSchema>);
 
 struct CompiledSchema {

@@ -14,7 +14,7 @@ use awc::{
     http::{Method, StatusCode},
 };
 use minidlt_api::{
-    Api, BadBlock, Ledger, Limits, MempoolRecipients, Proposing, Running, Verification, health::Health,
+    Api, BadBlock, Ledger, Limits, MempoolRecipients, ProposalLinks, Server, Verification, health::Health,
     readiness::Readiness, start,
 };
 use minidlt_config::{Administrators, PrivateReading, Readers};
@@ -31,7 +31,7 @@ use minidlt_services::{
     messages::{
         consensus::{ConsensusStatus, GetConsensusStatus},
         endorsement::{Collect, NotTaken},
-        mempool::{Cause, FindPending, GetMempoolStatus, MempoolStatus, NotAdmitted, PoolStatus, Submit},
+        mempool::{Admission, Cause, FindPending, GetMempoolStatus, MempoolStatus, PoolStatus, Submit},
         network::{GetPeers, Peer, PeerState},
         proposals::{Propose, Withdraw},
         signer::SignMessage,
@@ -84,28 +84,28 @@ fn now() -> Timestamp {
 }
 
 impl Fake {
-    fn admit(&mut self, bytes: minidlt_protocol::transaction::TransactionBytes) -> Result<Hash, NotAdmitted> {
+    fn admit(&mut self, bytes: minidlt_protocol::transaction::TransactionBytes) -> Result<Admission, Refusal> {
         let parsed = Transaction::parse(bytes, &self.network)?;
         parsed.check_time(now())?;
         let registry = self.members.registry();
         parsed.authorise(&registry, Some(&identity(ME)))?;
         let id = parsed.id;
         if self.chain.locate(&id).unwrap().is_some() {
-            return Err(Refusal::AlreadyCommitted.into());
+            return Err(Refusal::AlreadyCommitted);
         }
         if self.pending.contains_key(&id) {
-            return Err(Refusal::AlreadyPending.into());
+            return Err(Refusal::AlreadyPending);
         }
         if self.full {
-            return Err(Refusal::MempoolFull("transactions").into());
+            return Err(Refusal::MempoolFull("transactions"));
         }
         let consent = parsed.check_endorsements(&registry);
         let verified = Arc::new(parsed.verify(&registry)?);
-        if let Err(lacking) = consent {
-            return Err(NotAdmitted::LacksEndorsements(lacking, verified));
+        if let Err(lack) = consent {
+            return Ok(Admission::LacksEndorsements { transaction: verified, lack });
         }
         self.pending.insert(id, verified);
-        Ok(id)
+        Ok(Admission::Admitted(id))
     }
 }
 
@@ -274,7 +274,7 @@ pub struct Node {
     pub metrics: Arc<Metrics>,
     pub tls: Arc<Live>,
     pub vault: Arc<Vault>,
-    pub running: Running,
+    pub running: Server,
     following: Option<IndexerHandle>,
     _directory: TempDir,
 }
@@ -345,7 +345,7 @@ impl Node {
         let tls = Live::new(identity(ME), own, authority, metrics.clone()).unwrap();
         let acceptor = tls.acceptor().unwrap();
         let bad = BadBlock { height: Height::new(2), reason: "its hash".into() };
-        let verification = Verification { height: Height::new(3), first_bad: Some(bad) };
+        let verification = Verification { ok: false, height: Height::new(3), first_bad: Some(bad) };
         let index =
             index::Settings { directory: directory.path().join("index"), fields: INDEXES.map(String::from).into() };
         let (index, follower) = index::open(&index, ledger.clone(), metrics.clone()).unwrap();
@@ -374,7 +374,7 @@ impl Node {
                 status: fake.clone().recipient(),
             },
             endorsement: fake.clone().recipient(),
-            proposals: Proposing {
+            proposals: ProposalLinks {
                 store: proposals,
                 propose: fake.clone().recipient(),
                 withdraw: fake.clone().recipient(),

@@ -23,7 +23,7 @@ struct Document {
 
 impl Document {
     fn read() -> Self {
-        let mut json: Value = serde_json::from_str(include_str!("../../src/openapi.json")).unwrap();
+        let mut json: Value = serde_json::from_str(include_str!("../../../wire/openapi.json")).unwrap();
         close(&mut json);
         let (mut compiler, mut schemas, mut found) = (Compiler::new(), Schemas::new(), BTreeMap::new());
         compiler.set_default_draft(Draft::V2020_12);

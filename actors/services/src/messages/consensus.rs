@@ -5,7 +5,6 @@ use minidlt_protocol::{
     block::CertifiedBlock,
     types::{Hash, Height, Identity, Round, Timestamp},
 };
-use serde::Serialize;
 
 /// From the Mempool: there are transactions to commit.
 #[derive(Debug, Clone, Copy, Message)]
@@ -52,14 +51,13 @@ pub struct Behind {
 }
 
 /// The state of the agreement on the next block.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct ConsensusStatus {
     /// Whether a height is under way. If not, nobody is waited for, and `accepted_by` and `missing` are empty.
     pub active: bool,
     /// The height under way, or the next one.
     pub height: Height,
     /// When the height under way began.
-    #[serde(skip)]
     pub began: Option<Timestamp>,
     pub round: Round,
     /// The block that was proposed last, if any.

@@ -8,39 +8,47 @@ use minidlt_protocol::{
     transaction::{Refusal, TransactionBytes},
     types::{Hash, Identity, Timestamp},
 };
-use serde::Serialize;
+pub use minidlt_wire::MempoolStatus;
 
 use super::store::CommittedBlock;
 
-/// Transactions that users submitted to this node's API. The answer for each is its id, or why it was refused. The API
-/// turns `AlreadyPending` and `AlreadyCommitted` into the id again, so submitting twice is harmless.
+/// Transactions that users submitted to this node's API. The API turns
+/// `AlreadyPending` and `AlreadyCommitted` into the id again, so submitting twice is harmless.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "Vec<Result<Hash, NotAdmitted>>")]
+#[rtype(result = "Vec<Result<Admission, Refusal>>")]
 pub struct Submit {
     /// The member that the caller's certificate names, who is not always the author.
     pub caller: Identity,
     pub transactions: Vec<TransactionBytes>,
 }
 
-/// Why the Mempool did not take a transaction.
+/// What became of a transaction that the Mempool did not refuse.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NotAdmitted {
-    Refused(Refusal),
-    /// It lacks only endorsements. Its signatures are valid, and need not be verified again.
-    LacksEndorsements(Refusal, SharedTransaction),
+pub enum Admission {
+    Admitted(Hash),
+    /// All else is right. Its signatures need not be verified again.
+    LacksEndorsements {
+        transaction: SharedTransaction,
+        /// The refusal, if they do not come.
+        lack: Refusal,
+    },
 }
 
-impl NotAdmitted {
-    pub fn refusal(self) -> Refusal {
+impl Admission {
+    /// The transaction, if endorsements are to be collected for it.
+    pub fn unendorsed(&self) -> Option<&SharedTransaction> {
         match self {
-            Self::Refused(refusal) | Self::LacksEndorsements(refusal, _) => refusal,
+            Self::Admitted(_) => None,
+            Self::LacksEndorsements { transaction, .. } => Some(transaction),
         }
     }
-}
 
-impl From<Refusal> for NotAdmitted {
-    fn from(refusal: Refusal) -> Self {
-        Self::Refused(refusal)
+    /// The id, for those who collect no endorsements.
+    pub fn admitted(self) -> Result<Hash, Refusal> {
+        match self {
+            Self::Admitted(id) => Ok(id),
+            Self::LacksEndorsements { lack, .. } => Err(lack),
+        }
     }
 }
 
@@ -122,13 +130,6 @@ pub struct HeightEnded {
     pub stalls: Vec<Stall>,
     /// Whether other nodes decided the block, and this node fetched it.
     pub fetched: bool,
-}
-
-/// How full the pool is.
-#[derive(Debug, Clone, Copy, Default, Serialize)]
-pub struct MempoolStatus {
-    pub transactions: usize,
-    pub bytes: usize,
 }
 
 #[derive(Debug, Clone, Copy, Message)]

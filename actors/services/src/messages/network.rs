@@ -9,7 +9,7 @@ use minidlt_protocol::{
     proposals::ProposalMessage,
     types::{Height, Identity},
 };
-use serde::Serialize;
+pub use minidlt_wire::PeerState;
 
 pub use super::class::Class;
 use super::{signer::SignFrame, verifier::Open};
@@ -56,18 +56,9 @@ pub struct FromPeer<T: 'static> {
     pub content: T,
 }
 
-/// The state of a connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum PeerState {
-    Connected,
-    Disconnected,
-}
-
 /// Another node, as this one sees it.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct Peer {
-    #[serde(flatten)]
     pub identity: Identity,
     pub address: String,
     pub state: PeerState,
@@ -77,7 +68,6 @@ pub struct Peer {
     pub last_error: Option<String>,
     /// It closed the last connection that this node opened, without a reason. It does so if it does not take this node
     /// for a member.
-    #[serde(skip)]
     pub turned_away: bool,
     /// The validity of the certificate that it showed. `None` while it is not connected.
     pub certificate: Option<Validity>,

@@ -21,7 +21,6 @@ use openssl::{
     ssl::{ClientHelloResponse, SslAcceptorBuilder, SslContext},
     x509::X509Ref,
 };
-use serde::Serialize;
 
 use super::{API, Authority, Credentials, TlsError, api_acceptor, peer_context, verifying};
 use crate::metrics::{Metrics, certificate_gauge};
@@ -49,7 +48,7 @@ impl Current {
 }
 
 /// How long certificates are valid.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct Certificates {
     /// This node's certificate.
     pub own: Option<Validity>,

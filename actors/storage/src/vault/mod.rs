@@ -25,10 +25,7 @@ use std::{
     fs::{self, File},
     io,
     path::{Path, PathBuf},
-    sync::{
-        Mutex, MutexGuard,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Mutex, MutexGuard},
 };
 
 use minidlt_protocol::{
@@ -39,12 +36,8 @@ use minidlt_protocol::{
 use nix::sys::statvfs::statvfs;
 use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
 use thiserror::Error;
+use tokio::sync::watch;
 
-pub use self::{
-    access::{MemberView, Visibility},
-    attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
-    disk_space::Limits,
-};
 use self::{
     disk_space::DiskSpace,
     keys::{Keys, Slot},
@@ -53,6 +46,12 @@ use self::{
 use crate::{
     fatal,
     ledger::{Trouble, check_list_of_files, open::CURRENT_FILE},
+};
+
+pub use self::{
+    access::{MemberView, Visibility},
+    attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
+    disk_space::Limits,
 };
 
 /// The names in the data directory.
@@ -134,7 +133,7 @@ pub struct Vault {
     path: PathBuf,
     attachments: PathBuf,
     /// The height up to which the ledger was searched since the node started.
-    searched: AtomicU64,
+    searched: watch::Sender<Height>,
 }
 
 /// What is being forgotten.
@@ -177,7 +176,7 @@ impl Vault {
         })?;
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
         let room = Mutex::new(DiskSpace::new(limits));
-        let (min_free_bytes, searched) = (MIN_FREE_BYTES, AtomicU64::new(0));
+        let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
         let vault = Self { own, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
         vault.forget_other_networks()?;
         vault.take_stock()?;
@@ -400,12 +399,12 @@ impl Vault {
 
     /// Notes up to which height the ledger was searched.
     pub fn has_searched(&self, height: Height) {
-        self.searched.store(height.get(), Ordering::Release);
+        self.searched.send_replace(height);
     }
 
     /// Up to which height the ledger was searched since the node started.
-    pub fn searched(&self) -> Height {
-        Height::new(self.searched.load(Ordering::Acquire))
+    pub fn searched(&self) -> watch::Receiver<Height> {
+        self.searched.subscribe()
     }
 
     /// Takes what the blocks up to this one say, in order.

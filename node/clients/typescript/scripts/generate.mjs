@@ -10,7 +10,7 @@ const project = new URL("../../../../", import.meta.url);
 const source = new URL("../src/", import.meta.url);
 
 function api() {
-  const description = fileURLToPath(new URL("actors/api/src/openapi.json", project));
+  const description = fileURLToPath(new URL("actors/wire/openapi.json", project));
   const command = [description, "--root-types", "--root-types-no-schema-prefix", "--empty-objects-unknown"];
   // The generator needs an older TypeScript than this package. Tests have it installed already.
   const installed = process.env.TEST_NODE_MODULES;

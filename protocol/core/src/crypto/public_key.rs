@@ -5,6 +5,7 @@ use std::fmt;
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use ed25519_zebra::{Signature as EdSignature, VerificationKey};
 use p256::ecdsa::{VerifyingKey, signature::hazmat::PrehashVerifier as _};
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 use super::{
@@ -26,7 +27,9 @@ const P256: u8 = 0x10;
 /// | secp256k1 | the compressed point, which begins with `02` or `03` (SEC 1, 2.3.3) |
 /// | Ed25519 | `ed`, then the key (RFC 8032, 5.1.5) |
 /// | P-256 | the compressed point, which begins with `12` or `13` instead of `02` or `03` |
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
+#[schemars(with = "String", extend("pattern" = "^(0[23]|1[23]|ed)[0-9a-f]{64}$"))]
+#[schemars(description = "33 bytes. The first tells the kind: 02 or 03 secp256k1, ed Ed25519, 12 or 13 P-256.")]
 pub struct PublicKey {
     bytes: [u8; 33],
     point: Point,

@@ -2,13 +2,15 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{CryptoError, KeyKind, secp256k1::ecdsa};
 use crate::types::fixed_bytes;
 
 /// A signature of 64 bytes that was not checked yet.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
+#[schemars(with = "String", extend("pattern" = "^[0-9a-f]{128}$"), description = "64 bytes; for ECDSA R and S.")]
 pub struct Signature([u8; 64]);
 
 impl Signature {

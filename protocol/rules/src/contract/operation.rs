@@ -2,6 +2,7 @@
 //! `{"invoke": {…}}`.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_bytes::ByteBuf;
 use sha2::{Digest as _, Sha256};
@@ -14,7 +15,7 @@ use minidlt_core::{
 };
 
 /// A change of a contract.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ContractChange {
     Deploy(Deploy),
@@ -29,8 +30,9 @@ pub enum ContractChange {
 }
 
 /// Deploys a new contract. If the signers meet its policy, it is active at once. Otherwise, it is only proposed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "DeployContract")]
 pub struct Deploy {
     pub name: Name,
     /// The version for people. It has no effect.
@@ -49,8 +51,9 @@ pub struct Deploy {
 }
 
 /// A proposed contract or update that is not approved yet.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "struct Pending")]
+#[schemars(rename = "ApproveContract")]
 pub struct PendingProposal {
     pub name: Name,
     /// The transaction that proposed it. So an approval is valid only for what its signers have seen, not for a later
@@ -60,8 +63,9 @@ pub struct PendingProposal {
 
 /// Updates a contract. Fields that are left out stay as they are. If the signers meet the current policy of the
 /// contract, the update is in force at once. Otherwise, it is only proposed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "UpdateContract")]
 pub struct Update {
     pub name: Name,
     /// The current revision of the contract. It grows by one when the update comes into force.
@@ -76,21 +80,23 @@ pub struct Update {
     /// Whether the module's function `migrate` runs when the update comes into force.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub migrate: bool,
-    /// See [`Deploy::in_force`].
+    /// As in a deployment: it must come into force at once, and is never only proposed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub in_force: bool,
 }
 
 /// Disables a contract. It names no revision: otherwise, the owner could prevent it by changing the contract again and
 /// again.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "DisableContract")]
 pub struct Disable {
     pub name: Name,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "EnableContract")]
 pub struct Enable {
     pub name: Name,
     /// The current revision of the contract. It grows by one.
@@ -98,8 +104,9 @@ pub struct Enable {
 }
 
 /// Calls a function of a contract.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "Invocation")]
 pub struct Invoke {
     pub contract: Name,
     pub function: Name,
@@ -159,7 +166,8 @@ impl ContractChange {
 }
 
 /// The bytes of a module. In JSON, they are base64.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
+#[schemars(inline, with = "String", extend("contentEncoding" = "base64"))]
 pub struct ModuleBytes(ByteBuf);
 
 impl From<Vec<u8>> for ModuleBytes {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::registry::{MemberStatus, NodeRole, Policy, Role};
@@ -12,7 +13,7 @@ use minidlt_core::{
 };
 
 /// One change of the registry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Change {
     EnrolUser(EnrolUser),
@@ -43,7 +44,7 @@ impl Change {
 }
 
 /// A new user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EnrolUser {
     pub user: Identity,
@@ -53,7 +54,7 @@ pub struct EnrolUser {
 }
 
 /// A change of a user. Fields that are left out stay as they are.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeUser {
     pub user: Identity,
@@ -70,7 +71,7 @@ pub struct ChangeUser {
 }
 
 /// A new node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EnrolNode {
     pub node: Identity,
@@ -80,7 +81,7 @@ pub struct EnrolNode {
 }
 
 /// A change of a node. Fields that are left out stay as they are.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeNode {
     pub node: Identity,
@@ -100,14 +101,14 @@ pub struct ChangeNode {
 }
 
 /// How long a replaced key may still sign messages.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FormerKeyFor {
     pub until: Timestamp,
 }
 
 /// A new organisation with its first admin.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddOrganisation {
     pub organisation: Name,
@@ -117,7 +118,7 @@ pub struct AddOrganisation {
 }
 
 /// The first admin of an organisation. Its gateways may be nodes of other organisations, until it has its own.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FirstAdmin {
     pub name: Name,
@@ -128,7 +129,7 @@ pub struct FirstAdmin {
 }
 
 /// A new CA of an organisation. The former one stays trusted until another change removes it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeOrganisation {
     pub organisation: Name,
@@ -139,7 +140,7 @@ pub struct ChangeOrganisation {
 }
 
 /// The removal of an organisation. All its members are revoked.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveOrganisation {
     pub organisation: Name,
@@ -147,7 +148,7 @@ pub struct RemoveOrganisation {
 }
 
 /// A new policy, or a new rule for an existing one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetPolicy {
     pub name: Name,
@@ -158,14 +159,15 @@ pub struct SetPolicy {
 }
 
 /// A new record type, or a replacement for a whole type: fields that are left out are not kept.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetRecordType {
     pub name: Name,
     /// The current revision of the type. Left out if the type is new.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
-    /// A JSON Schema (draft 2020-12) with the keywords that [`crate::record_type`] accepts.
+    /// A JSON Schema (draft 2020-12) with the keywords that record types may have.
+    #[schemars(with = "crate::schema::Schema")]
     pub schema: Content,
     /// Who must sign a record of this type. If left out, only its author.
     #[serde(default, skip_serializing_if = "Option::is_none")]

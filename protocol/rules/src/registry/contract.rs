@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Policy;
 use minidlt_core::types::{Hash, Identity, Name};
 
 /// The entry of a contract.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Contract {
     pub version: Name,
@@ -33,7 +34,7 @@ pub struct Contract {
 }
 
 /// What is known about a module without its bytes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Module {
     pub hash: Hash,
@@ -45,8 +46,9 @@ pub struct Module {
 }
 
 /// Whether a contract can be called.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(inline)]
 pub enum ContractStatus {
     /// Deployed, but not approved yet. It can be read, but not called.
     Proposed,
@@ -68,7 +70,7 @@ impl std::fmt::Display for ContractStatus {
 }
 
 /// A proposed update. Fields that are left out stay as they are.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "struct Proposed")]
 pub struct ProposedUpdate {
     pub version: Name,

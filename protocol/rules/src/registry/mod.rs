@@ -28,10 +28,11 @@ use minidlt_core::{
     types::{Height, Identity, Name, RulesVersion},
     vote::{ConsensusMode, Validator, ValidatorSet},
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A policy with the number of its changes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PolicyEntry {
     pub policy: Policy,

@@ -13,6 +13,7 @@
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 use thiserror::Error;
@@ -24,7 +25,8 @@ use minidlt_core::{
 };
 
 /// A role of a user or of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
+#[schemars(with = "String", extend("enum" = SignerRole::ALL))]
 pub enum SignerRole {
     User(Role),
     Node(NodeRole),
@@ -92,8 +94,9 @@ impl<'de> Deserialize<'de> for SignerRole {
     }
 }
 
-/// A boolean expression over the signers.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or,
+/// for a record type, `{organisation_in, role}` with a JSON pointer into each record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     deny_unknown_fields,
@@ -366,8 +369,7 @@ fn index(part: &str) -> Option<usize> {
 }
 
 /// What a policy asks for, without its parts. Programs read this, people the text of [`Explanation::rule`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(untagged)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Requirement {
     /// The signature of a member with this role.
     Member { organisation: Name, role: SignerRole },
@@ -381,20 +383,16 @@ pub enum Requirement {
 }
 
 /// A policy with the result for each part.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Explanation {
     pub met: bool,
     /// The rule as text.
     pub rule: String,
-    #[serde(flatten)]
     pub asks: Requirement,
     /// For a leaf: the signers that count for it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub by: Vec<Identity>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Explanation>,
     /// For a leaf: the signatures that would count for it and are missing.
-    #[serde(skip)]
     lacks: Vec<(Name, SignerRole)>,
 }
 

@@ -12,10 +12,11 @@ use minidlt_core::{
     codec::MAX_DEPTH,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_NAMED_PARTS, MAX_RECORDS},
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A record type with the number of its changes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordType {
     /// A JSON Schema (draft 2020-12).

@@ -14,6 +14,7 @@
 //!
 //! Until then, members can withdraw their consent: it counts only while the policy says what [`Agreement::policy`] does.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -26,7 +27,8 @@ const PREFIX: &str = "rules.";
 const FROM: &str = ".from.";
 
 /// The members' consent to a version of the rules.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub struct Agreement {
     pub version: RulesVersion,
     /// The first height that may have this version.

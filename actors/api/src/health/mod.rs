@@ -1,0 +1,93 @@
+//! Health and metrics over plain HTTP. They are served only on a loopback address, for programs on the same machine.
+
+pub mod readiness;
+
+use std::{
+    io,
+    net::{SocketAddr, TcpListener},
+    sync::Arc,
+    time::Duration,
+};
+
+use actix_web::{App, HttpResponse, HttpServer, dev::ServerHandle, middleware, web};
+use minidlt_services::metrics::Metrics;
+use minidlt_storage::panics;
+
+use self::readiness::Readiness;
+use crate::server::middleware::head_as_get;
+
+/// The sources of health and metrics.
+pub struct Health {
+    pub readiness: Readiness,
+    pub metrics: Arc<Metrics>,
+}
+
+/// A running health server.
+pub struct HealthServer {
+    pub address: SocketAddr,
+    handle: ServerHandle,
+}
+
+impl HealthServer {
+    pub async fn stop(self) {
+        self.handle.stop(false).await;
+    }
+}
+
+pub const CONNECTIONS: usize = 64;
+/// The time for a request to arrive.
+const TIME: Duration = Duration::from_secs(2);
+
+/// Serves on a listener that is already bound. Refuses an address that is not a loopback address.
+pub fn start(health: Health, listener: TcpListener) -> io::Result<HealthServer> {
+    let address = listener.local_addr()?;
+    if !address.ip().is_loopback() {
+        let reason = format!("health and metrics are served on the loopback alone, not on {address}");
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, reason));
+    }
+    let health = web::Data::new(health);
+    let server = HttpServer::new(move || {
+        panics::contain_thread();
+        App::new()
+            .app_data(health.clone())
+            .wrap(middleware::from_fn(head_as_get))
+            .route("/healthz", web::get().to(async || "ok"))
+            .route("/readyz", web::get().to(ready))
+            .route("/metrics", web::get().to(metrics))
+    })
+    .workers(1)
+    .max_connections(CONNECTIONS)
+    .client_request_timeout(TIME)
+    // No port speaks HTTP/2: `minidlt_services::tls` says why.
+    .auto_h2c(false)
+    .disable_signals()
+    .listen(listener)?
+    .run();
+    let handle = server.handle();
+    actix_web::rt::spawn(async move {
+        if let Err(error) = server.await {
+            log::error!("health: {error}");
+        }
+    });
+    Ok(HealthServer { address, handle })
+}
+
+async fn ready(health: web::Data<Health>) -> HttpResponse {
+    let unready = health.readiness.check().await.err();
+    let mut response = if unready.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
+    response.json(minidlt_wire::Readiness {
+        ready: unready.is_none(),
+        reasons: unready.iter().map(ToString::to_string).collect(),
+        started: unready.map(|unready| unready.has_started()),
+    })
+}
+
+async fn metrics(health: web::Data<Health>) -> HttpResponse {
+    let mut text = String::new();
+    match prometheus_client::encoding::text::encode(&mut text, &health.metrics.registry) {
+        Ok(()) => {
+            HttpResponse::Ok().content_type("application/openmetrics-text; version=1.0.0; charset=utf-8").body(text)
+        }
+        Err(error) => HttpResponse::InternalServerError().body(format!("metrics do not encode: {error}")),
+    }
+}

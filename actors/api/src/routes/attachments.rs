@@ -1,0 +1,157 @@
+//! The attachments of private records: taken from their authors, and given to members of this node's organisation.
+//!
+//! An author first submits the record, and learns which attachments are missing. Then he sends these, and submits the
+//! same record again. So a node takes no file that no signed transaction has announced.
+
+use std::{io, sync::Arc};
+
+use actix_web::{
+    HttpResponse,
+    http::header::{self, Charset, ContentDisposition, DispositionParam, DispositionType, ExtendedValue},
+    web::{self, Bytes},
+};
+use futures_util::{StreamExt as _, stream};
+use minidlt_protocol::{
+    private::ContentId,
+    types::{Hash, Identity},
+};
+use minidlt_services::{private_records::Upload, throttle::Throttle};
+use minidlt_storage::vault::{AttachmentError, IncomingAttachment, PIECE_BYTES, StoredFile};
+use minidlt_wire::{OCTETS, ProblemKind};
+use tokio::{sync::OwnedSemaphorePermit, time::timeout};
+
+use super::private;
+use crate::{
+    State, blocking,
+    server::{auth::By, parameters::part, problem::Problem},
+};
+
+/// What is gathered before it is written.
+const GATHERED_BYTES: usize = 256 << 10;
+
+/// Takes an attachment of a record that waits here.
+pub async fn put(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let (id, name) = path.into_inner();
+    let record: Hash = part("id", &id)?;
+    let _turn = turn(&state, &caller.identity).await?;
+    let unknown = Problem::not_found(format!("no private record {record} with attachment {name:?} waits here"));
+    match state.private.begin_upload(caller.identity.clone(), record, name).await? {
+        Upload::Unknown => return Err(unknown),
+        Upload::NoRoom(refusal) => return Err(Problem::refused(&refusal)),
+        Upload::Complete => {}
+        Upload::Open(incoming) => receive(&state, *incoming, payload).await?,
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Waits for the caller's turn to send or fetch an attachment.
+async fn turn(state: &State, caller: &Identity) -> Result<[OwnedSemaphorePermit; 2], Problem> {
+    let transfers = &state.transfers;
+    let turn = transfers.turn(transfers.of(caller)).await;
+    turn.ok_or_else(|| Problem::not_ready("the node is stopping"))
+}
+
+/// Writes a body while it arrives. Each part of it must come in time, not the whole.
+async fn receive(state: &State, mut incoming: IncomingAttachment, mut payload: web::Payload) -> Result<(), Problem> {
+    let time = state.api.limits.body_time;
+    let mut throttle = Throttle::default();
+    loop {
+        let late = || {
+            let (least, seconds) = (GATHERED_BYTES >> 10, time.as_secs());
+            Problem::request_timeout(format!("the body is too slow: {least} KiB of it must come within {seconds} s"))
+        };
+        let (bytes, is_last) = timeout(time, gather(&mut payload)).await.map_err(|_| late())??;
+        let size = bytes.len();
+        let written = blocking(move || {
+            incoming.write(&bytes)?;
+            if is_last { incoming.finish().map(|()| None).map_err(Problem::from) } else { Ok(Some(incoming)) }
+        });
+        match written.await? {
+            Some(more) => incoming = more,
+            None => return Ok(()),
+        }
+        throttle.after(size).await;
+    }
+}
+
+/// The next part of a body, and whether it is the last one.
+async fn gather(payload: &mut web::Payload) -> Result<(Vec<u8>, bool), Problem> {
+    let mut gathered = Vec::new();
+    while gathered.len() < GATHERED_BYTES {
+        let Some(chunk) = payload.next().await else { return Ok((gathered, true)) };
+        let chunk = chunk.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?;
+        gathered.extend_from_slice(&chunk);
+    }
+    Ok((gathered, false))
+}
+
+/// Sends an attachment of a committed private record.
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+) -> Result<HttpResponse, Problem> {
+    let (id, name) = path.into_inner();
+    let id: Hash = part("id", &id)?;
+    let access = private::access(&state, &caller.identity, id).await?;
+    let turn = turn(&state, &caller.identity).await?;
+    let (node, wanted) = (state.clone(), name.clone());
+    let absent = format!("the private record {id} has no attachment {name:?} here");
+    let unknown = move || Problem::not_found(absent);
+    let found = private::read(&state, access, id, unknown.clone(), move |access, _, content| {
+        let attached = content.attached().unwrap_or_default();
+        let leaf = attached.iter().find(|(_, one)| one.name == wanted).map(|(leaf, _)| *leaf).ok_or_else(unknown)?;
+        let file = node.api.vault.open_attachment(&ContentId { record: id, root: leaf })?;
+        let coming = || Problem::not_ready(format!("this node is still getting attachment {wanted:?}"));
+        let file = file.ok_or_else(coming)?;
+        access.log(&id);
+        Ok(file)
+    });
+    let file = found.await?;
+    let bytes = file.bytes;
+    let value = ExtendedValue { charset: Charset::Ext("UTF-8".into()), language_tag: None, value: name.into() };
+    let parameters = vec![DispositionParam::FilenameExt(value)];
+    Ok(HttpResponse::Ok()
+        .content_type(OCTETS)
+        .insert_header(ContentDisposition { disposition: DispositionType::Attachment, parameters })
+        .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
+        .no_chunking(bytes)
+        .streaming(pieces((Arc::new(file), Arc::new(turn)))))
+}
+
+/// Reads one piece after another, as the reader takes them, and not too fast. Keeps the reader's turn until the end.
+fn pieces(
+    (file, turn): (Arc<StoredFile>, Arc<[OwnedSemaphorePermit; 2]>),
+) -> impl stream::Stream<Item = io::Result<Bytes>> {
+    stream::unfold((0, Throttle::default()), move |(number, mut throttle)| {
+        let (file, turn) = (file.clone(), turn.clone());
+        async move {
+            let _turn = turn;
+            if number >= file.pieces() {
+                return None;
+            }
+            let damaged = || Problem::internal("the attachment is damaged, and is fetched again");
+            let piece = blocking(move || file.piece(number)?.ok_or_else(damaged)).await;
+            throttle.after(PIECE_BYTES).await;
+            // The response has begun, so the reader only sees that it breaks off.
+            Some((
+                piece.map(Bytes::from).map_err(|problem| io::Error::other(problem.to_string())),
+                (number + 1, throttle),
+            ))
+        }
+    })
+}
+
+impl From<AttachmentError> for Problem {
+    fn from(error: AttachmentError) -> Self {
+        match error {
+            AttachmentError::Vault(error) => error.into(),
+            other => Self::new(ProblemKind::BadAttachment, other.to_string()),
+        }
+    }
+}

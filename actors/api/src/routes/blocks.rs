@@ -1,0 +1,175 @@
+//! Single blocks, and pages of blocks.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_protocol::{
+    block::Block,
+    genesis::Genesis,
+    limits::MAX_BLOCK_BYTES,
+    transaction::{Operation, TransactionBytes},
+    types::{Hash, Height},
+    view::{BlockView, TransactionView},
+};
+use minidlt_services::private_records::Access;
+use minidlt_wire::{
+    BlockQuery, Blocks, BlocksQuery, GenesisBlock,
+    limits::{DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS},
+};
+
+use crate::{
+    State,
+    server::{
+        auth::By,
+        cache,
+        json::{PageItems, encode, json_text},
+        parameters::{Query, wrong},
+        problem::Problem,
+        turns::{in_turn, made_in_turn},
+    },
+};
+
+/// Which transactions are shown with their execution results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Results {
+    /// Those that can fail although their block is valid. Records cannot.
+    OfFallible,
+    OfAll,
+}
+
+/// A block as JSON text, with the private records that the reader may see. `None` beyond the head.
+pub fn text_of(
+    state: &State,
+    height: Height,
+    results: Results,
+    access: Option<&Access>,
+) -> Result<Option<String>, Problem> {
+    match height {
+        Height::GENESIS => encode(&genesis(state)).map(Some),
+        _ => view(state, height, results, access)?.as_ref().map(encode).transpose(),
+    }
+}
+
+fn genesis(state: &State) -> GenesisBlock<&Genesis> {
+    let genesis = &*state.api.genesis;
+    let (height, hash, previous, created) = (Height::GENESIS, state.network, Hash::ZERO, genesis.created);
+    GenesisBlock { height, hash, previous, created, content: Vec::new(), genesis, certificate: None }
+}
+
+fn view(
+    state: &State,
+    height: Height,
+    results: Results,
+    access: Option<&Access>,
+) -> Result<Option<BlockView>, Problem> {
+    let Some(block) = state.api.ledger.block(height)? else { return Ok(None) };
+    let mut view = BlockView::of(&state.network, &block).map_err(|error| unreadable(height, &error))?;
+    if let Some(access) = access {
+        let room = room_for_contents(&block, &view.content);
+        access.add_contents(&mut view.content, room)?;
+    }
+    let is_shown = |transaction: &&mut TransactionView| {
+        let is_record = matches!(transaction.body.operation, Operation::Record { .. } | Operation::Private(_));
+        !is_record || results == Results::OfAll
+    };
+    let shown: Vec<&mut TransactionView> = view.content.iter_mut().filter(is_shown).collect();
+    let ids: Vec<Hash> = shown.iter().map(|transaction| transaction.id).collect();
+    for (transaction, outcome) in shown.into_iter().zip(state.api.ledger.outcomes(&ids)?) {
+        transaction.result = Some(outcome);
+    }
+    Ok(Some(view))
+}
+
+/// How many bytes of private contents a block is shown with, so that its JSON is no larger than that of any other block.
+/// That of a private record itself has at most half of the characters that a byte of a block may need.
+fn room_for_contents(block: &Block, views: &[TransactionView]) -> usize {
+    let size = |(transaction, view): (&TransactionBytes, &TransactionView)| match is_private(view) {
+        true => transaction.as_slice().len().div_ceil(2),
+        false => transaction.as_slice().len(),
+    };
+    MAX_BLOCK_BYTES.saturating_sub(block.transactions.iter().zip(views).map(size).sum())
+}
+
+fn is_private(transaction: &TransactionView) -> bool {
+    matches!(transaction.body.operation, Operation::Private(_))
+}
+
+fn unreadable(height: Height, error: &dyn std::fmt::Display) -> Problem {
+    log::error!("block {height} does not read: {error}");
+    Problem::internal(format!("block {height} does not read"))
+}
+
+pub async fn list(
+    state: web::Data<State>,
+    By(caller): By,
+    Query(query): Query<BlocksQuery>,
+) -> Result<HttpResponse, Problem> {
+    let limit = query.limit.unwrap_or(DEFAULT_PAGE_BLOCKS);
+    if !(1..=PAGE_BLOCKS).contains(&limit) {
+        return Err(Problem::bad_request(format!("limit={limit}: from 1 to {PAGE_BLOCKS}")));
+    }
+    let from = Height::new(query.from);
+    let results = if query.results { Results::OfAll } else { Results::OfFallible };
+    // The size of a page is known only when it is made, so only a few are made at the same time.
+    let (reading, access) = (state.clone(), state.private.access(&caller.identity).ok());
+    in_turn(&state.pages, &caller.identity, move || page(&reading, from, limit, results, access.as_ref())).await
+}
+
+fn page(state: &State, from: Height, limit: u64, results: Results, access: Option<&Access>) -> Result<String, Problem> {
+    let head = state.api.ledger.head().height;
+    let mut blocks = PageItems::default();
+    let (mut height, mut count) = (from, 0);
+    while height <= head && count < limit && !blocks.is_full() {
+        let Some(block) = text_of(state, height, results, access)? else { break };
+        blocks.push(&block);
+        (height, count) = (height.next(), count + 1);
+    }
+    blocks.within(&Blocks::<()> { blocks: Vec::new(), next: (height <= head).then_some(height) })
+}
+
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    path: web::Path<String>,
+    Query(query): Query<BlockQuery>,
+) -> Result<HttpResponse, Problem> {
+    let (reading, access) = (state.clone(), state.private.access(&caller.identity).ok());
+    // Another chain may have another block at this height: a network can be founded anew.
+    let is_hash = path.parse::<Hash>().is_ok();
+    let make = move || one(&reading, &path, query.certificate, access.as_ref());
+    let (text, has_private) = made_in_turn(&state.pages, &caller.identity, make).await?;
+    Ok(match () {
+        () if has_private => json_text(text),
+        () if is_hash => cache::for_long(&request, text),
+        () => cache::until_it_changes(&request, "application/json", text),
+    })
+}
+
+/// A block as JSON, and whether it has private records.
+fn one(state: &State, at: &str, certificate: bool, access: Option<&Access>) -> Result<(String, bool), Problem> {
+    let height = height_of(state, at)?;
+    let missing = || Problem::no_such_block(height, state.api.ledger.head().height);
+    if height == Height::GENESIS {
+        return Ok((encode(&GenesisBlock { certificate: certificate.then_some(()), ..genesis(state) })?, false));
+    }
+    let mut block = view(state, height, Results::OfFallible, access)?.ok_or_else(missing)?;
+    if certificate {
+        block.certificate = state.api.ledger.certificate(height)?;
+    }
+    Ok((encode(&block)?, block.content.iter().any(is_private)))
+}
+
+/// Parses a height, a block's hash, or `latest`.
+fn height_of(state: &State, at: &str) -> Result<Height, Problem> {
+    if at == "latest" {
+        return Ok(state.api.ledger.head().height);
+    }
+    if let Ok(hash) = at.parse::<Hash>() {
+        if hash == state.network {
+            return Ok(Height::GENESIS);
+        }
+        let height = state.api.ledger.height_of(&hash)?;
+        return height.ok_or_else(|| Problem::not_found(format!("no block has the hash {hash}")));
+    }
+    let expected = "a height, a block's hash or 'latest' is expected";
+    at.parse().map(Height::new).map_err(|_| wrong("at", at, expected))
+}

@@ -1,0 +1,61 @@
+//! Explains which policies apply to a signed transaction, and which parts of them its signatures meet. Clients call
+//! this while they collect endorsements. Nothing is submitted.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_protocol::{registry::Registry, transaction::Transaction};
+use minidlt_services::tls::check_ca;
+use minidlt_wire::{NeededPolicy, Objection, PolicyReport, limits::EXPLANATION_BYTES};
+
+use super::{prepare, signed};
+use crate::{
+    State, blocking,
+    server::{auth::By, body, problem::Problem},
+};
+
+pub async fn post(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let body = body::read(&state, &caller.identity, &request, payload, EXPLANATION_BYTES).await?;
+    let (node, bytes) = (state.clone(), body.bytes.clone());
+    let explained = blocking(move || explain(&node, &bytes)).await?;
+    Ok(HttpResponse::Ok().json(explained))
+}
+
+/// An invalid signature is an error here: it would count for no policy.
+fn explain(state: &State, asked: &[u8]) -> Result<PolicyReport, Problem> {
+    let refused = |refusal| Problem::refused(&refusal);
+    let registry = state.api.members.registry();
+    let transaction = Transaction::parse(signed::from_json(asked, &registry)?, &state.network).map_err(refused)?;
+    let transaction = transaction.verify(&registry).map_err(refused)?;
+    let policies = transaction.explain(&registry);
+    let refusal = refusal(&transaction, &registry, true)?;
+    Ok(PolicyReport {
+        id: transaction.id,
+        met: policies.iter().all(|(_, explanation)| explanation.met),
+        policies: policies.into_iter().map(NeededPolicy::from).collect(),
+        refusal,
+    })
+}
+
+/// Why a transaction would be refused if it were submitted now. Unless it `is_complete`, missing endorsements may still come,
+/// and are no reason.
+pub fn refusal(
+    transaction: &Transaction,
+    registry: &Registry,
+    is_complete: bool,
+) -> Result<Option<Objection>, Problem> {
+    let now = prepare::now()?;
+    let possible = transaction.check_time(now).and_then(|()| transaction.authorise(registry, None));
+    // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
+    let possible = possible
+        .and_then(|()| transaction.check_has_gateway(registry))
+        .and_then(|()| transaction.check_keys(registry))
+        .and_then(|()| transaction.check_change(registry, now))
+        .and_then(|()| check_ca(transaction, registry))
+        .and_then(|()| transaction.dry_run(registry, now));
+    let refused = possible.err().filter(|refused| is_complete || !refused.is_lack_of_endorsements());
+    Ok(refused.as_ref().map(Objection::from))
+}

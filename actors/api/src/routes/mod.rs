@@ -1,0 +1,116 @@
+//! The handlers, a file for each resource. `minidlt_wire` has their methods and paths.
+
+pub mod activity;
+mod admin;
+mod attachments;
+mod backup;
+mod blocks;
+mod contracts;
+pub mod events;
+mod explain;
+mod history;
+mod me;
+mod prepare;
+mod private;
+mod proposals;
+mod registry;
+mod search;
+mod signed;
+mod status;
+mod submit;
+mod transactions;
+mod wait;
+
+use actix_web::{
+    HttpRequest, HttpResponse, ResponseError, Route,
+    http::{Method, header},
+    web,
+};
+use minidlt_wire::{JSON, OPENAPI};
+
+use self::contracts::{calls, state};
+use crate::{console, server::problem::Problem};
+
+/// The handler of the endpoint with this id.
+fn handler(id: &str) -> Route {
+    match id {
+        "getStatus" => web::to(status::get),
+        "getActivity" => web::to(activity::get),
+        "getMe" => web::to(me::get),
+        "getGenesis" => web::to(me::genesis),
+        "getOpenApi" => web::to(async || HttpResponse::Ok().content_type(JSON).body(OPENAPI)),
+        "listBlocks" => web::to(blocks::list),
+        "getBlock" => web::to(blocks::get),
+        "watch" => web::to(events::get),
+        "submit" => web::to(submit::post),
+        "prepare" => web::to(prepare::post),
+        "explain" => web::to(explain::post),
+        "findTransactions" => web::to(search::list),
+        "getTransaction" => web::to(transactions::get),
+        "getReceipt" => web::to(transactions::receipt),
+        "getPrivateRecord" => web::to(private::get),
+        "getAttachment" => web::to(attachments::get),
+        "putAttachment" => web::to(attachments::put),
+        "getProposals" => web::to(proposals::list),
+        "propose" => web::to(proposals::post),
+        "getProposal" => web::to(proposals::get),
+        "withdrawProposal" => web::to(proposals::withdraw),
+        "listUsers" => web::to(registry::users),
+        "listNodes" => web::to(registry::nodes),
+        "listOrganisations" => web::to(registry::organisations),
+        "listPolicies" => web::to(registry::policies),
+        "listRecordTypes" => web::to(registry::record_types),
+        "listContracts" => web::to(registry::contracts),
+        "getUser" | "getNode" | "getOrganisation" | "getPolicy" | "getRecordType" | "getContract" => {
+            web::to(registry::entry)
+        }
+        "getUserHistory" | "getNodeHistory" | "getOrganisationHistory" => web::to(history::get),
+        "getPolicyHistory" | "getRecordTypeHistory" | "getContractHistory" => web::to(history::get),
+        "getIntroduction" => web::to(registry::membership_proof),
+        "getContractModule" => web::to(contracts::module),
+        "listContractState" => web::to(state::list),
+        "getContractKey" => web::to(state::get),
+        "getContractKeyHistory" => web::to(state::key_history),
+        "queryContract" => web::to(calls::query),
+        "simulate" => web::to(calls::simulate),
+        "stop" => web::to(admin::stop),
+        "sendMessage" => web::to(admin::message),
+        "getLogLevel" => web::to(admin::log_level),
+        "setLogLevel" => web::to(admin::set_log_level),
+        "verifyChain" => web::to(admin::verify),
+        "compare" => web::to(admin::compare),
+        "backup" => web::to(backup::post),
+        _ => unreachable!("the endpoint {id} has no handler"),
+    }
+}
+
+pub fn configure(config: &mut web::ServiceConfig) {
+    let mut endpoints = minidlt_wire::endpoints();
+    // The first path that matches is used. `{` sorts after the letters, so a fixed path comes before one with a variable.
+    endpoints.sort_by(|one, other| (&one.path, one.method).cmp(&(&other.path, other.method)));
+    for of_path in endpoints.chunk_by(|one, other| one.path == other.path) {
+        let allow = of_path.iter().map(|one| one.method).collect::<Vec<_>>().join(", ").replace("GET", "GET, HEAD");
+        let resource = of_path.iter().fold(web::resource(&of_path[0].path), |resource, endpoint| {
+            resource.route(handler(&endpoint.id).method(endpoint.method.parse().expect("a method")))
+        });
+        let others = move |request: HttpRequest| std::future::ready(other_method(&request, &allow));
+        config.service(resource.default_service(web::to(others)));
+    }
+    console::configure(config);
+    config.default_service(web::to(no_such_path));
+}
+
+fn other_method(request: &HttpRequest, allow: &str) -> HttpResponse {
+    let mut response = match request.method() {
+        &Method::OPTIONS => HttpResponse::NoContent().finish(),
+        method => Problem::method_not_allowed(method, request.path()).error_response(),
+    };
+    if let Ok(allow) = allow.parse() {
+        response.headers_mut().insert(header::ALLOW, allow);
+    }
+    response
+}
+
+async fn no_such_path(request: HttpRequest) -> HttpResponse {
+    Problem::no_such_path(request.path()).error_response()
+}

@@ -1,0 +1,199 @@
+//! Builds the body of a transaction, so that the caller can sign it with any tool. The id is the digest to sign. What
+//! would be refused when it is submitted is already refused here.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_config::public_key_alone;
+use minidlt_import::exact;
+use minidlt_protocol::{
+    codec,
+    contract::{ContractChange, Invoke},
+    crypto::Signature,
+    evidence::Evidence,
+    governance::Change,
+    limits::MAX_RECORDS,
+    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    types::{Identity, Timestamp},
+};
+use minidlt_services::{quota::QuotaUsage, tls::check_ca};
+use minidlt_wire::{
+    Call, PreparedTransaction,
+    limits::{DEFAULT_LIFETIME_S, MAX_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS},
+};
+use serde_json::{Map, Value};
+use tokio::sync::OwnedSemaphorePermit;
+
+use crate::{
+    State, blocking,
+    server::{
+        auth::By,
+        body,
+        json::{encode, json_text},
+        parameters::member,
+        problem::Problem,
+    },
+};
+
+pub async fn post(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
+    let turn = Turn::wait(&state, &caller.identity).await?;
+    let (node, author, bytes) = (state.clone(), caller.clone(), body.bytes.clone());
+    let text = blocking(move || {
+        // Held by the work, not by the request: the work continues if the caller disconnects.
+        let _turn = turn;
+        prepare(&node, &author.identity, &bytes)
+    })
+    .await?;
+    Ok(json_text(text))
+}
+
+/// The right to prepare a transaction. It moves to the thread that does the work.
+struct Turn {
+    _turn: OwnedSemaphorePermit,
+    _of_share: QuotaUsage<Identity>,
+}
+
+impl Turn {
+    /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot fill the queue.
+    async fn wait(state: &State, caller: &Identity) -> Result<Self, Problem> {
+        let callers = &state.preparing_callers;
+        let full = || Problem::caller_share_full(caller, format_args!("{} preparations", callers.quota()));
+        let of_share = callers.take(caller, 1).ok_or_else(full)?;
+        match tokio::time::timeout(PREPARATION_WAIT, state.preparing.clone().acquire_owned()).await {
+            Ok(Ok(turn)) => Ok(Self { _turn: turn, _of_share: of_share }),
+            _ => Err(Problem::too_many_requests(format!("{PREPARATIONS} transactions are being prepared already"))),
+        }
+    }
+}
+
+fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Problem> {
+    let asked = exact::parse(asked).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
+    let (operation, lifetime_s) = operation(asked)?;
+    let created = now()?;
+    let body = Body {
+        network: state.network,
+        author: author.clone(),
+        created,
+        expires: created.plus_millis(lifetime_s * 1_000),
+        nonce: nonce()?,
+        operation,
+    };
+    let encoded = codec::encode(&body);
+    // The signature is not checked here. A placeholder gives the transaction its final size.
+    let unsigned = SignedTransaction::new(encoded.clone(), Signature::from_bytes([0; 64]));
+    let checked = Transaction::parse(TransactionBytes::from(&unsigned), &state.network);
+    let registry = &state.api.members.registry();
+    let checked = checked.and_then(|parsed| {
+        parsed.authorise(registry, Some(&state.api.me))?;
+        parsed.verify_effect(registry)?;
+        parsed.check_change(registry, created)?;
+        check_ca(&parsed, registry)?;
+        Ok(parsed)
+    });
+    let checked = checked.map_err(|refusal| Problem::refused(&refusal))?;
+    let id = checked.id;
+    let (expires, message) = (body.expires, STANDARD.encode(checked.statement().message()));
+    encode(&PreparedTransaction { id, body: STANDARD.encode(encoded), message, digest: id, expires })
+}
+
+pub fn now() -> Result<Timestamp, Problem> {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH);
+    let millis = since.ok().and_then(|since| u64::try_from(since.as_millis()).ok());
+    millis.map(Timestamp::from_millis).ok_or_else(|| Problem::internal("this node's clock is before 1970"))
+}
+
+fn nonce() -> Result<u64, Problem> {
+    let mut bytes = [0; 8];
+    openssl::rand::rand_bytes(&mut bytes).map_err(|error| {
+        log::error!("no random numbers: {error}");
+        Problem::internal("the node has no random numbers")
+    })?;
+    Ok(u64::from_be_bytes(bytes))
+}
+
+const OPERATIONS: [&str; 5] = ["record", "evidence", "change", "contract", "invoke"];
+const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}} or {"evidence": {"votes": …}}"#;
+
+fn operation(asked: Value) -> Result<(Operation, u64), Problem> {
+    let Value::Object(mut members) = asked else { return Err(Problem::bad_request(EXPECTED)) };
+    let lifetime_s = match members.remove("lifetime_s") {
+        None => DEFAULT_LIFETIME_S,
+        Some(value) => value
+            .as_u64()
+            .filter(|seconds| (1..=MAX_LIFETIME_S).contains(seconds))
+            .ok_or_else(|| Problem::bad_request(format!("lifetime_s: from 1 to {MAX_LIFETIME_S}, not {value}")))?,
+    };
+    let mut given = OPERATIONS.into_iter().filter_map(|kind| members.remove(kind).map(|value| (kind, value)));
+    let operation = match (given.next(), given.next()) {
+        (Some(("record", Value::Object(record))), None) => records(record)?,
+        (Some(("evidence", evidence)), None) => Operation::Evidence(evidence_of(evidence)?.into()),
+        (Some(("change", mut change)), None) => {
+            read_keys(&mut change)?;
+            Operation::Change(member::<Change>("change", &change)?.into())
+        }
+        (Some(("contract", change)), None) => {
+            Operation::Contract(member::<ContractChange>("contract", &change)?.into())
+        }
+        (Some(("invoke", invoke)), None) => Operation::Invoke(Invoke::from(member::<Call>("invoke", &invoke)?).into()),
+        _ => return Err(Problem::bad_request(EXPECTED)),
+    };
+    no_more(&members)?;
+    Ok((operation, lifetime_s))
+}
+
+fn records(mut record: Map<String, Value>) -> Result<Operation, Problem> {
+    let record_type = match record.remove("type") {
+        None => None,
+        Some(name) => Some(member("record.type", &name)?),
+    };
+    let contents = match (record.remove("content"), record.remove("contents")) {
+        (Some(content), None) => vec![Content::from_json(&content)],
+        // Refuse early, before every record is encoded.
+        (None, Some(Value::Array(contents))) if contents.len() > MAX_RECORDS => {
+            let refusal = Refusal::Malformed(format!("it holds more than {MAX_RECORDS} records"));
+            return Err(Problem::refused(&refusal));
+        }
+        (None, Some(Value::Array(contents))) => contents.iter().map(Content::from_json).collect(),
+        _ => return Err(Problem::bad_request(EXPECTED)),
+    };
+    no_more(&record)?;
+    Ok(Operation::Record { record_type, contents })
+}
+
+/// Replaces public keys in PEM by those in hexadecimal. A point in plain hexadecimal does not tell its curve, PEM does.
+fn read_keys(change: &mut Value) -> Result<(), Problem> {
+    let Some((kind, change)) = change.as_object_mut().and_then(|change| change.iter_mut().next()) else {
+        return Ok(());
+    };
+    for (place, name) in [("/public_key", "public_key"), ("/admin/public_key", "admin.public_key")] {
+        if let Some(Value::String(key)) = change.pointer_mut(place)
+            && key.starts_with("-----BEGIN")
+        {
+            let read = public_key_alone(key.as_bytes()).ok().flatten();
+            *key = read.map(|key| key.to_string()).ok_or_else(|| {
+                let kinds = "secp256k1, ed25519 or p256";
+                Problem::bad_request(format!("change.{kind}.{name}: expected a public key of {kinds} in PEM"))
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// Parses evidence. The caller may give the two statements in any order.
+fn evidence_of(asked: Value) -> Result<Evidence, Problem> {
+    member("evidence", &asked).map(Evidence::ordered)
+}
+
+fn no_more(members: &Map<String, Value>) -> Result<(), Problem> {
+    match members.keys().next() {
+        Some(name) => Err(Problem::bad_request(format!("the name {name:?} is not known; {EXPECTED}"))),
+        None => Ok(()),
+    }
+}

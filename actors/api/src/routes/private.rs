@@ -1,0 +1,65 @@
+//! The content of a private record, for members of this node's organisation.
+
+use actix_web::{HttpResponse, web};
+use minidlt_protocol::{
+    private::{PrivateContent, PrivateRecord, private_record},
+    types::{Hash, Identity},
+};
+use minidlt_services::private_records::Access;
+use minidlt_storage::vault::Visibility;
+use minidlt_wire::{PrivateRecordContent, limits::COMMITTED_WAIT};
+
+use super::wait;
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::{encode, json_text},
+        parameters::part,
+        problem::Problem,
+        turns::made_in_turn,
+    },
+};
+
+pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {
+    let id = part("id", &path)?;
+    let no_record = move || Problem::not_found(format!("transaction {id} holds no private record"));
+    let access = access(&state, &caller.identity, id).await?;
+    let text = read(&state, access, id, no_record, move |access, record, content| {
+        access.log(&id);
+        let PrivateRecord { holders, record_type, until, .. } = record;
+        encode(&PrivateRecordContent { id, holders, record_type, until, content })
+    });
+    text.await.map(json_text)
+}
+
+/// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.
+pub async fn access(state: &web::Data<State>, caller: &Identity, id: Hash) -> Result<Access, Problem> {
+    let access = state.private.access(caller)?;
+    wait::committed(state, vec![id], COMMITTED_WAIT).await?;
+    Ok(access)
+}
+
+/// Makes something of the content of a committed private record, in the caller's turn. If this node cannot show the
+/// content, the problem says why.
+pub async fn read<T: Send + 'static>(
+    state: &web::Data<State>,
+    access: Access,
+    id: Hash,
+    no_record: impl FnOnce() -> Problem + Send + 'static,
+    make: impl FnOnce(&Access, PrivateRecord, PrivateContent) -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    let (node, caller) = (state.clone(), access.who.clone());
+    let made = made_in_turn(&state.shown, &caller, move || {
+        let (_, transaction) = node.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
+        let record = private_record(&transaction).ok_or_else(no_record)?;
+        match access.view().content(&id, &record)? {
+            Visibility::Content(content) => make(&access, record, *content).map(Ok),
+            Visibility::NotHere | Visibility::Nothing => Ok(Err(record)),
+        }
+    });
+    match made.await? {
+        Ok(made) => Ok(made),
+        Err(record) => Err(state.private.why_absent(id, record).await?.into()),
+    }
+}

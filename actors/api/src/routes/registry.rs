@@ -1,0 +1,129 @@
+//! Entries of the registry: as lists, and one by one, with a proof if wanted.
+//!
+//! A single entry is returned as the head's header certifies it, which is its state after the block before the head. So
+//! it is the same with and without a proof.
+
+use std::future::{Ready, ready};
+
+use actix_web::{FromRequest, HttpRequest, HttpResponse, dev::Payload, http::header, web};
+use minidlt_protocol::{record_type::RecordType, registry::EntryKey, types::Name};
+use minidlt_wire::{
+    AtHeight, Contracts, EntryQuery, ListedRecordType, NamedEntry, Nodes, Organisations, Policies, RecordTypes, Users,
+};
+
+use super::wait;
+use crate::{
+    State, blocking,
+    server::{
+        json::encode,
+        parameters::{Query, part},
+        problem::Problem,
+    },
+};
+
+pub async fn users(state: web::Data<State>) -> HttpResponse {
+    HttpResponse::Ok().json(Users { users: state.api.members.registry().users.values().cloned().collect() })
+}
+
+pub async fn nodes(state: web::Data<State>) -> HttpResponse {
+    HttpResponse::Ok().json(Nodes { nodes: state.api.members.registry().nodes.values().cloned().collect() })
+}
+
+pub async fn organisations(state: web::Data<State>) -> HttpResponse {
+    HttpResponse::Ok()
+        .json(Organisations { organisations: state.api.members.registry().organisations.values().cloned().collect() })
+}
+
+pub async fn policies(state: web::Data<State>) -> HttpResponse {
+    HttpResponse::Ok().json(Policies { policies: named(&state.api.members.registry().policies) })
+}
+
+pub async fn contracts(state: web::Data<State>) -> HttpResponse {
+    HttpResponse::Ok().json(Contracts { contracts: named(&state.api.members.registry().contracts) })
+}
+
+fn named<'a, T: Clone + 'a>(entries: impl IntoIterator<Item = (&'a Name, &'a T)>) -> Vec<NamedEntry<T>> {
+    entries.into_iter().map(|(name, entry)| NamedEntry { name: name.clone(), entry: entry.clone() }).collect()
+}
+
+pub async fn record_types(state: web::Data<State>) -> HttpResponse {
+    let registry = state.api.members.registry();
+    let listed = registry.record_types.iter().map(|(name, RecordType { policy, standing, revision, .. })| {
+        ListedRecordType { name: name.clone(), policy: policy.clone(), standing: *standing, revision: *revision }
+    });
+    HttpResponse::Ok().json(RecordTypes { record_types: listed.collect() })
+}
+
+/// The entry that a path names, such as `/v1/users/{name}` and the paths below it.
+pub struct EntryPath(pub EntryKey);
+
+impl FromRequest for EntryPath {
+    type Error = Problem;
+    type Future = Ready<Result<Self, Problem>>;
+
+    fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
+        let collection = request.match_pattern().and_then(|path| path.split('/').nth(2).map(str::to_owned));
+        let name = web::Path::<String>::from_request(request, payload).into_inner();
+        let name = name.map_err(|error| Problem::bad_request(error.to_string()));
+        ready(name.and_then(|name| key(collection.as_deref().unwrap_or_default(), &name)).map(Self))
+    }
+}
+
+fn key(collection: &str, name: &str) -> Result<EntryKey, Problem> {
+    match collection {
+        "users" => part("user", name).map(EntryKey::User),
+        "nodes" => part("node", name).map(EntryKey::Node),
+        "organisations" => part("organisation", name).map(EntryKey::Organisation),
+        "policies" => part("policy", name).map(EntryKey::Policy),
+        "record-types" => part("record_type", name).map(EntryKey::RecordType),
+        "contracts" => part("contract", name).map(EntryKey::Contract),
+        _ => Err(Problem::internal("the path names no entry")),
+    }
+}
+
+pub async fn entry(
+    state: web::Data<State>,
+    EntryPath(key): EntryPath,
+    Query(query): Query<EntryQuery>,
+) -> Result<HttpResponse, Problem> {
+    let proof = query.proof;
+    let mut response = HttpResponse::Ok();
+    response.content_type("application/json");
+    if proof {
+        wait::certified(&state).await;
+        // The text is canonical, so a client must write it to a file unchanged.
+        let name = key.to_string().replace('/', "-");
+        response.insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.proof.json\"")));
+    }
+    let text = blocking(move || if proof { proven(&state, &key) } else { plain(&state, &key) }).await?;
+    Ok(response.body(text))
+}
+
+fn plain(state: &State, key: &EntryKey) -> Result<String, Problem> {
+    let (height, value) = state.api.ledger.entry(&key.to_string())?;
+    let absent = || format!("the ledger has no {key} as of block {height}; with proof=true it proves that");
+    let value = value.ok_or_else(|| Problem::not_found(absent()).at(height))?;
+    let value = key.readable(&value).map_err(|error| {
+        log::error!("the state's entry {key} does not read: {error}");
+        Problem::internal(format!("the state's entry {key} does not read"))
+    })?;
+    encode(&AtHeight { height, key: key.to_string(), value })
+}
+
+/// The entry with its proof. If there is no such entry, its absence is proven.
+fn proven(state: &State, key: &EntryKey) -> Result<String, Problem> {
+    let proof = state.api.ledger.state_proof(&key.to_string())?.ok_or_else(Problem::nothing_certified)?;
+    Ok(proof.to_text())
+}
+
+/// The membership proof, for a node that knows only former members.
+pub async fn membership_proof(state: web::Data<State>) -> Result<HttpResponse, Problem> {
+    let text = blocking(move || {
+        let membership_proof = state.api.ledger.membership_proof(&state.api.me)?;
+        membership_proof.map(|membership_proof| membership_proof.to_text()).ok_or_else(Problem::nothing_certified)
+    });
+    let mut response = HttpResponse::Ok();
+    response.content_type("application/json");
+    response.insert_header((header::CONTENT_DISPOSITION, "attachment; filename=\"introduction.json\""));
+    Ok(response.body(text.await?))
+}

@@ -1,0 +1,103 @@
+//! Queries for transactions.
+
+mod query;
+
+use actix_web::{HttpResponse, web};
+use minidlt_protocol::{state::ExecutionResult, transaction::Operation, types::Hash};
+use minidlt_services::{messages::sync::Progress, private_records::Access};
+use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
+use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
+
+use self::query::PagedQuery;
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::{PageItems, encode},
+        parameters::Query,
+        problem::Problem,
+        turns::in_turn,
+    },
+};
+
+pub async fn list(
+    state: web::Data<State>,
+    By(caller): By,
+    Query(parameters): Query<Vec<(String, String)>>,
+) -> Result<HttpResponse, Problem> {
+    let mut asked = PagedQuery::parse(&parameters)?;
+    let head = state.api.ledger.head();
+    if let Some(begin) = asked.begin.filter(|begin| begin.height > head.height) {
+        let (theirs, own) = (begin.height, head.height);
+        let detail =
+            format!("the page before came from a node that has block {theirs}; this one ends with block {own}");
+        return Err(Problem::not_ready(detail));
+    }
+    let TransactionQuery { to, until, .. } = &asked.question;
+    let goes_on = to.is_none_or(|to| to > head.height) && until.is_none_or(|until| until >= head.created);
+    let lacks_blocks = goes_on && matches!(*state.api.progress.borrow(), Progress::Behind { .. });
+    // The query waits until the index has reached the current head, so it finds everything that was reported as
+    // committed. The answer is complete without later blocks.
+    asked.question.to = Some(state.api.index.reach(asked.question.to, INDEX_WAIT).await);
+    let reading = state.clone();
+    let access = state.private.access(&caller.identity).ok();
+    in_turn(&state.questions, &caller.identity, move || page(&reading, &asked, access.as_ref(), lacks_blocks)).await
+}
+
+/// `lacks_blocks`: this node still fetches blocks that were asked for.
+fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks: bool) -> Result<String, Problem> {
+    let private = access.map(Access::view);
+    let page = state.api.index.search(&asked.question, asked.begin, asked.limit, private)?;
+    // Otherwise, the answer would leave out the blocks between, or say that there is nothing more.
+    if let Some(begin) = asked.begin.filter(|begin| begin.height > page.to) {
+        let (theirs, own) = (begin.height, page.to);
+        let detail = format!("the page before led to block {theirs}; this node's index goes only up to block {own}");
+        return Err(Problem::not_ready(detail));
+    }
+    // Records are only stored, so their result is always `Ok` and need not be read from the ledger.
+    let is_record = |hit: &Hit| matches!(hit.transaction.body.operation, Operation::Record { .. });
+    let ids: Vec<Hash> = page.hits.iter().filter(|hit| !is_record(hit)).map(|hit| hit.transaction.id).collect();
+    let mut others = state.api.ledger.outcomes(&ids)?.into_iter();
+    let outcome =
+        |hit: Hit| if is_record(&hit) { Some((hit, ExecutionResult::Ok)) } else { Some(hit).zip(others.next()) };
+    let (mut transactions, mut next) = (PageItems::default(), page.next);
+    for (hit, outcome) in page.hits.into_iter().map_while(outcome) {
+        if transactions.is_full() {
+            next = Some(hit.place);
+            break;
+        }
+        if let Some(access) = access.filter(|_| matches!(hit.transaction.content, Some(Some(_)))) {
+            access.log(&hit.transaction.id);
+        }
+        transactions.push(&encode(&found(hit, outcome))?);
+    }
+    transactions.within(&FoundTransactions::<()> {
+        transactions: Vec::new(),
+        next: next.map(|place| asked.cursor(place)),
+        from: page.from,
+        to: page.to,
+        partial: page.is_partial || lacks_blocks,
+        looked_at: page.looked_at,
+        lacking: (page.lacking > 0).then_some(page.lacking),
+    })
+}
+
+fn found(Hit { place, created, transaction, contents }: Hit, result: ExecutionResult) -> FoundTransaction {
+    let (id, status, height, position) = (transaction.id, CommittedTag::Tag, place.height, place.position);
+    FoundTransaction { id, status, height, position, result, created, matches: contents, transaction }
+}
+
+impl From<SearchError> for Problem {
+    fn from(error: SearchError) -> Self {
+        match error {
+            SearchError::NotIndexed(ref fields) => Self::new(ProblemKind::NotIndexed, error.to_string())
+                .with(|problem| problem.fields = Some(fields.clone())),
+            SearchError::Read(error) => error.into(),
+            SearchError::Vault(error) => error.into(),
+            SearchError::Index(_) | SearchError::Block(..) => {
+                log::error!("a question is not answered: {error}");
+                Self::internal("the index could not be read; the node's log says why")
+            }
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! The status of a transaction, and its receipt.
+
+use std::slice;
+
+use actix_web::{HttpResponse, http::header, web};
+use minidlt_protocol::{
+    limits::MAX_BULK_TRANSACTION_BYTES,
+    transaction::{Refusal, TransactionBytes},
+    types::{Hash, Identity, Timestamp},
+    view::TransactionView,
+};
+use minidlt_services::messages::{
+    consensus::GetConsensusStatus,
+    mempool::{Cause, FindPending, PoolStatus},
+};
+use minidlt_storage::ledger::reader::Inclusion;
+use minidlt_wire::{
+    ClockSkew, CommittedStatus, CommittedTag, DumpReason, DumpedStatus, DumpedTag, PendingStatus, PendingTag,
+    ProblemKind, RejectedStatus, RejectedTag,
+};
+
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::{encode, json_text},
+        parameters::part,
+        problem::Problem,
+        turns::{in_turn, made_in_turn},
+    },
+};
+
+pub fn committed(id: Hash, Inclusion { height, position, outcome }: Inclusion) -> CommittedStatus {
+    CommittedStatus { id, status: CommittedTag::Tag, height, position, result: outcome, transaction: None }
+}
+
+pub fn pending(id: Hash) -> PendingStatus {
+    PendingStatus { id, status: PendingTag::Tag, missing: None, transaction: None }
+}
+
+pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
+    let nobody: &[Identity] = &[];
+    let (reason, missing, because) = match cause {
+        Cause::Missing(missing) => {
+            let names: Vec<String> = missing.iter().map(ToString::to_string).collect();
+            let because = format!("when it expired, the agreement waited for {}", names.join(", "));
+            (DumpReason::AcceptanceMissing, &**missing, because)
+        }
+        Cause::Clock { ahead_millis, proposer } => {
+            let since = proposer.as_ref().map(|one| format!(" since a block of {one}")).unwrap_or_default();
+            let because = format!(
+                "nobody's acceptance was missing: the ledger's time is {} s ahead of this node's clock{since}, so one of \
+                 the two clocks is wrong",
+                ahead_millis / 1_000
+            );
+            (DumpReason::NobodyMissing, nobody, because)
+        }
+        Cause::NobodyMissing => {
+            let because = "nobody's acceptance was missing: its life was too short for what was waiting before it";
+            (DumpReason::NobodyMissing, nobody, because.to_owned())
+        }
+        Cause::NotSeen => {
+            let because = "this node took no part in the agreement of that time and cannot tell who was missing";
+            (DumpReason::NotSeen, nobody, because.to_owned())
+        }
+    };
+    let detail = format!("no block created up to {expires} ms held it, so none ever will; {because}");
+    let clock = match cause {
+        Cause::Clock { ahead_millis, proposer } => {
+            Some(ClockSkew { ahead_ms: *ahead_millis, proposer: proposer.clone() })
+        }
+        _ => None,
+    };
+    DumpedStatus { id, status: DumpedTag::Tag, expires, reason, missing: missing.to_vec(), detail, clock }
+}
+
+pub fn rejected(id: Hash, reason: &Refusal) -> RejectedStatus {
+    RejectedStatus { id, status: RejectedTag::Tag, kind: reason.kind().into(), reason: reason.to_string() }
+}
+
+pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {
+    let id = part("id", &path)?;
+    if let Some(answer) = on_ledger(&state, id, &caller.identity).await? {
+        return Ok(answer);
+    }
+    match state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
+        PoolStatus::Pending(transaction) => {
+            let consensus = state.ask("consensus", &state.api.consensus, GetConsensusStatus).await?;
+            let network = state.network;
+            in_turn(&state.shown, &caller.identity, move || {
+                let transaction = Some(Box::new(view(&network, &transaction.bytes)?));
+                encode(&PendingStatus { missing: Some(consensus.missing), transaction, ..pending(id) })
+            })
+            .await
+        }
+        PoolStatus::Expired { expires, cause } => Ok(HttpResponse::Ok().json(dumped(id, expires, &cause))),
+        PoolStatus::Rejected(reason) => Ok(HttpResponse::Ok().json(rejected(id, &reason))),
+        // It may have been committed between the two lookups.
+        PoolStatus::Unknown => match on_ledger(&state, id, &caller.identity).await? {
+            Some(answer) => Ok(answer),
+            None => {
+                Err(Problem::not_found(format!("transaction {id} is neither on the ledger nor waiting at this node")))
+            }
+        },
+    }
+}
+
+async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Result<Option<HttpResponse>, Problem> {
+    let (reading, access) = (state.clone(), state.private.access(caller).ok());
+    let made = made_in_turn(&state.shown, caller, move || {
+        let Some((located, bytes)) = reading.api.ledger.transaction(&id)? else { return Ok(None) };
+        let mut transaction = view(&reading.network, &bytes)?;
+        if let Some(access) = access {
+            access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;
+        }
+        encode(&CommittedStatus { transaction: Some(Box::new(transaction)), ..committed(id, located) }).map(Some)
+    });
+    Ok(made.await?.map(json_text))
+}
+
+fn view(network: &Hash, bytes: &TransactionBytes) -> Result<TransactionView, Problem> {
+    TransactionView::of(network, bytes).map_err(|error| {
+        log::error!("a transaction that was taken does not read: {error}");
+        Problem::internal("the transaction does not read")
+    })
+}
+
+pub async fn receipt(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+) -> Result<HttpResponse, Problem> {
+    let id = part("id", &path)?;
+    let reading = state.clone();
+    // The first receipt of a block takes as long as a page of blocks.
+    let made = made_in_turn(&state.pages, &caller.identity, move || {
+        let ledger = &reading.api.ledger;
+        if let Some(receipt) = ledger.receipt(&id)? {
+            return Ok(receipt.to_text());
+        }
+        Err(match ledger.locate(&id)? {
+            Some(Inclusion { height, .. }) => {
+                let detail = format!(
+                    "the transaction is committed in block {height}; its receipt needs the block after that, which \
+                     certifies its result"
+                );
+                Problem::new(ProblemKind::ReceiptNotReady, detail).at(height)
+            }
+            None => Problem::not_found(format!("transaction {id} is not on the ledger")),
+        })
+    });
+    let text = made.await?;
+    // The text is canonical, so a client must write it to a file unchanged.
+    let name = format!("attachment; filename=\"{id}.receipt.json\"");
+    Ok(HttpResponse::Ok()
+        .content_type("application/json")
+        .insert_header((header::CONTENT_DISPOSITION, name))
+        .body(text))
+}

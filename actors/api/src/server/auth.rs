@@ -1,0 +1,212 @@
+//! Authentication and authorisation. The TLS certificate names the member, and the CA of its organisation must have
+//! issued it. What the member may do is decided only by the registry.
+
+use std::{
+    any::Any,
+    collections::BTreeSet,
+    future::{Ready, ready},
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use actix_tls::accept::openssl::TlsStream;
+use actix_web::{
+    FromRequest, HttpMessage, HttpRequest, HttpResponse, ResponseError,
+    dev::{Extensions, Payload, ServiceRequest},
+    http::{ConnectionType, Method},
+    rt::net::TcpStream,
+};
+use minidlt_config::{Administrators, authority::Purpose, tls::Validity};
+use minidlt_protocol::{
+    registry::{MemberStatus, Registry, Role},
+    types::Identity,
+};
+use minidlt_services::{
+    messages::sync::Progress,
+    tls::{Authority, TlsRefusal},
+};
+use openssl::{ssl::SslRef, x509::X509};
+use thiserror::Error;
+
+use super::{connections, help, problem::Problem};
+use crate::{Api, State};
+
+/// Why a caller is refused.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum CallerRefusal {
+    #[error(transparent)]
+    Certificate(#[from] TlsRefusal),
+    #[error("{0} is suspended on this ledger; an admin of {organisation} can resume it", organisation = .0.organisation)]
+    Suspended(Identity),
+    #[error("{0} is revoked on this ledger, for ever")]
+    Revoked(Identity),
+}
+
+impl CallerRefusal {
+    /// Whether the caller would be believed if one of its organisation's CAs had issued its certificate.
+    fn is_of_ca(&self) -> bool {
+        matches!(self, Self::Certificate(TlsRefusal::OtherAuthority { .. } | TlsRefusal::UnknownOrganisation(_)))
+    }
+}
+
+/// Who is at the other end, stored with the connection.
+struct Peer(Result<Arc<Client>, CallerRefusal>);
+
+/// The member at the other end of a connection.
+pub struct Client {
+    pub identity: Identity,
+    certificate: X509,
+    /// The CAs by which the certificate was checked last.
+    checked_by: Mutex<Arc<Authority>>,
+}
+
+impl Client {
+    /// The roles that the member has now. A certificate that was stolen is worth nothing when its CA was replaced, so it
+    /// is checked again when other CAs are trusted. It may have expired since: a connection outlasts that.
+    fn roles(&self, Api { tls, members, .. }: &Api) -> Result<BTreeSet<Role>, CallerRefusal> {
+        let trusted = tls.now().authority.clone();
+        let mut checked_by = self.checked_by.lock().unwrap_or_else(PoisonError::into_inner);
+        if !Arc::ptr_eq(&checked_by, &trusted) {
+            trusted.check_undated(&self.certificate, Purpose::Client)?;
+            *checked_by = trusted;
+        }
+        roles(&self.identity, &members.registry())
+    }
+
+    /// Until when its certificate is good.
+    pub fn validity(&self) -> Option<Validity> {
+        Validity::of(&self.certificate).ok()
+    }
+
+    /// Why it may not use the API any more. `None` if it may.
+    pub fn why_dismissed(&self, state: &State) -> Option<&'static str> {
+        let reason = self.roles(&state.api).err()?;
+        Some(if reason.is_of_ca() { "its certificate is not trusted any more" } else { "no active member any more" })
+    }
+}
+
+/// Identifies the peer of a new connection, and limits how long sent bytes may stay unacknowledged. actix-http has no
+/// such limit: a peer that stops reading would keep its connection and its buffers for ever.
+pub fn on_connect(state: &State, connection: &dyn Any, data: &mut Extensions) {
+    let Some(stream) = connection.downcast_ref::<TlsStream<TcpStream>>() else { return };
+    let write_time = state.api.limits.write_time;
+    let keep_alive = socket2::TcpKeepalive::new().with_time(write_time).with_interval(write_time);
+    let socket = socket2::SockRef::from(stream.get_ref());
+    let set = socket.set_tcp_user_timeout(Some(write_time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive));
+    if let Err(error) = set {
+        log::warn!("API: a connection goes without a write time limit: {error}");
+    }
+    let peer = identify(&state.api, stream.ssl());
+    if let Err(CallerRefusal::Certificate(TlsRefusal::NoCertificate)) = &peer {
+        connections::admit_stranger(state, stream.get_ref(), data);
+    } else if let Err(reason) = &peer
+        && let Some(more) = state.strangers.lock().unwrap_or_else(PoisonError::into_inner).allow()
+    {
+        log::info!("API: a caller is refused: {reason}{more}");
+    }
+    if let Ok(member) = &peer {
+        connections::admit_member(state, &member.identity, stream.get_ref(), data);
+    }
+    data.insert(Peer(peer.map(Arc::new)));
+}
+
+/// The member that the certificate names, if it is an active user or node.
+fn identify(Api { tls, members, .. }: &Api, ssl: &SslRef) -> Result<Client, CallerRefusal> {
+    let authority = tls.now().authority.clone();
+    let identity = authority.identify(ssl)?;
+    roles(&identity, &members.registry())?;
+    let certificate = ssl.peer_certificate().ok_or(TlsRefusal::NoCertificate)?;
+    Ok(Client { identity, certificate, checked_by: Mutex::new(authority) })
+}
+
+/// The roles of an active member.
+fn roles(identity: &Identity, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
+    let user = registry.users.get(identity);
+    let standing = user.map(|user| user.standing).or_else(|| Some(registry.nodes.get(identity)?.standing));
+    match standing {
+        Some(MemberStatus::Active) => Ok(user.map(|user| user.roles.clone()).unwrap_or_default()),
+        Some(MemberStatus::Suspended) => Err(CallerRefusal::Suspended(identity.clone())),
+        Some(MemberStatus::Revoked) => Err(CallerRefusal::Revoked(identity.clone())),
+        None => Err(TlsRefusal::NotAMember(identity.clone()).into()),
+    }
+}
+
+/// Who is at the other end of the connection by which the request came.
+pub fn connected(request: &HttpRequest) -> Result<Arc<Client>, CallerRefusal> {
+    request.conn_data::<Peer>().map_or(Err(TlsRefusal::NoCertificate.into()), |peer| peer.0.clone())
+}
+
+/// The member that sent the request.
+pub fn member(state: &State, request: &ServiceRequest) -> Result<Caller, CallerRefusal> {
+    let member = connected(request.request())?;
+    // Checked again, since the member may have been suspended after it connected.
+    Ok(Caller { roles: member.roles(&state.api)?, identity: member.identity.clone() })
+}
+
+/// The answer for those who are no members. Anybody may read how to become one.
+pub fn refusal(state: &State, request: &ServiceRequest, reason: &CallerRefusal) -> HttpResponse {
+    match reason {
+        _ if request.path() == "/" && request.method() == Method::GET => {
+            help::page((*reason != TlsRefusal::NoCertificate.into()).then(|| reason.to_string()))
+        }
+        // So that others without a certificate find a free place.
+        CallerRefusal::Certificate(TlsRefusal::NoCertificate) => closing(&Problem::certificate_required()),
+        // The blocks that this node still lacks may say otherwise, and other nodes have them.
+        reason
+            if !matches!(reason, CallerRefusal::Revoked(_)) && *state.api.progress.borrow() != Progress::CaughtUp =>
+        {
+            closing(&Problem::not_ready(format!("{reason}, by the blocks that this node has so far; try another node")))
+        }
+        // Who was refused from the start stays so on this connection, but may be enrolled, resumed or renewed later.
+        reason if connected(request.request()).is_err() => closing(&Problem::forbidden(reason.to_string())),
+        // Who was trusted before may have another certificate by now, which it can show only on a new connection.
+        reason if reason.is_of_ca() => closing(&Problem::not_ready(reason.to_string())),
+        reason => Problem::forbidden(reason.to_string()).error_response(),
+    }
+}
+
+/// An answer after which the connection ends.
+fn closing(problem: &Problem) -> HttpResponse {
+    let mut response = problem.error_response();
+    response.head_mut().set_connection_type(ConnectionType::Close);
+    response
+}
+
+/// The member that sent the request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Caller {
+    pub identity: Identity,
+    /// Empty for a node.
+    pub roles: BTreeSet<Role>,
+}
+
+impl Caller {
+    pub fn require(&self, role: Role) -> Result<(), Problem> {
+        if self.roles.contains(&role) {
+            return Ok(());
+        }
+        Err(Problem::forbidden(format!("{} has not the role '{role}' that this needs", self.identity)))
+    }
+
+    /// Refuses who may not stop this node, copy its ledger, and so on.
+    pub fn administers(&self, node: &Api) -> Result<(), Problem> {
+        self.require(Role::Admin)?;
+        let own = &node.me.organisation;
+        if node.administrators == Administrators::All || self.identity.organisation == *own {
+            return Ok(());
+        }
+        Err(Problem::forbidden(format!("{} is no administrator of {own}, whose node this is", self.identity)))
+    }
+}
+
+/// Extracts the caller in the arguments of a handler.
+pub struct By(pub Arc<Caller>);
+
+impl FromRequest for By {
+    type Error = Problem;
+    type Future = Ready<Result<Self, Problem>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        let caller = request.extensions().get::<Arc<Caller>>().cloned();
+        ready(caller.map(By).ok_or_else(|| Problem::internal("the caller is not known")))
+    }
+}

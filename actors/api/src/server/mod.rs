@@ -1,0 +1,17 @@
+//! What every connection and request passes, and what handlers need of it.
+
+pub mod audit;
+pub mod auth;
+pub mod body;
+pub mod cache;
+pub mod connections;
+pub mod cors;
+pub mod format;
+mod help;
+pub mod integers;
+pub mod json;
+pub mod middleware;
+pub mod parameters;
+pub mod problem;
+pub mod quota;
+pub mod turns;

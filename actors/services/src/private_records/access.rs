@@ -1,0 +1,136 @@
+//! Who may see private records at this node, what they see of a transaction, and why they see nothing.
+
+use std::{sync::Arc, time::Duration};
+
+use minidlt_config::Readers;
+use minidlt_protocol::{
+    private::{ContentId, PrivateRecord},
+    transaction::Operation,
+    types::{Hash, Height, Identity, Name, Timestamp},
+    view::TransactionView,
+};
+use minidlt_storage::vault::{MemberView, VaultError, Visibility};
+use thiserror::Error;
+use tokio::time::timeout;
+
+use super::PrivateRecords;
+use crate::{ServiceError, blocking};
+
+/// How long an answer waits until the last blocks are searched. The search follows a new block within milliseconds.
+const SEARCH_WAIT: Duration = Duration::from_millis(200);
+
+/// The right to see the private records that this node's organisation holds.
+pub struct Access {
+    records: Arc<PrivateRecords>,
+    pub who: Identity,
+    now: Timestamp,
+}
+
+#[derive(Debug, Error)]
+pub enum AccessRefusal {
+    #[error("this node shows private records to members of {0}; ask a node of your organisation")]
+    OtherOrganisation(Name),
+    #[error("{0} has none of the roles that {own} lets read private records at this node", own = .0.organisation)]
+    Role(Identity),
+}
+
+/// Why this node cannot show a private record that is on the ledger.
+#[derive(Debug, Error)]
+pub enum Absence {
+    #[error("the private record of transaction {0} was destroyed by its holders")]
+    Destroyed(Hash),
+    #[error("{own} does not hold the private record of transaction {id}")]
+    NotHeld { id: Hash, own: Name },
+    /// Those blocks may share it with this organisation.
+    #[error("this node is still searching the last blocks for private records")]
+    NotSearched,
+    #[error(
+        "this node has lost the private record of transaction {id}, and only another node of {own} can have it; if none \
+         has, purge it"
+    )]
+    Lost { id: Hash, own: Name },
+    #[error("this node is still getting the private record of transaction {id}; nodes of {own}, {others} can have it")]
+    OnItsWay { id: Hash, own: Name, others: String },
+}
+
+impl Absence {
+    /// Whether asking again is of no use.
+    pub fn is_final(&self) -> bool {
+        matches!(self, Self::Destroyed(_) | Self::NotHeld { .. })
+    }
+}
+
+impl PrivateRecords {
+    /// The right of a member to see private records, if it has it now.
+    pub fn access(self: &Arc<Self>, who: &Identity) -> Result<Access, AccessRefusal> {
+        if who.organisation != self.me.organisation {
+            return Err(AccessRefusal::OtherOrganisation(self.me.organisation.clone()));
+        }
+        let registry = self.members.registry();
+        let user = registry.active_user(who);
+        let may_read = match &self.reading.readers {
+            Readers::Everybody => user.is_some() || registry.active_node(who).is_some(),
+            Readers::With(roles) => user.is_some_and(|user| !user.roles.is_disjoint(roles)),
+        };
+        if !may_read {
+            return Err(AccessRefusal::Role(who.clone()));
+        }
+        Ok(Access { records: self.clone(), who: who.clone(), now: self.members.ledger_clock().now })
+    }
+
+    /// Tells why the content of a committed record is not shown.
+    pub async fn why_absent(self: &Arc<Self>, id: Hash, record: PrivateRecord) -> Result<Absence, ServiceError> {
+        let (records, head, mut searched) = (self.clone(), self.ledger.head().height, self.vault.searched());
+        let has_reached = |height: &Height| *height >= head;
+        // Known before the vault's rows are read, because those are written first.
+        let is_searched = record.holders.contains(&self.me.organisation)
+            || timeout(SEARCH_WAIT, searched.wait_for(has_reached)).await.is_ok_and(|reached| reached.is_ok());
+        Ok(blocking::run(move || records.absence(id, record, is_searched)).await??)
+    }
+
+    fn absence(&self, id: Hash, record: PrivateRecord, is_searched: bool) -> Result<Absence, VaultError> {
+        let (vault, own) = (&self.vault, self.me.organisation.clone());
+        let is_over = record.until.is_some_and(|until| until < self.members.ledger_clock().now);
+        if is_over || vault.is_purged(&id)? {
+            return Ok(Absence::Destroyed(id));
+        }
+        let content = ContentId { record: id, root: record.root };
+        if !(record.holders.contains(&own) || vault.is_lacking(&content)? || vault.is_held(&content)?) {
+            return Ok(if is_searched { Absence::NotHeld { id, own } } else { Absence::NotSearched });
+        }
+        let others = [record.holders, vault.shared_with(&id)?, vault.claimed_by(&id)?].concat();
+        let others = others.iter().filter(|one| **one != own).map(Name::as_str).collect::<Vec<_>>().join(", ");
+        Ok(if others.is_empty() { Absence::Lost { id, own } } else { Absence::OnItsWay { id, own, others } })
+    }
+}
+
+impl Access {
+    pub fn view(&self) -> MemberView<'_> {
+        MemberView { vault: &self.records.vault, now: self.now }
+    }
+
+    /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.
+    pub fn add_contents(&self, views: &mut [TransactionView], mut room: usize) -> Result<(), VaultError> {
+        for view in views {
+            let Operation::Private(private) = &view.body.operation else { continue };
+            match self.view().content(&view.id, private)? {
+                Visibility::Nothing => {}
+                Visibility::Content(content) if content.size() <= room => {
+                    room -= content.size();
+                    self.log(&view.id);
+                    view.show(*content);
+                }
+                Visibility::Content(_) | Visibility::NotHere => view.content = Some(None),
+            }
+        }
+        Ok(())
+    }
+
+    /// Tells the log who read a record, if the operator wants that.
+    pub fn log(&self, id: &Hash) {
+        if self.records.reading.log_reads {
+            let who = &self.who;
+            log::info!(caller:% = who, transaction:% = id; "{who} reads the private record of transaction {id}");
+        }
+    }
+}

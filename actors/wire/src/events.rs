@@ -1,0 +1,99 @@
+//! The stream of blocks, or of a contract's events: `/v1/events`.
+
+use minidlt_protocol::{
+    contract::Event,
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{Endpoint, ProblemKind, tagged};
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    let stream = Endpoint::new("watch", "GET /v1/events", "Blocks or a contract's events as they come, by websocket")
+        .details(
+            "A frame of a large block has many megabytes, and one with `view=ids` up to 700 kB: most libraries must be \
+             told to take more than 1 MiB. A reader that is too slow, suspended or revoked is closed with code 1008 \
+             and the height to resume from. One that sends anything but control frames is closed with code 1003.",
+        )
+        .query::<EventsQuery>()
+        .answers_nothing(
+            101,
+            "Text frames in order, from the height asked for and then live, none left out and none twice: a `Block` \
+             or `GenesisBlock`, `BlockIds`, `ContractEvents`, or a `ProposalsNotice`.",
+        )
+        .problems([ProblemKind::TooManySubscribers]);
+    tagged("ledger", [stream])
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EventsQuery {
+    /// The first height. Without it, the stream begins with the next block.
+    pub from: Option<Height>,
+    /// Not with `contract`.
+    pub view: Option<View>,
+    /// Only the events of this contract, as `ContractEvents`.
+    pub contract: Option<Name>,
+    /// Only its events of this name.
+    pub event: Option<Name>,
+    /// Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`.
+    pub proposals: Option<bool>,
+}
+
+/// How much of a block a frame has.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+pub enum View {
+    /// All of it. This is the default.
+    #[default]
+    Full,
+    /// `BlockIds`, which is small enough for any library.
+    Ids,
+}
+
+/// A frame with `view=ids`.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct BlockIds {
+    pub height: Height,
+    pub hash: Hash,
+    pub created: Timestamp,
+    /// Null for the genesis.
+    pub proposer: Option<Identity>,
+    /// Of its transactions.
+    pub ids: Vec<Hash>,
+}
+
+/// A frame with a contract's events of one block. One without events says that there are no more up to its height: it
+/// comes when the stream first reaches the last block, and later in place of a ping.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ContractEvents {
+    pub height: Height,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub created: Option<Timestamp>,
+    pub contract: Name,
+    pub events: Vec<ContractEvent>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ContractEvent {
+    pub transaction: Hash,
+    /// The place of the transaction in its block.
+    pub position: u64,
+    pub author: Identity,
+    #[serde(flatten)]
+    pub event: Event,
+}
+
+/// A frame which says that `GET /v1/proposals` has changed.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ProposalsNotice {
+    pub proposals: ChangeCount,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ChangeCount {
+    /// How often the list has changed since the node started.
+    pub changes: u64,
+}

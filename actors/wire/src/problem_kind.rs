@@ -1,0 +1,316 @@
+//! The kinds of problems, each with its status, title, meaning and advice.
+
+use minidlt_protocol::transaction::Refusal;
+
+/// The title of all problems that refuse a transaction.
+const REFUSED: &str = "The transaction was refused";
+
+macro_rules! kinds {
+    ($($(#[doc = $meaning:literal])+ $kind:ident($name:literal, $status:literal, $title:expr) => $advice:literal,)+) => {
+        /// What went wrong, for programs. Each has a class in the clients for Python and TypeScript.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum ProblemKind {
+            $($(#[doc = $meaning])+ $kind,)+
+        }
+
+        const ROWS: &[Row] = &[$(Row {
+            kind: ProblemKind::$kind,
+            name: $name,
+            status: $status,
+            title: $title,
+            meaning: concat!($($meaning),+),
+            advice: $advice,
+        }),+];
+    };
+}
+
+struct Row {
+    kind: ProblemKind,
+    name: &'static str,
+    status: u16,
+    title: &'static str,
+    meaning: &'static str,
+    advice: &'static str,
+}
+
+kinds! {
+    /// A parameter or the body is wrong.
+    BadRequest("bad-request", 400, "The request is not understood") => "Correct the request: the detail says how.",
+    /// The caller shows no client certificate.
+    CertificateRequired("certificate-required", 401, "Who asks is not known") => "Show that of a member.",
+    /// The caller's certificate or roles do not permit it, or a browser asks for a page of another site.
+    Forbidden("forbidden", 403, "The caller may not do this")
+        => "See the caller's roles. The setting `api_origins` can name a site.",
+    /// This node has no such path, block, transaction or entry.
+    NotFound("not-found", 404, "There is no such thing") => "Check the name, and whether the node has the block yet.",
+    /// The path exists, but not with this method.
+    MethodNotAllowed("method-not-allowed", 405, "The path does not take this method")
+        => "Use one of those in the header `Allow`.",
+    /// The body did not come in time.
+    RequestTimeout("request-timeout", 408, "The request took too long to come") => "Look at the caller's network.",
+    /// The transaction is committed, but the next block, which certifies its result, is not.
+    ReceiptNotReady("receipt-not-ready", 409, "The receipt is not ready") => "Ask again in a moment.",
+    /// A proof was asked for before the first block.
+    NothingCertified("nothing-certified", 409, "There is nothing to prove it by yet")
+        => "Ask again when a block is committed.",
+    /// The same work is being done already.
+    Busy("busy", 409, "This is already under way") => "Wait until it is done.",
+    /// The query would have to read too many transactions without an index.
+    NotIndexed("not-indexed", 409, "The node has no index for the question")
+        => "Add one of `fields` to the setting `indexes`, ask another node, or ask about fewer blocks.",
+    /// A backup is never overwritten.
+    BackupExists("backup-exists", 409, "There is a backup of this name") => "Choose another name, or remove it.",
+    /// The body is larger, or a sequence longer, than this route takes.
+    PayloadTooLarge("payload-too-large", 413, "The request is too large") => "Send less at once.",
+    /// The route does not take this content type.
+    UnsupportedMediaType("unsupported-media-type", 415, "The content type is not accepted")
+        => "Set the header `Content-Type` to one that the detail names.",
+    /// The file is not the one that the private record names.
+    BadAttachment("bad-attachment", 422, "The attachment was refused")
+        => "It was changed after it was signed for: submit the record anew.",
+    /// A queried function failed, wrote, trapped or went over a limit.
+    ContractFailed("contract-failed", 422, "The contract's function gave no answer")
+        => "Check the arguments, or ask the contract's author.",
+    /// The node, or the caller's organisation there, is at a limit that the detail names.
+    TooManyRequests("too-many-requests", 429, "The node is busy")
+        => "Try again later, or use more nodes. For requests, raise `limits.requests`; for proposals, have old \
+            ones withdrawn.",
+    /// One caller uses its whole share of a limit. Others are still served. For a stream of events, the status is
+    /// 503.
+    CallerShareFull("caller-share-full", 429, "The caller has its whole share in use")
+        => "Send fewer requests at once, and read the answers.",
+    /// The node failed.
+    Internal("internal", 500, "The node failed; its log says more") => "Ask its operator: the log says more.",
+    /// The node is catching up, is stopping, is overloaded, or is still getting a private record.
+    NotReady("not-ready", 503, "The node cannot answer now")
+        => "Try another node, or the same again later. `/readyz` and `minidlt status` say more.",
+    /// The node serves as many streams as it may.
+    TooManySubscribers("too-many-subscribers", 503, "No more streams of events")
+        => "Try another node, or raise `limits.subscribers`.",
+    /// A holder is still getting the attachments of a private record.
+    AttachmentsOnTheirWay("attachments-on-their-way", 503, "The attachments are on their way to the holders")
+        => "Submit the same transaction again.",
+
+    /// It is not a transaction in its one encoding.
+    MalformedTransaction("malformed-transaction", 400, REFUSED) => "Correct the program that made it.",
+    /// It is larger than a transaction may be.
+    OversizedTransaction("oversized-transaction", 413, REFUSED) => "Put fewer or smaller records into it.",
+    /// It was signed for another network.
+    WrongNetwork("wrong-network", 422, REFUSED) => "Check the genesis that the program uses.",
+    /// Its time is over.
+    ExpiredTransaction("expired-transaction", 422, REFUSED) => "Check the author's clock, and sign it anew.",
+    /// Its time has not come.
+    FarFutureTransaction("far-future-transaction", 422, REFUSED) => "Check the author's clock, or submit it later.",
+    /// The author's signature does not hold.
+    BadSignature("bad-signature", 422, REFUSED) => "Check the key, and what is signed.",
+    /// Its ECDSA signature has a high S.
+    HighSSignature("high-s-signature", 422, REFUSED) => "Lower S, or submit it alone: then the node does so.",
+    /// An endorsement does not hold, or is there twice.
+    BadEndorsement("bad-endorsement", 422, REFUSED) => "Have it endorsed anew.",
+    /// The two statements prove no equivocation.
+    BadEvidence("bad-evidence", 422, REFUSED) => "Correct the program that made it.",
+    /// Its author is no active member.
+    UnknownAuthor("unknown-author", 403, REFUSED) => "See `minidlt user show NAME@ORG`.",
+    /// A node signed what only users may.
+    NodeAuthor("node-author", 403, REFUSED) => "Sign it as a user.",
+    /// Its author is suspended or revoked.
+    AuthorStanding("author-standing", 403, REFUSED) => "See `minidlt user show NAME@ORG`.",
+    /// Its author lacks the role that it needs.
+    RoleMissing("role-missing", 403, REFUSED) => "Ask an admin of the author's organisation.",
+    /// This node is none of the author's gateways.
+    GatewayNotPermitted("gateway-not-permitted", 403, REFUSED)
+        => "Submit it to one of those in `minidlt user show NAME@ORG`.",
+    /// Only members of the organisation that it concerns may do this.
+    OtherOrganisation("other-organisation", 403, REFUSED) => "Have one of them sign it.",
+    /// Endorsements are missing. The detail names them, and `endorsers` says why peers gave none.
+    PolicyNotMet("policy-not-met", 403, REFUSED) => "Get them, or propose the transaction.",
+    /// No policy asks for this endorsement.
+    EndorsementNotNeeded("endorsement-not-needed", 403, REFUSED) => "Leave it out.",
+    /// The key of a signer was replaced since it signed.
+    KeyReplaced("key-replaced", 409, REFUSED) => "Sign it with the present key.",
+    /// It is on the ledger. Submitting it again gives its status, and not this problem.
+    AlreadyCommitted("already-committed", 409, REFUSED) => "Nothing.",
+    /// It waits for a block. Submitting it again gives its status, and not this problem.
+    AlreadyPending("already-pending", 409, REFUSED) => "Nothing.",
+    /// Too many transactions wait for a block.
+    MempoolFull("mempool-full", 429, REFUSED) => "Submit more slowly. See whether blocks are committed.",
+    /// Too many transactions of this author or its organisation wait for a block.
+    UserShareFull("user-share-full", 429, REFUSED) => "Submit more slowly.",
+    /// Too many transactions wait for the endorsements of peers.
+    CollectingFull("collecting-full", 429, REFUSED) => "Submit more slowly. See whether the peers answer.",
+    /// Too many transactions of this caller wait for the endorsements of peers.
+    CollectingShareFull("collecting-share-full", 429, REFUSED) => "Submit more slowly.",
+    /// There is no such record type.
+    UnknownRecordType("unknown-record-type", 422, REFUSED) => "See `minidlt record-type list`.",
+    /// The record type takes no records now.
+    RecordTypeSuspended("record-type-suspended", 409, REFUSED) => "See `minidlt record-type show NAME`.",
+    /// A record does not fit the schema of its type. The detail names the record, the place and the reason.
+    RecordDoesNotFit("record-does-not-fit", 422, REFUSED)
+        => "Correct the record, or compare the program with the type as it is now.",
+    /// The name is taken. No name is given twice.
+    AlreadyThere("already-there", 409, REFUSED) => "Choose another one.",
+    /// There is no such entry to change.
+    NotThere("not-there", 409, REFUSED) => "Look at the present state, and sign again.",
+    /// The change was made for an earlier revision.
+    StaleRevision("stale-revision", 409, REFUSED) => "Look at the present state, and sign again.",
+    /// The member is revoked, which is for ever.
+    Revoked("revoked", 409, REFUSED) => "Enrol it under another name.",
+    /// It would change nothing.
+    NoChange("no-change", 409, REFUSED) => "Nothing: it is so already.",
+    /// Another member has or had this key.
+    KeyTaken("key-taken", 409, REFUSED) => "Make a new key.",
+    /// Another node has this address.
+    AddressTaken("address-taken", 409, REFUSED) => "Choose another one.",
+    /// There is no such organisation.
+    UnknownOrganisation("unknown-organisation", 422, REFUSED) => "See `minidlt organisation list`.",
+    /// A gateway is no node of this network.
+    UnknownGateway("unknown-gateway", 422, REFUSED) => "See `minidlt node list`.",
+    /// A node's address is not `host:port`.
+    BadAddress("bad-address", 422, REFUSED) => "Correct it.",
+    /// A node would have no role.
+    NoRole("no-role", 422, REFUSED) => "Give it `peer`, `orderer` or both.",
+    /// The time for a node's former key is wrong, or there is no new key.
+    BadFormerKey("bad-former-key", 422, REFUSED) => "The detail says what is allowed.",
+    /// The policy is malformed, too large, or could never be met.
+    BadPolicy("bad-policy", 422, REFUSED) => "Correct it: the detail says how.",
+    /// The certificate cannot be an organisation's CA.
+    BadCa("bad-ca", 422, REFUSED) => "The detail says why.",
+    /// A key of this kind is not accepted here.
+    KeyKind("key-kind", 422, REFUSED) => "The detail names the kinds.",
+    /// The JSON Schema of a record type is not accepted.
+    BadSchema("bad-schema", 422, REFUSED) => "Correct it: the detail says how.",
+    /// An organisation would have no active admin.
+    NoAdminLeft("no-admin-left", 422, REFUSED) => "Enrol another one first.",
+    /// The network would have no validator.
+    NoOrdererLeft("no-orderer-left", 422, REFUSED) => "Enrol another one first.",
+    /// The ledger has as many entries of this kind as it may.
+    TooMany("too-many", 422, REFUSED) => "The detail names the limit.",
+    /// There is no such contract.
+    UnknownContract("unknown-contract", 422, REFUSED) => "See `minidlt contract list`.",
+    /// The contract is only proposed, or is disabled.
+    ContractNotActive("contract-not-active", 409, REFUSED) => "Have it approved or enabled.",
+    /// The contract has no such function.
+    UnknownFunction("unknown-function", 422, REFUSED) => "See `minidlt contract show NAME`.",
+    /// The author may not call this contract.
+    NotAnInvoker("not-an-invoker", 403, REFUSED) => "See `invokers` in `minidlt contract show NAME`.",
+    /// What it approves or withdraws is not proposed any more.
+    NotProposed("not-proposed", 409, REFUSED) => "Look at the present state, and sign again.",
+    /// The contract's module is not accepted. The detail says why.
+    BadModule("bad-module", 422, REFUSED) => "Build it with the SDK, for the host interface.",
+    /// An update asks for a migration, and the module has no function `migrate`.
+    NoMigration("no-migration", 422, REFUSED) => "Add the function, or leave the migration out.",
+    /// The rules in force do not have this yet.
+    RulesTooOld("rules-too-old", 409, REFUSED) => "Have the members agree on newer ones: `minidlt rules`.",
+    /// An organisation cannot hold the private record. The detail says why.
+    UnfitHolder("unfit-holder", 409, REFUSED) => "Name other holders.",
+    /// The author's organisation is none of the holders.
+    AuthorNoHolder("author-no-holder", 403, REFUSED) => "Name it as a holder.",
+    /// This node is not of a holder, or lacks the content.
+    GatewayNoHolder("gateway-no-holder", 403, REFUSED)
+        => "Submit it with its content, to a node of the author's organisation.",
+    /// The policy of the record type cannot be met for a private record with these holders.
+    TypeNotPrivate("type-not-private", 409, REFUSED) => "The detail says what it needs.",
+    /// The content is not the one that the transaction names.
+    BadPrivateContent("bad-private-content", 422, REFUSED) => "Correct the program that made it.",
+    /// A holder has not confirmed that it has the content, or people have not agreed to destroy it.
+    PrivateNotHeld("private-not-held", 403, REFUSED) => "See whether the holders' nodes are connected.",
+    /// A share or purge does not fit its private record.
+    BadCustody("bad-custody", 409, REFUSED) => "The detail says why.",
+    /// The private records of the author's organisation take all the room that they may, or the disk is nearly full.
+    PrivateShareFull("private-share-full", 429, REFUSED)
+        => "Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk.",
+    /// The node lacks the attachments that `missing` names.
+    AttachmentMissing("attachment-missing", 409, REFUSED) => "Send them, and submit the same transaction again.",
+    /// An attachment is larger, or there are more, than this node takes.
+    AttachmentTooLarge("attachment-too-large", 413, REFUSED)
+        => "Raise `limits.private.attachment_bytes`, or send less.",
+}
+
+impl ProblemKind {
+    pub fn all() -> impl Iterator<Item = Self> {
+        ROWS.iter().map(|row| row.kind)
+    }
+
+    pub fn named(name: &str) -> Option<Self> {
+        Self::all().find(|kind| kind.name() == name)
+    }
+
+    /// A test makes sure that each refusal of the protocol has a kind.
+    pub fn of(refusal: &Refusal) -> Self {
+        Self::named(refusal.kind()).unwrap_or(Self::Internal)
+    }
+
+    /// The last part of a problem's `type`, and its label in the metrics.
+    pub fn name(self) -> &'static str {
+        self.row().name
+    }
+
+    pub fn status(self) -> u16 {
+        self.row().status
+    }
+
+    pub fn title(self) -> &'static str {
+        self.row().title
+    }
+
+    pub fn meaning(self) -> &'static str {
+        self.row().meaning.trim_start()
+    }
+
+    pub fn advice(self) -> &'static str {
+        self.row().advice
+    }
+
+    /// Whether it says why a transaction was refused.
+    pub fn is_refusal(self) -> bool {
+        self.title() == REFUSED
+    }
+
+    /// The header `Retry-After` that it comes with, in seconds.
+    pub fn retry_after_s(self) -> Option<u32> {
+        match self {
+            Self::Busy | Self::TooManySubscribers => Some(10),
+            Self::ReceiptNotReady | Self::FarFutureTransaction => Some(1),
+            _ => matches!(self.status(), 429 | 503).then_some(1),
+        }
+    }
+
+    fn row(self) -> &'static Row {
+        &ROWS[self as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeSet, fs, path::Path};
+
+    use super::*;
+
+    /// The names in the functions `kind` of the protocol's refusals.
+    fn names_in(directory: &Path, names: &mut BTreeSet<String>) {
+        for path in fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+            if path.is_dir() {
+                names_in(&path, names);
+                continue;
+            }
+            let text = fs::read_to_string(&path).unwrap_or_default();
+            let is_of_refusal = |block: &&str| {
+                let name = block.split(' ').next().unwrap();
+                name.ends_with("Refused") || name.ends_with("Refusal")
+            };
+            for block in text.split("\nimpl ").skip(1).filter(is_of_refusal) {
+                let Some((_, body)) = block.split("\n}").next().unwrap().split_once("fn kind(") else { continue };
+                let body = body.split("\n    }").next().unwrap();
+                names.extend(body.split('"').skip(1).step_by(2).map(str::to_owned));
+            }
+        }
+    }
+
+    #[test]
+    fn problem_kinds_are_those_of_the_protocols_refusals() {
+        let mut names = BTreeSet::from([minidlt_protocol::private::PrivateRefused::ATTACHMENTS.to_owned()]);
+        names_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/rules/src")), &mut names);
+        let kinds = ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());
+        assert_eq!(kinds.collect::<BTreeSet<_>>(), names);
+    }
+}

@@ -1,0 +1,147 @@
+//! The registry: users, nodes, organisations, policies, record types and contracts, each as a list, by itself, with its
+//! proof, and with its history.
+
+use std::borrow::Cow;
+
+use minidlt_protocol::{
+    contract::Contract,
+    membership::MembershipProof,
+    record_type::RecordType,
+    registry::{MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
+    state_proof::StateProof,
+    types::{Height, Name},
+};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::{Deserialize, Serialize};
+
+use crate::{Changes, Endpoint, HistoryQuery, ProblemKind, tagged};
+
+pub(crate) const PROOF: &str = "With `proof=true`: the proof of it, or that there is none, to be kept byte for byte.";
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    let (member, name) = ("`NAME@ORGANISATION`.", "Its name.");
+    let introduction = Endpoint::new("getIntroduction", "GET /v1/introduction", "Who is enrolled, proven from genesis")
+        .details("For a node that knows only former members: `minidlt start --introduction`.")
+        .answers::<MembershipProof>(200, "To be kept byte for byte. This node and the validators come first.")
+        .problems([ProblemKind::NothingCertified]);
+    let endpoints = [
+        collection::<Users, User>(["User", "Users"], "users/{user}", member),
+        collection::<Nodes, Node>(["Node", "Nodes"], "nodes/{node}", member),
+        collection::<Organisations, Organisation>(
+            ["Organisation", "Organisations"],
+            "organisations/{organisation}",
+            name,
+        ),
+        collection::<Policies, PolicyEntry>(["Policy", "Policies"], "policies/{policy}", name),
+        collection::<RecordTypes, RecordType>(["RecordType", "RecordTypes"], "record-types/{record_type}", name),
+    ];
+    tagged("registry", endpoints.into_iter().flatten().chain([introduction]))
+}
+
+/// The three routes of a kind of entries.
+pub(crate) fn collection<List: JsonSchema, Entry: JsonSchema>(
+    [one, many]: [&str; 2],
+    path: &str,
+    variable: &'static str,
+) -> [Endpoint; 3] {
+    let list = path.split('/').next().unwrap_or_default();
+    [
+        Endpoint::new(format!("list{many}"), &format!("GET /v1/{list}"), format!("All {}", list.replace('-', " ")))
+            .answers::<List>(200, "Those that are not active, too."),
+        Endpoint::new(format!("get{one}"), &format!("GET /v1/{path}"), "One entry, or the proof of it")
+            .variable::<String>(variable)
+            .query::<EntryQuery>()
+            .answers::<AtHeight<Entry>>(200, "The entry, as the last header certifies it.")
+            .answers::<StateProof>(200, PROOF)
+            .problems([ProblemKind::NotFound, ProblemKind::NothingCertified]),
+        Endpoint::new(format!("get{one}History"), &format!("GET /v1/{path}/history"), "Who changed it since genesis")
+            .variable::<String>(variable)
+            .query::<HistoryQuery>()
+            .answers::<Changes>(200, "The transactions that changed it, the oldest first.")
+            .problems([ProblemKind::NotFound]),
+    ]
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EntryQuery {
+    /// Answer with the proof of it, or that there is none.
+    #[serde(default)]
+    pub proof: bool,
+}
+
+/// An entry of the state, as the last header certifies it.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "{T}AtHeight")]
+pub struct AtHeight<T> {
+    /// The block after which it was so: the one before the last.
+    pub height: Height,
+    /// Its key in the state, such as `user/trader@Org01`.
+    pub key: String,
+    pub value: T,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Users {
+    pub users: Vec<User>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Nodes {
+    pub nodes: Vec<Node>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Organisations {
+    pub organisations: Vec<Organisation>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Policies {
+    pub policies: Vec<NamedEntry<PolicyEntry>>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct RecordTypes {
+    pub record_types: Vec<ListedRecordType>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Contracts {
+    pub contracts: Vec<NamedEntry<Contract>>,
+}
+
+/// A record type without its schema, which may be large.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ListedRecordType {
+    pub name: Name,
+    pub policy: Option<Policy>,
+    pub standing: MemberStatus,
+    pub revision: u64,
+}
+
+/// An entry in a list, with the name that it does not have by itself.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct NamedEntry<T> {
+    pub name: Name,
+    #[serde(flatten)]
+    pub entry: T,
+}
+
+/// Released clients have one type for an entry, in a list or not. So the entry's own schema gets the member.
+impl<T: JsonSchema> JsonSchema for NamedEntry<T> {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        format!("Named{}", T::schema_name()).into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let (entry, mut name) = (generator.subschema_for::<T>(), generator.subschema_for::<Name>());
+        name.insert("description".into(), "In lists.".into());
+        generator.definitions_mut()[&*T::schema_name()]["properties"]["name"] = name.into();
+        json_schema!({ "allOf": [entry, { "type": "object", "required": ["name"] }] })
+    }
+}

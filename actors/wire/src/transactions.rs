@@ -1,0 +1,143 @@
+//! One transaction: its status, its receipt, its private record. `/v1/transactions/{id}`.
+
+use minidlt_protocol::{
+    private::PrivateContent,
+    receipt::Receipt,
+    state::ExecutionResult,
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{Endpoint, OCTETS, ProblemKind, Transaction, tag, tagged};
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    let of_one = |id, route, summary| Endpoint::new(id, route, summary).variable::<Hash>("The transaction's id.");
+    let endpoints = [
+        of_one("getTransaction", "GET /v1/transactions/{id}", "What became of a transaction")
+            .answers::<TransactionStatus>(200, "Its status; if it is committed or pending, also itself."),
+        of_one("getReceipt", "GET /v1/transactions/{id}/receipt", "The proof that it was committed, for use offline")
+            .answers::<Receipt>(200, "The receipt, to be kept byte for byte.")
+            .problems([ProblemKind::ReceiptNotReady]),
+        of_one("getPrivateRecord", "GET /v1/transactions/{id}/private", "Its private record, for members of holders")
+            .answers::<PrivateRecordContent>(200, "The content.")
+            .problems([ProblemKind::Forbidden]),
+        of_one("getAttachment", "GET /v1/transactions/{id}/attachments/{name}", "A file of its private record")
+            .variable::<String>("The attachment's name.")
+            .answers_bytes(OCTETS, "The file.")
+            .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
+        of_one("putAttachment", "PUT /v1/transactions/{id}/attachments/{name}", "Send a file that a record waits for")
+            .details(
+                "Submit the record first. The problem `attachment-missing` names what the node lacks. Send that, and \
+                 submit the same transaction again.",
+            )
+            .variable::<String>("The attachment's name.")
+            .takes_bytes(OCTETS, "The file.")
+            .answers_nothing(204, "The node has it.")
+            .problems([ProblemKind::NotFound, ProblemKind::BadAttachment, ProblemKind::PrivateShareFull]),
+    ];
+    tagged("transactions", endpoints)
+}
+
+tag!(CommittedTag = "committed");
+tag!(PendingTag = "pending");
+tag!(DumpedTag = "dumped");
+tag!(RejectedTag = "rejected");
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(untagged)]
+#[schemars(inline)]
+pub enum TransactionStatus<T = Transaction> {
+    Committed(CommittedStatus<T>),
+    Pending(PendingStatus<T>),
+    Dumped(DumpedStatus),
+    Rejected(RejectedStatus),
+}
+
+/// It is on the ledger.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Committed")]
+pub struct CommittedStatus<T = Transaction> {
+    pub id: Hash,
+    pub status: CommittedTag,
+    pub height: Height,
+    /// Its place in its block, from 0.
+    pub position: usize,
+    pub result: ExecutionResult,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub transaction: Option<Box<T>>,
+}
+
+/// It waits for a block.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Pending")]
+pub struct PendingStatus<T = Transaction> {
+    pub id: Hash,
+    pub status: PendingTag,
+    /// The validators that have not accepted the block under way.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing: Option<Vec<Identity>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub transaction: Option<Box<T>>,
+}
+
+/// It expired before a block held it, and never will be in one.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Dumped")]
+pub struct DumpedStatus {
+    pub id: Hash,
+    pub status: DumpedTag,
+    pub expires: Timestamp,
+    pub reason: DumpReason,
+    /// The validators that the agreement waited for.
+    pub missing: Vec<Identity>,
+    pub detail: String,
+    /// Only if it had not expired by this node's clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<ClockSkew>,
+}
+
+/// What kept it waiting when it expired, as this node saw it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub enum DumpReason {
+    /// The validators in `missing`.
+    AcceptanceMissing,
+    NobodyMissing,
+    /// This node took no part in the agreement, and cannot tell.
+    NotSeen,
+}
+
+/// How far the ledger's time is ahead of a node's clock.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct ClockSkew {
+    pub ahead_ms: u64,
+    /// Whose block took it there; null if this node did not see that.
+    pub proposer: Option<Identity>,
+}
+
+/// It waited until no block could hold it any more: its author may have been revoked meanwhile.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Rejected")]
+pub struct RejectedStatus {
+    pub id: Hash,
+    pub status: RejectedTag,
+    /// The kind of the problem with which it would be refused.
+    pub kind: String,
+    pub reason: String,
+}
+
+/// What a node of a holder shows of a private record.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PrivateContent")]
+pub struct PrivateRecordContent {
+    pub id: Hash,
+    pub holders: Vec<Name>,
+    #[serde(rename = "type")]
+    pub record_type: Option<Name>,
+    /// When the holders destroy it.
+    pub until: Option<Timestamp>,
+    pub content: PrivateContent,
+}

@@ -25,23 +25,22 @@ const HTML: &str = "text/html; charset=utf-8";
 
 /// Each with its path, type and content.
 const FILES: [(&str, &str, &[u8]); 4] = [
-    ("/", HTML, include_bytes!("console/index.html")),
-    ("/console/app.css", "text/css; charset=utf-8", include_bytes!("console/app.css")),
-    ("/console/app.js", "text/javascript; charset=utf-8", include_bytes!("console/app.js")),
+    ("/", HTML, include_bytes!("index.html")),
+    ("/console/app.css", "text/css; charset=utf-8", include_bytes!("app.css")),
+    ("/console/app.js", "text/javascript; charset=utf-8", include_bytes!("app.js")),
     // Of what others wrote and the console contains.
-    ("/console/licences.txt", "text/plain; charset=utf-8", include_bytes!("console/licences.txt")),
+    ("/console/licences.txt", "text/plain; charset=utf-8", include_bytes!("licences.txt")),
 ];
 
 /// Bytes that are made when they are first asked for, which takes too long for a thread of the server.
 type Lazy = LazyLock<Vec<u8>>;
 
-static VERIFIER: &[u8] = include_bytes!("../../../node/clients/wasm/verifier.wasm");
-static READER: &[u8] = include_bytes!("../../../node/clients/wasm/reader.wasm");
+static VERIFIER: &[u8] = include_bytes!("../../../../node/clients/wasm/verifier.wasm");
+static READER: &[u8] = include_bytes!("../../../../node/clients/wasm/reader.wasm");
 static VERIFIER_GZIP: Lazy = Lazy::new(|| gzip(VERIFIER));
 static READER_GZIP: Lazy = Lazy::new(|| gzip(READER));
-static AUDITORS_PAGE: Lazy = Lazy::new(|| {
-    include_str!("console/verify.html").replacen("{verifier}", &STANDARD.encode(&*VERIFIER_GZIP), 1).into()
-});
+static AUDITORS_PAGE: Lazy =
+    Lazy::new(|| include_str!("verify.html").replacen("{verifier}", &STANDARD.encode(&*VERIFIER_GZIP), 1).into());
 
 pub fn configure(config: &mut web::ServiceConfig) {
     for (path, kind, content) in FILES {

@@ -149,7 +149,7 @@ client_for_python() {
 }
 
 # client_for_typescript: checks the client for TypeScript, and its page in a browser. It must be as the description of the
-# API and the manual have it today. Its tests with a network are among all others.
+# API has it today. Its tests with a network are among all others.
 client_for_typescript() {
     (
         cd node/clients/typescript

@@ -19,7 +19,20 @@ generate_reference() {
 # The verifier and the reader, as WebAssembly.
 generate_modules() { node/clients/wasm/build.sh; }
 
-parts=(modules reference)
+# The types and the errors of the client for TypeScript, from the description of the API.
+generate_typescript() {
+    ensure_node_packages
+    npm run --silent --prefix node/clients/typescript generate
+}
+
+# The console and the auditor's page, as the program holds them. They hold the client for TypeScript.
+generate_console() {
+    ensure_node_packages
+    npm run --silent --prefix node/clients/typescript build
+    npm run --silent --prefix node/console build
+}
+
+parts=(modules reference typescript console)
 
 [ "$#" -gt 0 ] || set -- "${parts[@]}"
 for part in "$@"; do

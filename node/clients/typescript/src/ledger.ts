@@ -432,7 +432,7 @@ export class Ledger {
       if (network) await checkNetwork(node, network, end);
     };
     const streamOptions = { ...this.#streamOptions(signal), check };
-    const frames = follow<EventsFrame>(this.#connection, this.#from(start), query, streamOptions);
+    const frames = follow<api.ContractEvents>(this.#connection, this.#from(start), query, streamOptions);
     return map(frames, ({ frame: { height, events } }) => events.map((event) => ({ height, ...event })));
   }
 
@@ -468,11 +468,6 @@ async function* map<Given, Result>(
   change: (one: Given) => readonly Result[] | Promise<readonly Result[]>,
 ): AsyncGenerator<Result, void> {
   for await (const one of source) yield* await change(one);
-}
-
-interface EventsFrame {
-  readonly height: number;
-  readonly events: readonly Omit<ContractEvent, "height">[];
 }
 
 function recordOf(record: unknown, type: string | undefined): Operation {

@@ -38,13 +38,6 @@ export interface SubmitAllOptions extends KeepOptions {
   readonly signal?: AbortSignal;
 }
 
-/** What `/v1/events?view=ids` sends. */
-interface IdsFrame {
-  readonly height: number;
-  readonly created: number;
-  readonly ids: readonly string[];
-}
-
 interface PendingRecord {
   readonly submission: Submission;
   /** Which of the records it is, from 0. */
@@ -236,7 +229,7 @@ export class Bulk {
   }
 
   async #follow(start: number): Promise<void> {
-    for await (const { frame } of follow<IdsFrame>(
+    for await (const { frame } of follow<api.BlockIds>(
       this.#connection,
       start,
       { view: "ids" },

@@ -265,11 +265,12 @@ pub struct Server {
     closing: watch::Sender<bool>,
 }
 
-/// The time for requests under way when the server stops, in seconds.
+/// Limit: the time for requests under way when the server stops, in seconds. Then they are dropped.
 const STOP_SECONDS: u64 = 5;
-/// How long a connection stays open after a response that was sent before the whole body was read. The caller needs
-/// this time to read the response.
+/// Limit: how long a connection stays open after a response that was sent before the whole body was read. The caller
+/// needs this time to read the response.
 const LINGER: Duration = Duration::from_secs(2);
+/// Limit: connections that are not accepted yet, or `net.core.somaxconn` if that is less. The kernel makes others wait.
 const BACKLOG: i32 = 1_024;
 
 impl Server {

@@ -1,5 +1,5 @@
-//! `limits.md`. A limit is a field of a struct `Limits`, a public constant with a comment in a module `limits`, or a
-//! constant whose comment begins with `Limit:`.
+//! `limits.md`. A limit is a field of a struct `Limits`, a public constant in a module `limits`, or a constant
+//! whose comment begins with `Limit:`.
 
 use syn::{Attribute, Expr, Member, Visibility};
 
@@ -12,8 +12,9 @@ use super::{
 const MARK: &str = "Limit: ";
 
 /// The title of each part, the file whose comment opens it, and its folders.
-const PARTS: [(&str, &str, &[&str]); 2] = [
+const PARTS: [(&str, &str, &[&str]); 3] = [
     ("Protocol", "protocol/core/src/limits.rs", &["protocol/"]),
+    ("API", "actors/wire/src/limits.rs", &["actors/wire/", "actors/api/"]),
     ("Node", "actors/services/src/quota.rs", &["actors/src/", "actors/services/", "actors/storage/"]),
 ];
 
@@ -56,8 +57,10 @@ fn rows(code: &Code, source: &Source) -> Vec<[String; 3]> {
         }
     }
     for constant in source.constants() {
-        let (comment, is_public) = (comment(&constant.attrs), matches!(constant.vis, Visibility::Public(_)));
-        if comment.starts_with(MARK) || (source.path.contains("/limits") && is_public && !comment.is_empty()) {
+        let (text, link) = (comment(&constant.attrs), format!("[`{}`]", constant.ident));
+        let is_listed = source.path.contains("/limits") && matches!(constant.vis, Visibility::Public(_));
+        let is_told_by_another = text.is_empty() && source.constants().any(|one| comment(&one.attrs).contains(&link));
+        if text.starts_with(MARK) || (is_listed && !is_told_by_another) {
             rows.push(row(constant.ident.to_string(), &constant.attrs, &constant.expr));
         }
     }

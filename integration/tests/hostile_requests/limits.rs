@@ -1,6 +1,6 @@
-//! Every limit of `actors/docs/api-limits.md`, tried from outside at ten times its size, or at ten times the
-//! caller's share of it. For a time, the caller goes on until
-//! the node ends it. Those that take long are tried with `TEST_ALL_LIMITS=1`.
+//! Every limit of the API in `node/docs/reference/limits.md`, tried from outside at ten times its size, or at ten times
+//! the caller's share of it. For a time, the caller goes on until the node ends it. Those that take long are tried with
+//! `TEST_ALL_LIMITS=1`.
 
 use std::{
     collections::BTreeSet,
@@ -39,66 +39,69 @@ enum Trial {
     Inner,
 }
 
-/// How each row of the page begins, and its trial.
+/// The names of limits, and their trial. In brackets is what has no constant.
 const LIMITS: &[(&str, Trial)] = &[
-    ("threads that serve requests", Inner),
-    ("blocking threads of a worker", Quick(blocking_threads)),
-    ("connections of a worker", Slow(|site| silent_crowd(site.api(), 10_240, 1_024))),
-    ("connections of one source", Slow(connections_of_a_member)),
-    ("connections of all who show no certificate", Slow(connections_of_strangers)),
-    ("TLS handshakes of a worker", Slow(|site| ends_after(10, Wire::plain(site.api(), 2), b""))),
-    ("connections not accepted yet", Slow(|site| silent_crowd(site.api(), 10_240, 1_024))),
-    ("idle connection", Slow(|site| ends_after(75, site.sending(head("GET", "/v1/me", "")), b""))),
-    ("bytes sent and not acknowledged", Slow(|site| ends_after(30, site.sending(head("GET", &site.large, "")), b""))),
-    ("requests under way", Quick(requests)),
-    ("head of a request", Quick(heads)),
-    ("time for the head", Slow(slow_heads)),
-    ("body of a request", Quick(bodies)),
-    ("time for a body", Slow(|site| ends_after(30, site.sending(announcing(MIB)), b"a"))),
-    ("all bodies", Slow(|site| site.refuses_most_of_80(&[announcing(8 * MIB).into(), vec![0; 8 * MIB - 1]].concat()))),
-    ("large answers", Slow(|site| site.refuses_most_of_80(head("GET", "/v1/blocks?from=1&limit=100", "").as_bytes()))),
-    ("answer of another part", Inner),
-    ("time for a caller to read its answer", Quick(|site| ends_after(2, site.sending(announcing(80 * MIB)), b"a"))),
-    ("time for requests under way when the node stops", Slow(stopping)),
-    ("transactions in a request", Quick(|site| assert_eq!(site.sequence("", 100_000), 413))),
-    ("the same, if it waits", Quick(|site| assert_eq!(site.sequence("?wait=committed", 10_000), 413))),
-    ("requests that wait for a commit", Slow(waiters)),
-    ("time to wait for a commit", Quick(|site| assert_eq!(site.sequence("?wait=committed&timeout=600s", 1), 400))),
-    ("`prepare` and `proposals`", Quick(|site| site.too_large(&[PREPARE, "/v1/proposals"], 2 * MIB))),
-    ("`prepare`: at once", Quick(|site| site.at_once(20, PREPARE, &preparation(60), &[200, 429]))),
-    ("`prepare`: of one caller", Quick(|site| site.at_once(40, PREPARE, &preparation(60), &[200, 429]))),
-    ("`prepare`: lifetime", Quick(|site| site.at_once(1, PREPARE, &preparation(864_000), &[400]))),
-    ("`explain`", Quick(|site| site.too_large(&["/v1/transactions/explain"], 2 * MIB))),
-    ("bodies of administrators' requests", Quick(|site| site.too_large(&["/v1/admin/backup"], 64 * KIB))),
-    ("an administrator's text", Quick(long_message)),
-    ("attachments of private records", Quick(|site| site.at_once(80, &site.attachment, "", &[200]))),
-    ("checks of the whole chain", Quick(checks_and_backups)),
-    ("pages of blocks", Quick(|site| site.at_once(80, "/v1/blocks?limit=1", "", &[200]))),
-    ("blocks in an answer", Quick(|site| site.refuses("/v1/blocks?limit=1000"))),
-    ("such an answer, if one block", Inner),
-    ("changes in the history", Quick(|site| site.refuses("/v1/users/trader@Org01/history?limit=200"))),
-    ("keys of a contract's state", Quick(|site| site.refuses("/v1/contracts/spinner/state?limit=1000"))),
-    ("single transactions", Slow(|site| site.at_once(80, &site.large, "", &[200, 429]))),
-    ("questions about transactions", Quick(|site| site.at_once(80, "/v1/transactions?limit=1", "", &[200]))),
-    ("transactions in such an answer", Quick(|site| site.refuses("/v1/transactions?limit=1000"))),
-    ("samples of the node's activity", Inner),
-    ("conditions of a question", Quick(conditions)),
-    ("wait until the index", Inner),
-    ("wait for the block of a private record", Quick(unknown_private_record)),
-    ("queries and simulations", Quick(|site| site.at_once(40, SPIN, "{}", &[422, 429]))),
-    ("arguments of a query", Quick(|site| site.too_large(&[SPIN], 192 * KIB))),
-    ("fuel of a query", Quick(|site| site.at_once(1, SPIN, "{}", &[422]))),
-    ("streams", Slow(subscribers)),
-    ("time for a reader to take a frame", Slow(|site| slow_readers(site, 1))),
-    ("frames of new blocks", Inner),
-    ("frames in memory that streams do not share", Slow(|site| slow_readers(site, 40))),
-    ("a frame, if one block", Inner),
-    ("time between pings", Inner),
-    ("calls looked at in one turn", Inner),
-    ("what a reader may send", Quick(large_frame)),
-    ("connections; time for a request to come", Slow(health_port)),
-    ("answer of all parts", Inner),
-    ("time to decide a height", Inner),
+    ("workers", Inner),
+    ("blocking_threads", Quick(blocking_threads)),
+    ("connections_per_worker", Slow(|site| silent_crowd(site.api(), 10_240, 1_024))),
+    ("connections_per_worker", Slow(connections_of_a_member)),
+    ("connections_per_worker", Slow(connections_of_strangers)),
+    ("handshakes_per_worker handshake_time", Slow(|site| ends_after(10, Wire::plain(site.api(), 2), b""))),
+    ("BACKLOG", Slow(|site| silent_crowd(site.api(), 10_240, 1_024))),
+    ("keep_alive", Slow(|site| ends_after(75, site.sending(head("GET", "/v1/me", "")), b""))),
+    ("write_time", Slow(|site| ends_after(30, site.sending(head("GET", &site.large, "")), b""))),
+    ("requests", Quick(requests)),
+    ("head_time", Quick(heads)),
+    ("head_time", Slow(slow_heads)),
+    ("body_bytes", Quick(bodies)),
+    ("body_time", Slow(|site| ends_after(30, site.sending(announcing(MIB)), b"a"))),
+    (
+        "bodies_bytes",
+        Slow(|site| site.refuses_most_of_80(&[announcing(8 * MIB).into(), vec![0; 8 * MIB - 1]].concat())),
+    ),
+    ("answers_bytes", Slow(|site| site.refuses_most_of_80(head("GET", "/v1/blocks?from=1&limit=100", "").as_bytes()))),
+    ("ask_time", Inner),
+    ("LINGER", Quick(|site| ends_after(2, site.sending(announcing(80 * MIB)), b"a"))),
+    ("STOP_SECONDS", Slow(stopping)),
+    ("batch", Quick(|site| assert_eq!(site.sequence("", 100_000), 413))),
+    ("WAITED_TRANSACTIONS", Quick(|site| assert_eq!(site.sequence("?wait=committed", 10_000), 413))),
+    ("waiters", Slow(waiters)),
+    ("max_wait", Quick(|site| assert_eq!(site.sequence("?wait=committed&timeout=600s", 1), 400))),
+    ("PREPARATION_BYTES", Quick(|site| site.too_large(&[PREPARE, "/v1/proposals"], 2 * MIB))),
+    ("PREPARATIONS", Quick(|site| site.at_once(20, PREPARE, &preparation(60), &[200, 429]))),
+    ("PREPARATIONS_PER_CALLER", Quick(|site| site.at_once(40, PREPARE, &preparation(60), &[200, 429]))),
+    ("DEFAULT_LIFETIME_S", Quick(|site| site.at_once(1, PREPARE, &preparation(864_000), &[400]))),
+    ("EXPLANATION_BYTES", Quick(|site| site.too_large(&["/v1/transactions/explain"], 2 * MIB))),
+    ("SMALL_BODY_BYTES", Quick(|site| site.too_large(&["/v1/admin/backup"], 64 * KIB))),
+    ("MESSAGE_BYTES", Quick(long_message)),
+    ("TRANSFERS", Quick(|site| site.at_once(80, &site.attachment, "", &[200]))),
+    ("(checks and backups)", Quick(checks_and_backups)),
+    ("PAGES", Quick(|site| site.at_once(80, "/v1/blocks?limit=1", "", &[200]))),
+    ("PAGE_BLOCKS", Quick(|site| site.refuses("/v1/blocks?limit=1000"))),
+    ("BLOCKS_ANSWER_BYTES PAGE_BYTES SMALL_ANSWER_BYTES DEFAULT_WAIT", Inner),
+    ("PAGE_CHANGES", Quick(|site| site.refuses("/v1/users/trader@Org01/history?limit=200"))),
+    ("PAGE_KEYS", Quick(|site| site.refuses("/v1/contracts/spinner/state?limit=1000"))),
+    ("SHOWN", Slow(|site| site.at_once(80, &site.large, "", &[200, 429]))),
+    ("QUESTIONS", Quick(|site| site.at_once(80, "/v1/transactions?limit=1", "", &[200]))),
+    ("PAGE_TRANSACTIONS", Quick(|site| site.refuses("/v1/transactions?limit=1000"))),
+    ("SAMPLES", Inner),
+    ("CONDITIONS VALUE_BYTES", Quick(conditions)),
+    ("INDEX_WAIT", Inner),
+    ("COMMITTED_WAIT", Quick(unknown_private_record)),
+    ("QUERIES", Quick(|site| site.at_once(40, SPIN, "{}", &[422, 429]))),
+    ("BODY_BYTES", Quick(|site| site.too_large(&[SPIN], 192 * KIB))),
+    ("QUERY_FUEL", Quick(|site| site.at_once(1, SPIN, "{}", &[422]))),
+    ("subscribers", Slow(subscribers)),
+    ("frame_time", Slow(|site| slow_readers(site, 1))),
+    ("RECENT", Inner),
+    ("REPLAYS", Slow(|site| slow_readers(site, 40))),
+    ("EVENT_FRAME_BYTES", Inner),
+    ("PING_EVERY", Inner),
+    ("SCANNED_CALLS", Inner),
+    ("EVENT_MESSAGE_BYTES", Quick(large_frame)),
+    ("CONNECTIONS TIME", Slow(health_port)),
+    ("ANSWER", Inner),
+    ("UNDECIDED", Inner),
 ];
 
 /// A network whose node 0 is tried by its admin, and what the trials ask for.
@@ -367,12 +370,11 @@ fn health_port(site: &mut Site) {
 
 #[test]
 fn every_limit_of_the_page_has_its_trial() {
-    let page = fs::read_to_string(root().join("actors/docs/api-limits.md")).expect("the page");
-    let rows = page.lines().filter_map(|line| line.strip_prefix("| ")).filter(|row| !row.starts_with("bound |"));
-    let tried: BTreeSet<&str> = rows
-        .map(|row| LIMITS.iter().find(|(name, _)| row.starts_with(name)).unwrap_or_else(|| panic!("no trial: {row}")).0)
-        .collect();
-    assert_eq!(tried, LIMITS.iter().map(|(name, _)| *name).collect());
+    let page = fs::read_to_string(root().join("node/docs/reference/limits.md")).expect("the page");
+    let api = page.split("\n## ").find(|part| part.starts_with("API\n")).expect("the limits of the API");
+    let listed: BTreeSet<&str> = api.lines().filter_map(|row| row.strip_prefix("| [`")?.split('`').next()).collect();
+    let tried = LIMITS.iter().filter(|(names, _)| !names.starts_with('(')).flat_map(|(names, _)| names.split(' '));
+    assert_eq!(listed, tried.collect());
 }
 
 #[test]

@@ -34,8 +34,9 @@ impl HealthServer {
     }
 }
 
+/// Limit: connections of the health port. Others wait.
 pub const CONNECTIONS: usize = 64;
-/// The time for a request to arrive.
+/// Limit: the time for a request to arrive there. Then the connection is closed.
 const TIME: Duration = Duration::from_secs(2);
 
 /// Serves on a listener that is already bound. Refuses an address that is not a loopback address.

@@ -19,13 +19,13 @@ use tokio::{
     time::{error::Elapsed, timeout},
 };
 
-/// The time for all parts of the node to answer.
+/// Limit: the time for all parts of the node to answer. Then the node is not ready.
 const ANSWER: Duration = Duration::from_secs(2);
 /// The time between two checks. A connection that begins or ends causes a check at once. Other changes, such as new
 /// validators, are noticed only after this time.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// A height that takes longer counts as stuck. If only a proposer is missing, the next round decides the height
-/// earlier.
+/// Limit: if a height takes longer, the node is not ready. If only a proposer is missing, the next round decides the
+/// height earlier.
 const UNDECIDED: Duration = Duration::from_secs(15);
 
 /// Why a node is not ready.

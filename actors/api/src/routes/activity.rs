@@ -20,7 +20,7 @@ use crate::State;
 
 /// The time that a sample is about.
 const EVERY: Duration = Duration::from_secs(30);
-/// Six hours.
+/// Limit: samples of the node's activity, one every [`EVERY`]. The oldest is forgotten.
 const SAMPLES: usize = 720;
 /// The file is written after so many samples, and when the node stops.
 const KEPT_EVERY: usize = 20;

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::{State, blocking, server::problem::Problem};
 
-/// The time to wait if the caller gives none.
+/// Limit: the time to wait for a commit if the caller gives none. Then the answer is 202.
 const DEFAULT_WAIT: Duration = Duration::from_secs(5);
 
 /// Whether to simulate only, and submit nothing.

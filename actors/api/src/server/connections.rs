@@ -23,6 +23,13 @@ use socket2::SockRef;
 
 use crate::State;
 
+/// Counted in `requests_refused`: one host has its whole share of connections. Its program opens too many, or many
+/// users are behind one address: spread them over several nodes.
+const SOURCE_SHARE_FULL: &str = "source-share-full";
+/// Counted in `requests_refused`: callers without a certificate have their whole share of connections. Find out who
+/// they are. A firewall keeps them away.
+const STRANGERS_SHARE_FULL: &str = "strangers-share-full";
+
 pub struct Connections {
     sources: Arc<Quotas<Source>>,
     /// The same member may connect from many addresses.
@@ -75,7 +82,7 @@ pub fn admit_stranger(state: &State, stream: &TcpStream, data: &mut Extensions) 
     // A connection without a peer address has already ended.
     let Ok(peer) = stream.peer_addr() else { return };
     let place = state.connections.strangers.take(&peer.ip().into(), 1).ok();
-    place_or_close(state, place, "strangers-share-full", stream, data);
+    place_or_close(state, place, STRANGERS_SHARE_FULL, stream, data);
 }
 
 fn place_or_close<T: 'static>(
@@ -96,7 +103,7 @@ fn place_or_close<T: 'static>(
 
 impl State {
     fn tell_refused(&self, from: IpAddr) {
-        metrics::count(&self.api.metrics.requests_refused, "source-share-full");
+        metrics::count(&self.api.metrics.requests_refused, SOURCE_SHARE_FULL);
         let Connections { sources, log, .. } = &self.connections;
         if let Some(more) = log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
             let (source, share) = (Source::from(from), sources.quota());

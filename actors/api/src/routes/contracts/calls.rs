@@ -37,7 +37,8 @@ use crate::{
     },
 };
 
-/// Larger than the limit on arguments, because white space in the JSON does not count towards that.
+/// Limit: largest body of a query or simulation. Beyond it: 413. Without white space, the arguments may have
+/// [`MAX_ARGUMENTS_BYTES`]; beyond that: 400.
 const BODY_BYTES: usize = 4 * MAX_ARGUMENTS_BYTES;
 
 const _: () = assert!(QUERY_FUEL <= MAX_FUEL && DEFAULT_FUEL <= QUERY_FUEL);

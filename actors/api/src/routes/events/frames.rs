@@ -19,7 +19,7 @@ use crate::{
     server::{json::encode, problem::Problem},
 };
 
-/// The number of latest blocks whose frames are shared by all streams. As many frames are kept.
+/// Limit: the number of latest blocks whose frames are shared by all streams. Others are encoded again.
 const RECENT: usize = 4;
 
 /// Frames of blocks up to this size are made at once: another thread would take longer to wake.

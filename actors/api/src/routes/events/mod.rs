@@ -164,12 +164,13 @@ impl MessageBody for ObservedBody {
     }
 }
 
-/// Why a stream ends.
+/// Why a stream ends. Counted in `requests_refused`.
 enum End {
     /// The reader closed the stream or disconnected.
     Gone,
+    /// A stream was closed, because its reader took nothing for too long. Correct the reader's program.
     Slow,
-    /// The reader sent something other than control frames.
+    /// A stream was closed, because its reader sent something other than control frames. Correct its program.
     Unwelcome,
     /// The reader may not use the API any more, and why.
     Dismissed(&'static str),
@@ -188,8 +189,8 @@ impl End {
     }
 }
 
-/// The time between pings, or between frames that tell the progress. They keep proxies and firewalls from closing an
-/// idle connection.
+/// Limit: the time between pings, or between frames that tell the progress. They keep proxies and firewalls from
+/// closing an idle connection.
 const PING_EVERY: Duration = Duration::from_secs(20);
 /// A reader has the time for a frame once for each part of this size.
 const PART_BYTES: usize = 1 << 20;

@@ -142,7 +142,7 @@ client_for_python() {
         cd node/clients/python
         "$python/ruff" check --quiet .
         "$python/ruff" format --check --quiet .
-        "$python/python" synchronise.py --check
+        "$python/python" generate.py --check
         "$python/mypy"
         PYTHONPATH=src "$python/python" -m unittest discover --start-directory tests
     )

@@ -32,7 +32,13 @@ generate_console() {
     npm run --silent --prefix node/console build
 }
 
-parts=(modules reference typescript console)
+# The types and errors of the client for Python, and its part for programs without asyncio.
+generate_python() {
+    ensure_python_packages
+    "$TEST_PYTHON" node/clients/python/generate.py
+}
+
+parts=(modules reference python typescript console)
 
 [ "$#" -gt 0 ] || set -- "${parts[@]}"
 for part in "$@"; do

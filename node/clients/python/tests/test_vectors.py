@@ -1,7 +1,6 @@
 """Compares the encodings with the examples that all implementations share."""
 
 import json
-import re
 import unittest
 from base64 import b64encode
 from hashlib import sha256
@@ -78,13 +77,11 @@ class Vectors(unittest.TestCase):
         )
 
     def test_each_refusal_has_an_error_of_its_own(self):
-        page = (ROOT / "node/docs/counters.md").read_text()
-        documented = page.partition("**`submissions_refused`**")[2].partition("**`endorsements_refused`**")[0]
-        documented += page.partition("**`requests_refused`**")[2]
-        known = {kind: refusals.__dict__[kind.title().replace("-", "")] for kind in kinds(documented)}
-        self.assertGreater(len(known), 80)
-        for kind, error in known.items():
-            self.assertIsInstance(Refused.of({"type": f"urn:minidlt:problem:{kind}", "detail": "why"}), error)
+        kinds = [one["kind"] for one in json.loads((ROOT / "actors/wire/openapi.json").read_bytes())["x-problems"]]
+        self.assertGreater(len(kinds), 80)
+        for kind in kinds:
+            error = Refused.of({"type": f"urn:minidlt:problem:{kind}", "detail": "why"})
+            self.assertIs(type(error), getattr(refusals, kind.title().replace("-", "")))
 
 
 def as_shown(value, within=""):
@@ -98,12 +95,6 @@ def as_shown(value, within=""):
     if within in {"arguments", "contents", "schema"}:
         return cbor2.loads(value)
     return b64encode(value).decode() if within == "module" else value.hex()
-
-
-def kinds(rows):
-    for row in rows.splitlines():
-        if row.startswith("| `"):
-            yield from re.findall("`([a-z0-9-]+)`", row.split(" | ")[0])
 
 
 if __name__ == "__main__":

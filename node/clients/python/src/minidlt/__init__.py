@@ -5,7 +5,7 @@
 ...     receipt = ledger.submit({"ISIN": "US0378331005", "price": 27.18}).committed().receipt()
 ...     receipt.verify()
 
-`AsyncLedger` has the same methods for programs with asyncio.
+`AsyncLedger` has the same methods for programs with asyncio. `minidlt.api` has the types of the nodes' answers.
 """
 
 from ._async.ledger import AsyncLedger

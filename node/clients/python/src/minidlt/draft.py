@@ -14,6 +14,7 @@ from typing import Any
 
 import cbor2
 
+from . import api
 from .encoding import Json, Signed, message_of, sign
 from .errors import BadDraft
 from .model import moment
@@ -69,10 +70,13 @@ class Draft:
         return cls._ask(network_of(genesis), "read_draft", text=text)
 
     @classmethod
-    def of_transaction(cls, transaction: Mapping[str, Any], genesis: str) -> Draft:
+    def of_transaction(cls, transaction: api.SignedTransaction, genesis: str) -> Draft:
         """Return the draft of a transaction that the API gives with its signatures."""
-        signed: dict[str, Any] = {name: b64decode(transaction[name]) for name in ("body", "signature")}
-        if endorsements := transaction["endorsements"]:
+        signed: dict[str, Any] = {
+            "body": b64decode(transaction["body"]),
+            "signature": b64decode(transaction["signature"]),
+        }
+        if endorsements := transaction.get("endorsements"):
             signed["endorsements"] = [
                 {"endorser": Identity.of(one["endorser"])._asdict(), "signature": b64decode(one["signature"])}
                 for one in endorsements

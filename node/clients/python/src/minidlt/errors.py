@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
+from . import api
+
 
 class LedgerError(Exception):
     """Every error of this package."""
@@ -100,9 +102,10 @@ class Refused(LedgerError):
         cls.kind = kind
         Refused._kinds[kind] = cls
 
-    def __init__(self, problem: dict[str, Any], retry_after: float | None = None) -> None:
+    def __init__(self, problem: api.Problem, retry_after: float | None = None) -> None:
         super().__init__(problem, retry_after)
         self.problem = problem
+        """The answer. If a proxy gave it, it may have only a `title` and a `status`."""
         self.status = int(problem.get("status", 0))
         self.retry_after = retry_after
         self.place = ""
@@ -124,7 +127,7 @@ class Refused(LedgerError):
         return self.is_transient or self.status >= 500 or is_own
 
     @staticmethod
-    def of(problem: dict[str, Any], retry_after: float | None = None) -> Refused:
+    def of(problem: api.Problem, retry_after: float | None = None) -> Refused:
         """Return the error for a problem document (RFC 9457)."""
         kind = str(problem.get("type", "")).rpartition(":")[2]
         return Refused._kinds.get(kind, Refused)(problem, retry_after)

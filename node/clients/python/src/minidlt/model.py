@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import Any
 
+from . import api
 from .user import Identity
 
 # The largest block as JSON is smaller.
@@ -23,15 +24,15 @@ class Transaction:
 
     id: str
     author: Identity
-    operation: dict[str, Any]
+    operation: api.SignedOperation
     """What it does, by the name of the operation, such as ``{"record": {"contents": […]}}``."""
     content: dict[str, Any] | None
     """A private record on the ledger, if the user may see it and it was not destroyed."""
-    json: dict[str, Any]
+    json: api.Transaction
     """All that the API says of it."""
     height: int | None = None
     """The block that it is in, or `None` while it waits for one."""
-    result: dict[str, Any] | None = None
+    result: api.Result | None = None
     """What came of it. In blocks, `None` if it succeeded and there is no more to tell."""
 
     @property
@@ -39,7 +40,7 @@ class Transaction:
         """Its records, also a private one that the user may see."""
         if self.content is not None:
             return [self.content]
-        return list(self.operation.get("record", {}).get("contents", []))
+        return list(self.operation["record"]["contents"]) if "record" in self.operation else []
 
     @property
     def lost(self) -> bool:
@@ -50,7 +51,7 @@ class Transaction:
         return self.height is not None and self.json.get("content", self) is None
 
     @classmethod
-    def of(cls, value: dict[str, Any], height: int | None, result: dict[str, Any] | None = None) -> Transaction:
+    def of(cls, value: api.Transaction, height: int | None, result: api.Result | None = None) -> Transaction:
         """Read a transaction as the API gives it."""
         author = Identity.of(value["author"])
         result = value.get("result") if result is None else result
@@ -64,13 +65,13 @@ class Found:
     height: int
     position: int
     created: datetime
-    result: dict[str, Any]
+    result: api.Result
     transaction: Transaction
     matches: list[int]
     """Which of its records meet the conditions, from 0."""
 
     @classmethod
-    def of(cls, value: dict[str, Any]) -> Found:
+    def of(cls, value: api.FoundTransaction) -> Found:
         """Read a transaction as the API finds it."""
         height, result = value["height"], value["result"]
         transaction = Transaction.of(value["transaction"], height, result)
@@ -85,11 +86,11 @@ class Block:
     hash: str
     created: datetime
     transactions: list[Transaction]
-    json: dict[str, Any]
+    json: api.Block | api.GenesisBlock
     """All that the API says of it."""
 
     @classmethod
-    def of(cls, value: dict[str, Any]) -> Block:
+    def of(cls, value: api.Block | api.GenesisBlock) -> Block:
         """Read a block as the API gives it."""
         transactions = [Transaction.of(one, value["height"]) for one in value.get("content", [])]
         return cls(value["height"], value["hash"], moment(value["created"]), transactions, value)
@@ -103,7 +104,7 @@ class Event:
     transaction: str
     name: str
     data: Any
-    json: dict[str, Any]
+    json: api.ContractEvent
 
 
 @dataclass(frozen=True)
@@ -113,6 +114,5 @@ class PrivateRecord:
     id: str
     record: dict[str, Any]
     holders: list[str]
-    attachments: list[dict[str, Any]]
-    """Name, size and SHA-256 of each file."""
-    json: dict[str, Any]
+    attachments: list[api.Attachment]
+    json: api.PrivateContent

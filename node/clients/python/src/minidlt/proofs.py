@@ -6,6 +6,7 @@ The rules are those of the nodes themselves: the same code, as WebAssembly.
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
@@ -75,6 +76,6 @@ class Proof:
         Path(path).write_bytes(self.text.encode())
 
 
-def disclose(receipt: str, content: dict[str, Any], fields: list[str]) -> str:
+def disclose(receipt: str, content: Mapping[str, object], fields: list[str]) -> str:
     """Return the proof of some fields of a private record."""
     return str(ask({"disclose": {"receipt": receipt, "content": content, "fields": fields}}))

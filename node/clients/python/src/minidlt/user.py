@@ -20,6 +20,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
+from . import api
 from .errors import BadProof
 from .keys import Key, MissingKey, read_key
 from .proofs import Proof
@@ -40,7 +41,7 @@ class Identity(NamedTuple):
         return cls(name, organisation)
 
     @classmethod
-    def of(cls, value: dict[str, str]) -> Identity:
+    def of(cls, value: api.Identity) -> Identity:
         """Read an identity as the API gives it."""
         return cls(value["name"], value["organisation"])
 

@@ -7,8 +7,9 @@ import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import cast
 
+from .. import api
 from ..encoding import Json, Signed
 from ..errors import Expired, LedgerError, Refused, Unanswered
 from .io import Empty, Lock, Queue, Records, Worker, arriving, finish, sleep, take
@@ -17,6 +18,8 @@ from .stream import AsyncStream
 from .submission import AsyncCommitted, AsyncSession, AsyncSubmission, SendingHook
 
 RefusalHandler = Callable[[Json, Exception], None]
+
+_Answer = api.Pending | api.Committed | api.RefusedTransaction
 
 _SEQUENCE = {"content-type": "application/cbor-seq"}
 # Of a user's 25,000 transactions that may wait for a block.
@@ -71,7 +74,7 @@ class AsyncBulk:
 
     async def run(self, records: Records, start: Awaitable[int]) -> AsyncIterator[AsyncCommitted]:
         """Submit all, and yield each when it is committed. The blocks that may have them begin at `start`."""
-        stream = AsyncStream(self._ledger.connection, await start, {"view": "ids"})
+        stream = AsyncStream[api.BlockIds](self._ledger.connection, await start, {"view": "ids"})
         workers = [Worker(partial(self._follow, stream)), *(Worker(self._send) for _ in range(_SENDERS))]
         try:
             async for arrived in self._arriving(records):
@@ -140,7 +143,7 @@ class AsyncBulk:
 
     # Beside the rest
 
-    async def _follow(self, stream: AsyncStream) -> None:
+    async def _follow(self, stream: AsyncStream[api.BlockIds]) -> None:
         try:
             async for frame in stream.frames():
                 ids = [one for one in frame["ids"] if one in self._open]
@@ -177,11 +180,11 @@ class AsyncBulk:
                     break
         return batch
 
-    async def _offer(self, batch: list[_Entry], node: AsyncNode) -> list[dict[str, Any]]:
+    async def _offer(self, batch: list[_Entry], node: AsyncNode) -> list[_Answer]:
         body = b"".join(one.submission.signed.item for one in batch)
         try:
-            answer = await node.json("POST", "/v1/transactions", content=body, headers=_SEQUENCE)
-            answers: list[dict[str, Any]] = answer.get("transactions", [])
+            answer: api.Submitted = await node.json("POST", "/v1/transactions", content=body, headers=_SEQUENCE)
+            answers = answer.get("transactions", [])
             if len(answers) != len(batch) or not all(map(_is_about, answers, batch)):
                 raise Unanswered("it answers for other transactions")
         except Unanswered:
@@ -189,7 +192,7 @@ class AsyncBulk:
                 one.submission._taken = True
             raise
         # They are all of one author: another node may be its gateway.
-        if "problem" in answers[0] and (problem := Refused.of(answers[0]["problem"])).kind == "gateway-not-permitted":
+        if "problem" in answers[0] and (problem := _refusal(answers[0])).kind == "gateway-not-permitted":
             raise problem
         return answers
 
@@ -205,7 +208,7 @@ class AsyncBulk:
             self._give_up(one, Expired(f"transaction {one.submission.id} was not committed in time"))
         return committed
 
-    def _answered(self, batch: list[_Entry], answers: list[dict[str, Any]]) -> list[AsyncCommitted]:
+    def _answered(self, batch: list[_Entry], answers: list[_Answer]) -> list[AsyncCommitted]:
         committed = []
         now = time.monotonic()
         for one, answer in zip(batch, answers, strict=True):
@@ -213,7 +216,7 @@ class AsyncBulk:
                 continue
             one.due = now + _STALE
             if "problem" in answer:
-                self._refused(one, Refused.of(answer["problem"]), now)
+                self._refused(one, _refusal(answer), now)
                 continue
             one.submission._taken, one.refused_since = True, None
             try:
@@ -262,7 +265,11 @@ class AsyncBulk:
         raise error
 
 
-def _is_about(answer: dict[str, Any], one: _Entry) -> bool:
+def _refusal(answer: _Answer) -> Refused:
+    return Refused.of(cast(api.RefusedTransaction, answer)["problem"])
+
+
+def _is_about(answer: _Answer, one: _Entry) -> bool:
     return "problem" in answer or answer.get("id") == one.submission.id
 
 

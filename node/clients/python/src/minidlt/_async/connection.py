@@ -12,7 +12,7 @@ import httpx
 from ..errors import LedgerError, Unreachable
 from ..user import User
 from .io import sleep
-from .node import AsyncNode
+from .node import Answer, AsyncNode
 
 T = TypeVar("T")
 
@@ -43,9 +43,9 @@ class AsyncConnection:
         for node in self._nodes:
             await node.close()
 
-    async def json(
+    async def json(  # type: ignore[type-var, unused-ignore]
         self, path: str, *, method: str = "GET", only: Collection[str] | None = None, **request: Any
-    ) -> dict[str, Any]:
+    ) -> Answer:
         """Return the answer to a request as JSON."""
         return await self.first(lambda node: node.json(method, path, **request), only=only)
 

@@ -14,6 +14,7 @@ from typing import Any
 
 import cbor2
 
+from .. import api
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
 from ..errors import LedgerError
@@ -28,8 +29,8 @@ from ..values import plain, text
 from .bulk import AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
-from .reader import AsyncReader
-from .stream import AsyncStream
+from .reader import AsyncReader, Outcome
+from .stream import AsyncStream, BlockFrame
 from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
 
 # The keys of entries begin so on the ledger.
@@ -179,7 +180,7 @@ class AsyncLedger:
         signed = sign(self.user, await self._network_id(), signed_form(what), self._lifetime, endorsers)
         return await self._submitted(AsyncSubmission(self, signed, what), before_sending)
 
-    async def propose(self, draft: Draft) -> dict[str, Any]:
+    async def propose(self, draft: Draft) -> api.WholeProposal:
         """Have the nodes keep a draft, and pass it on to everybody whose signature it needs.
 
         When nobody is missing any more, they submit it.
@@ -189,13 +190,14 @@ class AsyncLedger:
         holders = draft.operation.get("private", {}).get("holders")
         return await self.connection.json("/v1/proposals", method="POST", only=holders, **request)
 
-    async def proposals(self) -> list[dict[str, Any]]:
+    async def proposals(self) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures."""
-        return list((await self.connection.json("/v1/proposals"))["proposals"])
+        found: api.WaitingProposals = await self.connection.json("/v1/proposals")
+        return found["proposals"]
 
     async def proposal(self, transaction: str) -> Draft:
         """Return a proposal. To sign it, read what it does, endorse it, and propose it again."""
-        found = await self.connection.json(route("proposals", transaction))
+        found: api.WholeProposal = await self.connection.json(route("proposals", transaction))
         draft = await aside(Draft.of_transaction, found["transaction"], self.user.genesis)
         if draft.id != transaction:
             raise LedgerError("the node answered with another proposal")
@@ -217,7 +219,8 @@ class AsyncLedger:
         path = route("contracts", contract, "query", function)
         headers = {"content-type": "application/json"}
         question = b"" if arguments is None else to_json(arguments, "arguments").encode()
-        return (await self.connection.json(path, method="POST", content=question, headers=headers))["result"]
+        answer: api.Answered = await self.connection.json(path, method="POST", content=question, headers=headers)
+        return answer["result"]
 
     async def _submitted(self, submission: AsyncSubmission, before_sending: SendingHook | None) -> AsyncSubmission:
         await submission.submit(before_sending)
@@ -287,22 +290,21 @@ class AsyncLedger:
         found, receipt = await self._private(transaction), await self.receipt(transaction)
         return Proof(disclose(receipt.text, found["content"], list(fields)), self.user.genesis, transaction)
 
-    async def _private(self, transaction: str) -> dict[str, Any]:
+    async def _private(self, transaction: str) -> api.PrivateContent:
         own = [self.user.identity.organisation]
         return await self.connection.json(route("transactions", transaction, "private"), only=own)
 
-    async def _committed_private(self, transaction: str) -> dict[str, Any]:
+    async def _committed_private(self, transaction: str) -> api.PrivateRecord:
         # Without its content, which may be lost: then it can still be purged.
-        found = await self.connection.json(route("transactions", transaction))
-        check(found)
-        private = found["transaction"]["operation"].get("private")
+        found: Outcome = await self.connection.json(route("transactions", transaction))
+        private = check(found)["transaction"]["operation"].get("private")
         if private is None:
             raise ValueError(f"transaction {transaction} holds no private record")
-        return dict(private)
+        return private
 
     # Reading
 
-    async def status(self) -> dict[str, Any]:
+    async def status(self) -> api.Status:
         """Return the status of the node that answers: its last block, its peers, and who is missing."""
         return await self.connection.json("/v1/status")
 
@@ -311,8 +313,9 @@ class AsyncLedger:
 
         Raise `Expired` or `Rejected` if it will never be committed.
         """
-        found = await self._reader.transaction(transaction)
-        check(found)
+        found = check(await self._reader.transaction(transaction))
+        if found["status"] == "pending":
+            return Transaction.of(found["transaction"], None)
         return Transaction.of(found["transaction"], found.get("height"), found.get("result"))
 
     async def transactions(
@@ -356,7 +359,7 @@ class AsyncLedger:
 
     async def entries(self, kind: str) -> list[dict[str, Any]]:
         """Return all ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types`` or ``contracts``."""
-        found = await self.connection.json(route(kind))
+        found: dict[str, Any] = await self.connection.json(route(kind))
         return list(next(value for value in found.values() if isinstance(value, list)))
 
     async def entry(self, kind: str, name: str) -> dict[str, Any]:
@@ -371,11 +374,12 @@ class AsyncLedger:
         answer = await self.connection.send("GET", route(kind, name), params={"proof": "true"})
         return Proof(answer.text, self.user.genesis, f"{_KEYS[kind]}/{text(name, 'name')}")
 
-    async def history(self, kind: str, name: str) -> AsyncIterator[dict[str, Any]]:
+    async def history(self, kind: str, name: str) -> AsyncIterator[api.HistoricChange]:
         """Yield who changed an entry, the first change first."""
         after = None
         while True:
-            page = await self.connection.json(route(kind, name, "history"), params={"after": after} if after else None)
+            params = {"after": after} if after else None
+            page: api.Changes = await self.connection.json(route(kind, name, "history"), params=params)
             for change in page["changes"]:
                 yield change
             after = page["next"]
@@ -400,7 +404,7 @@ class AsyncLedger:
 
     async def _blocks(self, start: Awaitable[int], previous: str | None, without_lost: bool) -> AsyncIterator[Block]:
         network = (await self._network_id()).hex()
-        stream = AsyncStream(self.connection, await start, {}, network=network, previous=previous)
+        stream = AsyncStream[BlockFrame](self.connection, await start, {}, network=network, previous=previous)
         async for frame in stream.frames():
             committed = frame["created"] / 1000 if without_lost else None
             await self._reader.complete(frame["content"], stream.source, committed=committed)
@@ -413,7 +417,8 @@ class AsyncLedger:
 
     async def _events(self, parameters: dict[str, str], start: Awaitable[int]) -> AsyncIterator[Event]:
         network = (await self._network_id()).hex()
-        async for frame in AsyncStream(self.connection, await start, parameters, network=network).frames():
+        stream = AsyncStream[api.ContractEvents](self.connection, await start, parameters, network=network)
+        async for frame in stream.frames():
             for event in frame["events"]:
                 yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
 
@@ -421,7 +426,7 @@ class AsyncLedger:
         return await self._next_height() if start is None else index(start)
 
     async def _next_height(self) -> int:
-        return int((await self.status())["height"]) + 1
+        return (await self.status())["height"] + 1
 
 
 def _condition(name: str, test: str, value: Json) -> str:

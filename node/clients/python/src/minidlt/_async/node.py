@@ -8,17 +8,21 @@ from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar, cast
 from urllib.parse import quote
 
 import httpx
 from websockets.exceptions import InvalidStatus, WebSocketException
 
+from .. import api
 from ..errors import LedgerError, Refused, Unanswered, Unreachable, Untrusted
 from ..proxy import Proxy
 from ..user import User
 from .io import Scope, WebSocket, aside, at_end, connect, is_over, scope
 from .pool import AsyncPool
+
+Answer = TypeVar("Answer")
+"""A type of `api`. It is the one that the caller declares, so that none can look into an answer without one."""
 
 BROKEN = (OSError, WebSocketException)
 
@@ -89,11 +93,11 @@ class AsyncNode:
             return answer
         raise _refusal(answer.status_code, answer.content, answer.headers.get("retry-after"))
 
-    async def json(self, method: str, path: str, **request: Any) -> dict[str, Any]:
+    async def json(self, method: str, path: str, **request: Any) -> Answer:  # type: ignore[type-var, unused-ignore]
         """Ask once, and return the JSON. An answer that makes no sense counts as none."""
         answer = await self.ask(method, path, **request)
         try:
-            return dict(answer.json())
+            return cast(Answer, dict(answer.json()))
         except (ValueError, TypeError) as error:
             raise Unanswered("its answer is no JSON object") from error
 
@@ -235,7 +239,8 @@ def _refusal(status: int, body: bytes, retry_after: str | None) -> Refused:
     problem = {"title": f"HTTP status {status}", "status": status}
     with suppress(ValueError, TypeError):
         problem |= json.loads(body)
-    return Refused.of(problem, float(retry_after) if retry_after and retry_after.isdecimal() else None)
+    seconds = float(retry_after) if retry_after and retry_after.isdecimal() else None
+    return Refused.of(cast(api.Problem, problem), seconds)
 
 
 async def _chunks(path: Path) -> AsyncIterator[bytes]:

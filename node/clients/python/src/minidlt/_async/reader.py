@@ -8,14 +8,16 @@ from __future__ import annotations
 import time
 import warnings
 from collections.abc import AsyncIterator, Collection, Sequence
-from typing import Any
+from typing import Any, cast
 
+from .. import api
 from ..errors import LedgerError, Unreachable
 from ..refusals import NotFound
 from .connection import AsyncConnection, route
 from .io import sleep
-from .node import AsyncNode
+from .node import Answer, AsyncNode
 
+Outcome = api.Committed | api.Pending | api.Dumped | api.Rejected
 Query = Sequence[tuple[str, Any]]
 
 _PATH = "/v1/transactions"
@@ -33,16 +35,17 @@ class AsyncReader:
         self._next_shares = 0
         self._lost_one = False
 
-    async def transaction(self, ident: str) -> dict[str, Any]:
+    async def transaction(self, ident: str) -> Outcome:
         """Return what became of a transaction."""
+        found: Outcome
         found, source, _ = await self._ask(route("transactions", ident))
         if found["status"] == "committed":
             await self.complete([found["transaction"]], source)
-        elif source != self._own:
-            _drop_contents([found.get("transaction", {})])
+        elif found["status"] == "pending" and "transaction" in found and source != self._own:
+            _drop_contents([found["transaction"]])
         return found
 
-    async def search(self, query: Query) -> AsyncIterator[dict[str, Any]]:
+    async def search(self, query: Query) -> AsyncIterator[api.FoundTransaction]:
         """Yield the transactions that are asked for."""
         async for page, source in self._pages(query):
             await self.complete([one["transaction"] for one in page["transactions"]], source)
@@ -50,7 +53,7 @@ class AsyncReader:
                 yield one
 
     async def complete(
-        self, transactions: Sequence[dict[str, Any]], source: str, *, committed: float | None = None
+        self, transactions: Sequence[api.Transaction], source: str, *, committed: float | None = None
     ) -> None:
         """Add the private records that were left out of transactions, although the user may see them.
 
@@ -66,20 +69,27 @@ class AsyncReader:
             missing = await self._held(private)
         for one in missing:
             shown = await self._from_own_node(one["id"], committed)
-            one |= {name: shown[name] for name in ("content", "attachments") if name in shown}
+            if shown is None:
+                one["content"] = None
+                continue
+            if "content" in shown:
+                one["content"] = shown["content"]
+            if "attachments" in shown:
+                one["attachments"] = shown["attachments"]
 
-    async def _from_own_node(self, ident: str, committed: float | None) -> dict[str, Any]:
+    async def _from_own_node(self, ident: str, committed: float | None) -> api.Transaction | None:
+        """Return a transaction with its private record, or `None` if this is lost."""
         is_lacking = False
 
-        async def ask(node: AsyncNode) -> dict[str, Any]:
+        async def ask(node: AsyncNode) -> api.Transaction:
             nonlocal is_lacking
             try:
-                found = await node.json("GET", f"{_PATH}/{ident}")
+                found: Outcome | None = await node.json("GET", f"{_PATH}/{ident}")
             except NotFound:
-                found = {}
-            if found.get("status") != "committed":
+                found = None
+            if not found or found.get("status") != "committed":
                 raise Unreachable("it does not have this block yet")
-            transaction: dict[str, Any] = found["transaction"]
+            transaction = cast(api.Committed, found)["transaction"]
             if transaction.get("content", found) is None:
                 is_lacking = True
                 raise Unreachable(
@@ -98,11 +108,11 @@ class AsyncReader:
         except Unreachable as error:
             if is_lacking and committed is not None:
                 self._lost_one = True
-                return {"content": None}
+                return None
             why = f"only nodes of {self._own} can show the private record of transaction {ident}: {error}"
             raise Unreachable(why) from error
 
-    async def _held(self, private: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    async def _held(self, private: Sequence[api.Transaction]) -> list[api.Transaction]:
         """Return those of these private records that the organisation holds."""
         held = {one["id"] for one in private if self._own in one["operation"]["private"]["holders"]}
         if len(held) < len(private):
@@ -121,8 +131,8 @@ class AsyncReader:
         """Whether the organisation holds private records that could be an answer."""
         if dict(query).get("operation", "private") != "private":
             return False
-        nodes = (await self._connection.json("/v1/nodes"))["nodes"]
-        if all(node["organisation"] != self._own for node in nodes):
+        nodes: api.Nodes = await self._connection.json("/v1/nodes")
+        if all(node["organisation"] != self._own for node in nodes["nodes"]):
             return False
         others = [(name, value) for name, value in query if name not in {"where", "operation"}]
         async for page, _ in self._pages([*others, ("operation", "private")]):
@@ -130,7 +140,7 @@ class AsyncReader:
                 return True
         return False
 
-    async def _pages(self, query: Query) -> AsyncIterator[tuple[dict[str, Any], str]]:
+    async def _pages(self, query: Query) -> AsyncIterator[tuple[api.FoundTransactions, str]]:
         """Yield what is found, page by page, each with the organisation whose node gave it."""
         is_any_good = all(name != "where" for name, _ in query)
         only: list[str] | None = None
@@ -158,13 +168,14 @@ class AsyncReader:
 
     async def _page(
         self, query: Query, only: Collection[str] | None, may_lack: bool, reached: int
-    ) -> tuple[dict[str, Any], str]:
+    ) -> tuple[api.FoundTransactions, str]:
         """Ask until the node can answer in full: else the answer would lack some, and nobody would notice.
 
         Private records may be lost for good. They are waited for in vain only once: then the answer `may_lack` them.
         The page before covers the blocks up to `reached`: if its node fails, another one may have fewer.
         """
         end = time.monotonic() + self._connection.patience
+        page: api.FoundTransactions
         while True:
             page, source, node = await self._ask(_PATH, only=only, params=query)
             is_late = time.monotonic() > end
@@ -181,16 +192,16 @@ class AsyncReader:
 
     async def _ask(
         self, path: str, *, only: Collection[str] | None = None, params: Any = None
-    ) -> tuple[dict[str, Any], str, AsyncNode]:
+    ) -> tuple[Answer, str, AsyncNode]:
         """Return an answer, the organisation whose node gave it, and the node."""
 
-        async def ask(node: AsyncNode) -> tuple[dict[str, Any], str, AsyncNode]:
+        async def ask(node: AsyncNode) -> tuple[Answer, str, AsyncNode]:
             return await node.json("GET", path, params=params), await node.owner(), node
 
         return await self._connection.first(ask, only=only)
 
 
-def _drop_contents(transactions: Sequence[dict[str, Any]]) -> None:
+def _drop_contents(transactions: Sequence[api.Transaction]) -> None:
     """Forget what a node of another organisation says about private records: it may have made it up."""
     for one in transactions:
         one.pop("content", None)

@@ -7,13 +7,17 @@ import time
 import warnings
 from collections.abc import AsyncIterator, Mapping
 from itertools import cycle
-from typing import Any
+from typing import Generic, TypeVar, cast
 from urllib.parse import urlencode
 
+from .. import api
 from ..errors import ChainReplaced, LedgerError, Unreachable
 from .connection import AsyncConnection
 from .io import WebSocket, hang_up, receive, sleep
 from .node import BROKEN, AsyncNode
+
+BlockFrame = api.Block | api.GenesisBlock
+Frame = TypeVar("Frame", bound=BlockFrame | api.BlockIds | api.ContractEvents)
 
 _PAUSE = 0.5
 # A node that keeps a connection for so long is well, even if it has no frame to send. But it may be cut off.
@@ -22,7 +26,7 @@ _STATUS = 5.0
 _ANEW = "what was read before may not be on the ledger any more: build the copy anew, from block 1"
 
 
-class AsyncStream:
+class AsyncStream(Generic[Frame]):
     """Frames of a node, each once and in order, also across broken connections.
 
     The id of a `network` is checked first. Its blocks must each follow the one before. `previous` is the hash of the
@@ -49,7 +53,7 @@ class AsyncStream:
         self._socket: WebSocket | None = None
         self._ended = False
 
-    async def frames(self) -> AsyncIterator[dict[str, Any]]:
+    async def frames(self) -> AsyncIterator[Frame]:
         """Yield all frames, for ever."""
         well = time.monotonic()
         for node in cycle(self._connection.nodes):
@@ -69,7 +73,7 @@ class AsyncStream:
                     raise
             await sleep(_PAUSE)
 
-    async def _of(self, node: AsyncNode) -> AsyncIterator[dict[str, Any]]:
+    async def _of(self, node: AsyncNode) -> AsyncIterator[Frame]:
         """Yield the frames of one node until the connection breaks."""
         socket = await node.websocket("/v1/events?" + urlencode({"from": self._next, **self._parameters}))
         self._socket = socket
@@ -87,14 +91,14 @@ class AsyncStream:
                 if text is None:
                     await self._check_quiet(node)
                     continue
-                frame: dict[str, Any] = json.loads(text)
+                frame: Frame = json.loads(text)
                 height = frame["height"]
                 # There is a frame for each block, but not for each with an event.
                 if height > self._next and "contract" not in self._parameters:
                     raise Unreachable(f"{node.url} left out block {self._next}")
                 if height >= self._next:
                     if self._network is not None and "contract" not in self._parameters:
-                        self._check_previous(frame)
+                        self._check_previous(cast(BlockFrame, frame))
                     self._next = height + 1
                     yield frame
         finally:
@@ -108,7 +112,7 @@ class AsyncStream:
                 "the administrator of the user's organisation has the new files"
             )
 
-    def _check_previous(self, block: dict[str, Any]) -> None:
+    def _check_previous(self, block: BlockFrame) -> None:
         if self._previous not in {None, block["previous"]}:
             raise ChainReplaced(
                 f"the chain was replaced: block {block['height'] - 1} was expected to have the hash {self._previous}, "
@@ -121,10 +125,11 @@ class AsyncStream:
         status = await _status(node)
         heights = [status["height"], *(peer["height"] for peer in status["peers"])]
         # The height of a node that is not connected is unknown.
-        if self._previous is not None and None not in heights and max(heights) < self._next - 1:
+        known = [height for height in heights if height is not None]
+        if self._previous is not None and known == heights and max(known) < self._next - 1:
             raise ChainReplaced(
                 f"the chain was replaced: block {self._next - 1} was expected to have the hash {self._previous}, "
-                f"and no node has a block above {max(heights)}; {_ANEW}"
+                f"and no node has a block above {max(known)}; {_ANEW}"
             )
         if not _is_cut_off(status):
             return
@@ -145,11 +150,11 @@ class AsyncStream:
             await hang_up(self._socket)
 
 
-async def _status(node: AsyncNode) -> dict[str, Any]:
+async def _status(node: AsyncNode) -> api.Status:
     return await node.json("GET", "/v1/status", timeout=_STATUS)
 
 
-def _is_cut_off(status: dict[str, Any]) -> bool:
+def _is_cut_off(status: api.Status) -> bool:
     """Whether there are other nodes, and none of them is connected."""
     peers = status["peers"]
     return bool(peers) and all(peer["state"] != "connected" for peer in peers)

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol
 
+from .. import api
 from ..encoding import Json, Signed
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
 from ..proofs import Proof
@@ -26,6 +27,7 @@ from ..user import Identity, User
 from .connection import AsyncConnection, route
 from .io import finish, sleep
 from .node import AsyncNode
+from .reader import Outcome
 
 SendingHook = Callable[[Sequence["AsyncSubmission"]], object]
 
@@ -57,7 +59,7 @@ class AsyncCommitted:
     id: str
     height: int
     """The block."""
-    result: dict[str, Any] = field(repr=False)
+    result: api.Result = field(repr=False)
     """What came of it; for a contract's call also what it returned."""
     record: Json
     """What was submitted: the record, or the operation."""
@@ -128,7 +130,7 @@ class AsyncSubmission:
         end = time.monotonic() + timeout
         why = "it waits for a block"
         while True:
-            answer: dict[str, Any] | None
+            answer: Outcome | None
             try:
                 answer = await self._post(end)
             except Refused as error:
@@ -165,7 +167,7 @@ class AsyncSubmission:
                 f"transaction {self.id} may have been taken; then a node refused it: {error}"
             ) from error
 
-    def _settled(self, answer: dict[str, Any]) -> AsyncCommitted | None:
+    def _settled(self, answer: Outcome) -> AsyncCommitted | None:
         """Read what became of it. Return `None` if it still waits, and raise if it will never have an effect."""
         check(answer)
         if answer["status"] != "committed":
@@ -180,7 +182,7 @@ class AsyncSubmission:
         error.submissions = (self,)
         return error
 
-    async def _post(self, end: float | None) -> dict[str, Any]:
+    async def _post(self, end: float | None) -> Outcome:
         """Send it until a node answers; with an end, wait for the commit. The same bytes are harmless to send again."""
         timeout = None if end is None else max(0.0, end - time.monotonic())
         try:
@@ -193,7 +195,7 @@ class AsyncSubmission:
             error.submissions = (self,)
             raise
 
-    async def _offer(self, node: AsyncNode, end: float | None) -> dict[str, Any]:
+    async def _offer(self, node: AsyncNode, end: float | None) -> Outcome:
         """Send it to a node, and the files that the node lacks."""
         until = time.monotonic() + self._ledger.connection.patience if end is None else end
         has_files = False
@@ -230,13 +232,13 @@ class AsyncSubmission:
                 except NotFound as error:
                     raise Unreachable("the node has restarted, and needs the record again") from error
 
-    async def _send(self, node: AsyncNode, end: float | None) -> dict[str, Any]:
+    async def _send(self, node: AsyncNode, end: float | None) -> Outcome:
         request: dict[str, Any] = {"content": self.signed.item, "headers": _ONE}
         if end is not None:
             wait = min(_WAIT, max(0.0, end - time.monotonic()))
             request["params"] = {"wait": "committed", "timeout": f"{int(wait * 1000)}ms"}
             request["timeout"] = wait + _GRACE
-        answer = await node.json("POST", "/v1/transactions", **request)
+        answer: Outcome = await node.json("POST", "/v1/transactions", **request)
         if answer.get("id") != self.id:
             raise Unanswered("it answers for another transaction")
         self._taken = True
@@ -245,23 +247,23 @@ class AsyncSubmission:
             self._ledger.connection.leave(node)
         return answer
 
-    async def _look_up(self, end: float) -> dict[str, Any] | None:
+    async def _look_up(self, end: float) -> Outcome | None:
         """Find out whether a transaction that nodes refuse now was committed before."""
         connection = self._ledger.connection
         # All answers must be of one node: another one may be behind.
         node = connection.nodes[0]
-        status: dict[str, Any] = {}
-        nodes: list[dict[str, Any]] = []
+        status: api.Status | None = None
+        nodes: api.Nodes | None = None
         timeout = max(_GRACE, end - time.monotonic())
         try:
             # Asked first: a later block could hold the transaction.
             status = await node.json("GET", "/v1/status", timeout=timeout)
-            nodes = (await node.json("GET", "/v1/nodes", timeout=timeout))["nodes"]
-            found = await node.json("GET", f"/v1/transactions/{self.id}", timeout=timeout)
+            nodes = await node.json("GET", "/v1/nodes", timeout=timeout)
+            found: Outcome = await node.json("GET", f"/v1/transactions/{self.id}", timeout=timeout)
             if found.get("id") == self.id and found["status"] != "pending":
                 return found
         except NotFound as error:
-            if nodes and _is_past(status, nodes, self.signed.expires):
+            if status and nodes and nodes["nodes"] and _is_past(status, nodes["nodes"], self.signed.expires):
                 raise Expired(f"transaction {self.id} was not committed in time") from error
         except (Unreachable, Untrusted, Refused):
             pass
@@ -284,7 +286,7 @@ async def fetch_receipt(ledger: AsyncSession, transaction: str, *passing: type[R
             await sleep(_RECEIPT_PAUSE)
 
 
-def _is_past(status: dict[str, Any], nodes: Sequence[dict[str, Any]], expires: int) -> bool:
+def _is_past(status: api.Status, nodes: Sequence[api.Node], expires: int) -> bool:
     """Whether no later block can hold a transaction that expired at this time.
 
     No block is older than the one before. An idle network has no block after the expiry. Then it is enough that the
@@ -301,9 +303,10 @@ def _is_past(status: dict[str, Any], nodes: Sequence[dict[str, Any]], expires: i
     return is_idle and 3 * level > 2 * len(orderers) and time.time() * 1000 > expires + _CLOCK_WINDOW_MILLIS
 
 
-def check(answer: dict[str, Any]) -> None:
+def check(answer: Outcome) -> api.Committed | api.Pending:
     """Raise `Expired` or `Rejected` if a node says that a transaction will never be committed."""
     if answer["status"] == "dumped":
         raise Expired(f"transaction {answer['id']} was not committed in time: {answer['detail']}")
     if answer["status"] == "rejected":
         raise Rejected(f"transaction {answer['id']} became invalid: {answer['reason']}")
+    return answer

@@ -63,7 +63,8 @@ fn interfaces_take_the_settings_of_the_page() {
     let blocks = |language| page.split("```").filter_map(|block| block.strip_prefix(language)).collect::<Vec<_>>();
     let [node, network] = blocks("yaml\n")[..] else { panic!("two files") };
     let script = format!(
-        "minidlt() {{ \"$0\" \"$@\"; }}; echo \"$1\" > network.yaml; minidlt init --network network.yaml
+        "minidlt() {{ \"$0\" \"$@\"; }}; echo \"$1\" > network.yaml
+        minidlt init --dir network --network network.yaml
         echo \"$2\" >> network/node0/config.yaml; {}",
         blocks("sh\n").concat()
     );

@@ -61,6 +61,10 @@ npm install --prefix clone/node/clients/typescript
 with_node npm install "$work/clone/node/clients/typescript"
 npm pack ./clone/node/clients/typescript
 with_node npm install "$work"/minidlt-*.tgz
-npm install --prefix pnpm pnpm@10
-with_node "$work/pnpm/node_modules/.bin/pnpm" add --store-dir "$work/store" --allow-build=minidlt \
-    "$url#path:node/clients/typescript"
+
+with_pnpm() {
+    echo "onlyBuiltDependencies: ['minidlt@$url#$(git -C ../clone rev-parse HEAD)&$1']" >pnpm-workspace.yaml
+    ../pnpm/node_modules/.bin/pnpm add --store-dir ../store "$url#$1"
+}
+npm install --prefix pnpm pnpm@10.34.10
+with_node with_pnpm path:node/clients/typescript

@@ -15,9 +15,7 @@ use std::{
     time::Duration,
 };
 
-use actix::{
-    Actor, ActorFutureExt, AsyncContext, Context, Handler, MailboxError, Recipient, ResponseActFuture, WrapFuture, fut,
-};
+use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
 use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
     block::{Head, SharedTransaction},
@@ -46,6 +44,7 @@ use tokio::sync::watch;
 
 use crate::{
     check_queue::{Amount, CheckQueue, Owner},
+    mailbox::answer_of,
     verifier::refuse_on_panic,
 };
 
@@ -200,12 +199,12 @@ impl Proposals {
         let (mempool, endorsement) = (self.links.mempool.clone(), self.links.endorsement.clone());
         let submitted = async move {
             let submit = Submit { caller: caller.clone(), transactions: vec![proposal.bytes.clone()] };
-            let refusal = match there(mempool.send(submit).await, "mempool").pop() {
+            let refusal = match answer_of(mempool.send(submit).await, "mempool").pop() {
                 Some(Ok(Admission::Admitted(_))) | None => return,
                 Some(Err(refusal)) => refusal,
                 Some(Ok(Admission::LacksEndorsements { transaction, .. })) => {
                     let collect = Collect { caller, transactions: vec![transaction], within: Duration::MAX };
-                    match there(endorsement.send(collect).await, "endorsement").pop() {
+                    match answer_of(endorsement.send(collect).await, "endorsement").pop() {
                         Some(Err(not_taken)) => not_taken.refusal,
                         _ => return,
                     }
@@ -344,10 +343,6 @@ impl Proposals {
     fn refuse(&self, why: &str) {
         count(&self.metrics.messages_refused, why);
     }
-}
-
-fn there<T>(answer: Result<T, MailboxError>, actor: &str) -> T {
-    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
 
 impl Actor for Proposals {

@@ -13,7 +13,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, MailboxError, Recipient, WrapFuture};
+use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
 use log::{debug, info, warn};
 use minidlt_protocol::{
     evidence::{Evidence, UnverifiedEvidence},
@@ -31,6 +31,8 @@ use minidlt_services::{
     },
 };
 use minidlt_storage::{fatal, ledger::reader::Reader};
+
+use crate::mailbox::answer_of;
 
 /// Limit: the time until the next validator reports an equivocation, too. It is about as long as a round that a
 /// Byzantine validator spoils.
@@ -123,11 +125,11 @@ impl Reporter {
         let expires = created.plus_millis(MAX_LIFETIME_MILLIS);
         let sign = SignEvidence { evidence: case.evidence.clone(), created, expires };
         let reported = self.links.signer.send(sign).into_actor(self).then(|signed, actor, _| {
-            let signed: SignedTransaction = there(signed, "signer");
+            let signed: SignedTransaction = answer_of(signed, "signer");
             let submit = Submit { caller: actor.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
             actor.links.mempool.send(submit).into_actor(actor)
         });
-        ctx.spawn(reported.map(move |answers, actor, ctx| match there(answers, "mempool").pop() {
+        ctx.spawn(reported.map(move |answers, actor, ctx| match answer_of(answers, "mempool").pop() {
             Some(answer) => actor.on_answer(case, answer.and_then(Admission::admitted), expires, ctx),
             None => fatal::stop("the mempool answers for fewer transactions than it was given"),
         }));
@@ -159,11 +161,6 @@ impl Reporter {
             }
         }
     }
-}
-
-/// Unwraps the answer of an actor that must run as long as this one. If it is gone, the node stops.
-fn there<T>(answer: Result<T, MailboxError>, actor: &str) -> T {
-    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
 
 impl Actor for Reporter {

@@ -29,7 +29,7 @@ use minidlt_storage::fatal;
 use serde::{Deserialize, Serialize};
 
 use super::bodies::{Bodies, Body};
-use crate::oneway::{send_oneway_blocking, wait};
+use crate::mailbox::{send_oneway_blocking, wait};
 
 /// Limit: entries for the vote log beyond this size are handed over even if nothing is to be signed or sent.
 const GATHERED_BYTES: usize = 1 << 20;

@@ -29,7 +29,8 @@ use minidlt_services::{
 };
 use tokio::{sync::oneshot, time::Instant};
 
-use super::{Endorsement, there};
+use super::Endorsement;
+use crate::mailbox::answer_of;
 
 /// Limit: most transactions for which endorsements are collected at a time. One user may have a quarter. Beyond it:
 /// 429.
@@ -261,7 +262,7 @@ impl Endorsement {
             let ids: Vec<Hash> = complete.iter().map(|transaction| transaction.id).collect();
             let taken = self.links.mempool.send(SubmitEndorsed(complete)).into_actor(self);
             ctx.spawn(taken.map(move |outcomes, actor: &mut Self, _: &mut Context<Self>| {
-                for (id, outcome) in ids.iter().zip(there(outcomes, "mempool")) {
+                for (id, outcome) in ids.iter().zip(answer_of(outcomes, "mempool")) {
                     actor.end(id, outcome.map_err(NotTaken::from));
                 }
                 actor.show();

@@ -16,8 +16,9 @@ use minidlt_protocol::{
 use minidlt_services::{messages::signer::SignEndorsements, metrics::count};
 use minidlt_storage::fatal;
 
-use super::{Endorsement, there};
+use super::Endorsement;
 use crate::check_queue::{Amount, CheckResults, Owner};
+use crate::mailbox::answer_of;
 
 /// Limit: most transactions that are signed at a time. A vote may have to wait for them. Others wait, so that votes
 /// come between.
@@ -140,7 +141,7 @@ impl Endorsement {
             let mut answers = Vec::new();
             for some in willing.chunks(SIGNED_AT_ONCE) {
                 let _turn = signing.acquire().await;
-                let signatures = there(signer.send(SignEndorsements(some.to_vec())).await, "signer");
+                let signatures = answer_of(signer.send(SignEndorsements(some.to_vec())).await, "signer");
                 let verdicts = signatures.into_iter().map(Verdict::Endorsed);
                 answers.extend(some.iter().zip(verdicts).map(|(one, verdict)| Answer { id: one.id, verdict }));
             }

@@ -47,7 +47,7 @@ use minidlt_services::{
 use minidlt_storage::fatal;
 use tokio::sync::Semaphore;
 
-use crate::check_queue::CheckQueue;
+use crate::{check_queue::CheckQueue, mailbox::answer_of};
 use collector::{Collections, TakenBack};
 pub use holder::{Keeper, find_record};
 use outbox::Outbox;
@@ -146,7 +146,7 @@ impl Endorsement {
         let sign_message = SignMessage { recipient: To::One(peer.clone()), class: Class::Transactions, content };
         let peer = peer.clone();
         let stamped = self.links.sign_message.send(sign_message).into_actor(self).map(move |answer, actor, ctx| {
-            there(answer, "signer");
+            answer_of(answer, "signer");
             if let Some(outbox) = actor.outboxes.get_mut(&peer) {
                 outbox.stamped();
             }
@@ -166,11 +166,6 @@ impl Endorsement {
         let (asked, peer): (Vec<Hash>, _) = (outbox.last_proposed().to_vec(), peer.clone());
         ctx.run_later(self.limits.answer, move |actor, ctx| actor.answers_are_due(&peer, &asked, ctx));
     }
-}
-
-/// Unwraps the answer of an actor that must run as long as this one. If it is gone, the node stops.
-fn there<T, E: std::fmt::Display>(answer: Result<T, E>, actor: &str) -> T {
-    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
 }
 
 impl Actor for Endorsement {

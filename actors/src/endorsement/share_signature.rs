@@ -12,7 +12,8 @@ use minidlt_protocol::{
 };
 use minidlt_services::messages::signer::SignEndorsements;
 
-use super::{Endorsement, there};
+use super::Endorsement;
+use crate::mailbox::answer_of;
 
 impl Endorsement {
     /// Signs a share that has all endorsements which the rules ask for, and hands it on.
@@ -20,7 +21,7 @@ impl Endorsement {
         let (signing, signer, signed) = (self.signing.clone(), self.links.sign.clone(), vec![share.clone()]);
         let signatures = async move {
             let _turn = signing.acquire().await;
-            there(signer.send(SignEndorsements(signed)).await, "signer")
+            answer_of(signer.send(SignEndorsements(signed)).await, "signer")
         };
         ctx.spawn(signatures.into_actor(self).map(move |signatures, actor, ctx| {
             let others = share.endorsements.iter().filter(|one| one.endorser != actor.me).cloned();

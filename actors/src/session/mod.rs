@@ -44,7 +44,7 @@ use tokio::{
 
 use crate::{
     frame::{FrameError, FrameReader, FrameWriter},
-    oneway::send_oneway,
+    mailbox::send_oneway,
 };
 use disconnect::DisconnectReason;
 use handshake::Connection;

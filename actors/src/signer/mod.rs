@@ -48,7 +48,7 @@ use tokio::time::timeout;
 
 pub use self::keys::Keys;
 use self::keys::LOOK_EVERY;
-use crate::oneway::send_oneway_blocking;
+use crate::mailbox::send_oneway_blocking;
 
 /// Limit: messages that may wait for the Signer. Beyond this, senders wait. Those of Sync, and the Mempool's requests
 /// for transactions, are dropped and counted.

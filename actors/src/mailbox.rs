@@ -1,10 +1,18 @@
-//! Sends a message to an actor without asking for an answer, so that no thread is woken for one. It waits only while
-//! the mailbox is full.
+//! Sends messages to other actors.
+
+use std::fmt::Display;
 
 use actix::{MailboxError, Message, Recipient, dev::SendError};
 use futures_executor::block_on;
+use minidlt_storage::fatal;
 use tokio::task::unconstrained;
 
+/// Unwraps the answer of an actor that must run as long as the caller. If it is gone, the node stops.
+pub fn answer_of<T>(answer: Result<T, impl Display>, actor: &str) -> T {
+    answer.unwrap_or_else(|error| fatal::stop(format!("the {actor} is gone: {error}")))
+}
+
+/// Asks for no answer, so that no thread is woken for one. It waits only while the mailbox is full.
 pub async fn send_oneway<M>(to: &Recipient<M>, message: M) -> Result<(), MailboxError>
 where
     M: Message<Result = ()> + Send + 'static,
@@ -16,7 +24,7 @@ where
     }
 }
 
-/// Like [`oneway`], but blocks this thread. The receiver must never wait for an actor on this thread, or both wait for
+/// Like [`send_oneway`], but blocks this thread. The receiver must never wait for an actor on this thread, or both wait for
 /// ever.
 pub fn send_oneway_blocking<M>(to: &Recipient<M>, message: M) -> Result<(), MailboxError>
 where

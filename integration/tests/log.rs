@@ -37,14 +37,17 @@ fn json_log_has_named_fields_and_no_private_content() {
     let id = said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("an id");
     assert!(done(&cluster, "trader", &["private", "show", id]).contains("confidential"));
     logged(&cluster, 0, json!({"level": "debug", "height": 1, "transactions": 1}));
+    logged(&cluster, 0, json!({"caller": "trader@Org01", "transaction": id}));
 
-    assert_eq!(cluster.stop_node(0), 0);
+    assert_eq!(cluster.request(0, "admin", "/v1/admin/stop", &["--request", "POST"]).0, 202);
+    assert_eq!(cluster.exit_code(0), Some(0));
+    logged(&cluster, 0, json!({"caller": "admin@Org01", "message": "admin@Org01 stops this node"}));
     logged(&cluster, 0, json!({"message": "stopped"}));
     assert!(!cluster.log(0).contains("confidential"));
 
     let _taken = TcpListener::bind(("127.0.0.1", cluster.api_port(0))).expect("the port is free");
     cluster.start_node(0);
-    assert_eq!(cluster.exit_code(0), Some(1));
+    assert_eq!(cluster.exit_code(0), Some(2));
     let last = events(&cluster, 0).pop().expect("an event");
     assert!(last["error"].as_str().is_some_and(|error| error.contains("api_listen")), "{last}");
 }

@@ -324,7 +324,7 @@ pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> i
     let handle = server.handle();
     actix_web::rt::spawn(async move {
         if let Err(error) = server.await {
-            log::error!("API: {error}");
+            log::error!(error:%; "API: {error}");
         }
     });
     Ok(Server { address, handle, closing })

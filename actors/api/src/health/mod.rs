@@ -67,7 +67,7 @@ pub fn start(health: Health, listener: TcpListener) -> io::Result<HealthServer> 
     let handle = server.handle();
     actix_web::rt::spawn(async move {
         if let Err(error) = server.await {
-            log::error!("health: {error}");
+            log::error!(error:%; "health: {error}");
         }
     });
     Ok(HealthServer { address, handle })

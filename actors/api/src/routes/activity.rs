@@ -47,7 +47,10 @@ impl Samples {
         let new = path.with_extension("new");
         let written = serde_json::to_vec(&samples).map_err(io::Error::other).and_then(|text| fs::write(&new, text));
         if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
-            log::warn!("{}: the activity of the last hours is not kept: {error}", path.display());
+            log::warn!(
+                path:% = path.display(), error:%;
+                "{}: the activity of the last hours is not kept: {error}", path.display()
+            );
         }
     }
 

@@ -17,7 +17,7 @@ use crate::{
 
 pub async fn stop(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
     caller.administers(&state.api)?;
-    audit::note(format_args!("{} stops this node", caller.identity));
+    audit::note(&caller.identity, format_args!("stops this node"));
     state.api.stop.notify_one();
     Ok(HttpResponse::Accepted().json(StopAnswer::default()))
 }
@@ -38,7 +38,7 @@ pub async fn message(
         return Err(Problem::payload_too_large(format!("text: at most {MESSAGE_BYTES} bytes")));
     }
     // The text is quoted, so that it cannot look like other lines of the log.
-    audit::note(format_args!("{} to all nodes: {text:?}", caller.identity));
+    audit::note(&caller.identity, format_args!("to all nodes: {text:?}"));
     let content = Content::Text(format!("{}: {text}", caller.identity));
     let sign_message = SignMessage { recipient: Recipient::All, class: Class::Sync, content };
     state.ask("the signer", &state.api.signer, sign_message).await?;
@@ -65,7 +65,7 @@ pub async fn set_log_level(
     let LogLevel { level } = body::json(&state, &caller.identity, &request, payload).await?;
     let unknown = |_| Problem::bad_request(format!("level: {level:?} is none of off, error, warn, info, debug, trace"));
     let level: LevelFilter = level.parse().map_err(unknown)?;
-    audit::note(format_args!("{} sets the log level to {level}", caller.identity));
+    audit::note(&caller.identity, format_args!("sets the log level to {level}"));
     log::set_max_level(level);
     Ok(told(level))
 }
@@ -75,7 +75,7 @@ pub async fn verify(state: web::Data<State>, By(caller): By) -> Result<HttpRespo
     caller.administers(&state.api)?;
     let alone = state.verifying.clone().try_acquire_owned();
     let alone = alone.map_err(|_| Problem::busy("the chain is being checked already"))?;
-    audit::note(format_args!("{} has the whole chain checked", caller.identity));
+    audit::note(&caller.identity, format_args!("has the whole chain checked"));
     let check = state.api.verify.clone();
     let found = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.

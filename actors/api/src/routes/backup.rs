@@ -30,7 +30,7 @@ pub async fn post(
     let BackupDirectory { directory } = body::json(&state, &caller.identity, &request, payload).await?;
     let alone = state.backing_up.clone().try_acquire_owned();
     let alone = alone.map_err(|_| Problem::busy("a backup is being made already"))?;
-    audit::note(format_args!("{} has the ledger copied to backups/{directory}", caller.identity));
+    audit::note(&caller.identity, format_args!("has the ledger copied to backups/{directory}"));
     let (ledger, backups) = (state.api.ledger.clone(), state.api.backups.clone());
     let (path, height) = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.

@@ -93,7 +93,7 @@ fn is_private(transaction: &TransactionView) -> bool {
 }
 
 fn unreadable(height: Height, error: &dyn std::fmt::Display) -> Problem {
-    log::error!("block {height} does not read: {error}");
+    log::error!(height = height.get(), error:%; "block {height} does not read: {error}");
     Problem::internal(format!("block {height} does not read"))
 }
 

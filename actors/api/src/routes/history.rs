@@ -94,7 +94,9 @@ fn entry(state: &State, place: ChangePosition, value: Option<StateValue>) -> Res
 }
 
 fn broken(key: &str, ChangePosition { height, position }: ChangePosition, reason: &str) -> Problem {
-    log::error!("history of {key}: transaction {position} of block {height}: {reason}");
+    log::error!(
+        height = height.get(), error = reason; "history of {key}: transaction {position} of block {height}: {reason}"
+    );
     Problem::internal(format!("the history of {key} does not read"))
 }
 

@@ -112,7 +112,7 @@ pub fn now() -> Result<Timestamp, Problem> {
 fn nonce() -> Result<u64, Problem> {
     let mut bytes = [0; 8];
     openssl::rand::rand_bytes(&mut bytes).map_err(|error| {
-        log::error!("no random numbers: {error}");
+        log::error!(error:%; "no random numbers: {error}");
         Problem::internal("the node has no random numbers")
     })?;
     Ok(u64::from_be_bytes(bytes))

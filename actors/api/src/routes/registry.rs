@@ -104,7 +104,7 @@ fn plain(state: &State, key: &EntryKey) -> Result<String, Problem> {
     let absent = || format!("the ledger has no {key} as of block {height}; with proof=true it proves that");
     let value = value.ok_or_else(|| Problem::not_found(absent()).at(height))?;
     let value = key.readable(&value).map_err(|error| {
-        log::error!("the state's entry {key} does not read: {error}");
+        log::error!(height = height.get(), error:%; "the state's entry {key} does not read: {error}");
         Problem::internal(format!("the state's entry {key} does not read"))
     })?;
     encode(&AtHeight { height, key: key.to_string(), value })

@@ -120,7 +120,7 @@ async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Res
 
 fn view(network: &Hash, bytes: &TransactionBytes) -> Result<TransactionView, Problem> {
     TransactionView::of(network, bytes).map_err(|error| {
-        log::error!("a transaction that was taken does not read: {error}");
+        log::error!(error:%; "a transaction that was taken does not read: {error}");
         Problem::internal("the transaction does not read")
     })
 }

@@ -3,8 +3,11 @@
 
 use std::fmt;
 
-use log::{Level, Record};
+use log::{Level, Record, kv::Value};
+use minidlt_protocol::types::Identity;
 
-pub fn note(used: fmt::Arguments<'_>) {
-    log::logger().log(&Record::builder().level(Level::Info).target(module_path!()).args(used).build());
+pub fn note(caller: &Identity, used: fmt::Arguments<'_>) {
+    let (message, field) = (format_args!("{caller} {used}"), ("caller", Value::from_display(caller)));
+    log::logger()
+        .log(&Record::builder().level(Level::Info).target(module_path!()).args(message).key_values(&field).build());
 }

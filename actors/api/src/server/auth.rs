@@ -93,7 +93,7 @@ pub fn on_connect(state: &State, connection: &dyn Any, data: &mut Extensions) {
     let socket = socket2::SockRef::from(stream.get_ref());
     let set = socket.set_tcp_user_timeout(Some(write_time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive));
     if let Err(error) = set {
-        log::warn!("API: a connection goes without a write time limit: {error}");
+        log::warn!(error:%; "API: a connection goes without a write time limit: {error}");
     }
     let peer = identify(&state.api, stream.ssl());
     if let Err(CallerRefusal::Certificate(TlsRefusal::NoCertificate)) = &peer {
@@ -101,7 +101,7 @@ pub fn on_connect(state: &State, connection: &dyn Any, data: &mut Extensions) {
     } else if let Err(reason) = &peer
         && let Some(more) = state.strangers.lock().unwrap_or_else(PoisonError::into_inner).allow()
     {
-        log::info!("API: a caller is refused: {reason}{more}");
+        log::info!(error:% = reason, held_back = more; "API: a caller is refused: {reason}{more}");
     }
     if let Ok(member) = &peer {
         connections::admit_member(state, &member.identity, stream.get_ref(), data);

@@ -107,7 +107,10 @@ impl State {
         let Connections { sources, log, .. } = &self.connections;
         if let Some(more) = log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
             let (source, share) = (Source::from(from), sources.quota());
-            log::warn!("API: no connection with {source}: it has {share}, the most that one source may have{more}");
+            log::warn!(
+                address:% = from, held_back = more;
+                "API: no connection with {source}: it has {share}, the most that one source may have{more}"
+            );
         }
     }
 }

@@ -8,7 +8,7 @@ use super::problem::Problem;
 
 pub fn encode(answer: &impl Serialize) -> Result<String, Problem> {
     serde_json::to_string(answer).map_err(|error| {
-        log::error!("an answer cannot be written as JSON: {error}");
+        log::error!(error:%; "an answer cannot be written as JSON: {error}");
         Problem::internal("the answer cannot be written; the node's log says why")
     })
 }

@@ -247,14 +247,14 @@ impl From<Absence> for Problem {
 
 impl From<VaultError> for Problem {
     fn from(error: VaultError) -> Self {
-        log::error!("a private record: {error}");
+        log::error!(error:%; "a private record: {error}");
         Self::internal("private records cannot be read or written; the node's log says why")
     }
 }
 
 impl From<ReadError> for Problem {
     fn from(error: ReadError) -> Self {
-        log::error!("{error}");
+        log::error!(error:%; "{error}");
         Self::internal("the ledger could not be read; the node's log says why")
     }
 }

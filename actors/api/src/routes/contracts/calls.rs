@@ -206,7 +206,7 @@ impl From<QueryError> for Problem {
         match error {
             QueryError::Refused(refused) => Self::refused(&refused.into()),
             QueryError::State(error) => {
-                log::error!("{error}");
+                log::error!(error:%; "{error}");
                 Self::internal("the contract could not be asked; the node's log says why")
             }
         }

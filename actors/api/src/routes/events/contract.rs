@@ -79,7 +79,10 @@ fn frame(state: &State, filter: &Filter, height: Height, places: &[ChangePositio
     let mut events = Vec::new();
     for place in places {
         let of_call = emitted(state, *place).map_err(|reason| {
-            log::error!("events of contract {}: block {height}: {reason}", filter.contract);
+            log::error!(
+                contract:% = filter.contract, height = height.get(), error = reason;
+                "events of contract {}: block {height}: {reason}", filter.contract
+            );
             Problem::internal(format!("the events of block {height} do not read"))
         })?;
         events

@@ -301,7 +301,7 @@ impl Stream {
             }
         };
         let (upto, frame) = next.map_err(|problem| {
-            log::error!("API: a stream of events ends: {problem}");
+            log::error!(error:% = problem; "API: a stream of events ends: {problem}");
             End::Failed
         })?;
         let Some(frame) = frame else {

@@ -95,7 +95,7 @@ impl From<SearchError> for Problem {
             SearchError::Read(error) => error.into(),
             SearchError::Vault(error) => error.into(),
             SearchError::Index(_) | SearchError::Block(..) => {
-                log::error!("a question is not answered: {error}");
+                log::error!(error:%; "a question is not answered: {error}");
                 Self::internal("the index could not be read; the node's log says why")
             }
         }

@@ -3,17 +3,20 @@
 
 use std::io::Write as _;
 
-use minidlt_client::{
-    ClientError, NodeClient,
-    answers::{History, HistoryEntry},
-    api::{entries::find, record_types::record_type},
-    block_on,
-    time::rfc3339,
+use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, block_on, time::rfc3339};
+use minidlt_protocol::{
+    contract::Contract,
+    registry::{EntryKey, Node, Organisation, PolicyEntry, User, default_policy, policies},
 };
-use minidlt_protocol::registry::{EntryKey, default_policy, policies};
+use minidlt_wire::{Changes, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry};
 use serde_json::{Value, json};
 
-use crate::{failure::Failure, flags::connect::ConnectNode, lines::value_text, say};
+use crate::{
+    failure::Failure,
+    flags::connect::ConnectNode,
+    lines::{value_text, word},
+    say,
+};
 
 /// The kind of entries to show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,17 +55,6 @@ pub struct OfOne {
 }
 
 impl Kind {
-    fn collection(self) -> &'static str {
-        match self {
-            Self::User => "users",
-            Self::Node => "nodes",
-            Self::Organisation => "organisations",
-            Self::Policy => "policies",
-            Self::RecordType => "record-types",
-            Self::Contract => "contracts",
-        }
-    }
-
     fn key(self, name: &str) -> Result<EntryKey, ClientError> {
         let (kind, written) = match self {
             Self::User => ("user", "NAME@ORGANISATION"),
@@ -75,55 +67,58 @@ impl Kind {
         let wrong = |_| ClientError::Usage(format!("{name:?} names no {kind}; write {written}"));
         format!("{kind}/{name}").parse().map_err(wrong)
     }
-
-    fn line(self, entry: &Value) -> String {
-        let text = |name: &str| entry[name].as_str().unwrap_or_default();
-        let standing = entry["standing"].as_str().unwrap_or("active");
-        let revision = entry["revision"].as_u64().unwrap_or_default();
-        let member = format!("{}@{}", text("name"), text("organisation"));
-        let roles = names(&entry["roles"]);
-        match self {
-            Self::User => {
-                let gateways = names(&entry["gateways"]);
-                format!("{member}  {standing}  {roles}  through {gateways}  revision {revision}")
-            }
-            Self::Node => format!("{member}  {standing}  {roles}  at {}  revision {revision}", text("address")),
-            Self::Organisation => {
-                let former = if entry["former_ca"].is_null() { "" } else { "  with its former CA" };
-                format!("{}  {standing}{former}  revision {revision}", text("name"))
-            }
-            Self::Policy => match entry["revision"].as_u64() {
-                Some(revision) => format!("{}  {}  revision {revision}", text("name"), entry["policy"]),
-                None => format!("{}  {}  by default", text("name"), entry["policy"]),
-            },
-            Self::RecordType => {
-                let policy = if entry["policy"].is_null() { "no policy".into() } else { entry["policy"].to_string() };
-                format!("{}  {standing}  {policy}  revision {revision}", text("name"))
-            }
-            Self::Contract => {
-                let functions = names(&entry["module"]["functions"]);
-                let proposed = entry["proposed"]["version"].as_str().unwrap_or(text("version"));
-                let proposed = match entry["proposal"].as_str() {
-                    Some(proposal) => format!("  version {proposed} is proposed by {proposal}"),
-                    None => String::new(),
-                };
-                let (name, version, policy) = (text("name"), text("version"), &entry["policy"]);
-                format!("{name}  {standing}  version {version}  {functions}  {policy}  revision {revision}{proposed}")
-            }
-        }
-    }
 }
 
-/// The names of roles or members.
-fn names(list: &Value) -> String {
-    let name = |entry: &Value| match entry.as_str() {
-        Some(role) => role.to_owned(),
-        None => {
-            let part = |name: &str| entry[name].as_str().unwrap_or_default().to_owned();
-            format!("{}@{}", part("name"), part("organisation"))
-        }
-    };
-    let names: Vec<String> = list.as_array().into_iter().flatten().map(name).collect();
+/// All entries of a kind, a line each.
+async fn list(node: &NodeClient, kind: Kind) -> Result<Vec<String>, ClientError> {
+    Ok(match kind {
+        Kind::User => node.users().await?.iter().map(user_line).collect(),
+        Kind::Node => node.nodes().await?.iter().map(node_line).collect(),
+        Kind::Organisation => node.organisations().await?.iter().map(organisation_line).collect(),
+        Kind::Policy => policy_lines(&node.policies().await?),
+        Kind::RecordType => node.record_types().await?.iter().map(type_line).collect(),
+        Kind::Contract => node.contracts().await?.iter().map(contract_line).collect(),
+    })
+}
+
+fn user_line(user @ User { standing, roles, gateways, revision, .. }: &User) -> String {
+    format!("{}  {standing}  {}  through {}  revision {revision}", user.identity(), names(roles), names(gateways))
+}
+
+fn node_line(node @ Node { standing, roles, address, revision, .. }: &Node) -> String {
+    format!("{}  {standing}  {}  at {address}  revision {revision}", node.identity(), names(roles.iter().map(word)))
+}
+
+fn organisation_line(Organisation { name, standing, former_ca, revision, .. }: &Organisation) -> String {
+    let former = if former_ca.is_some() { "  with its former CA" } else { "" };
+    format!("{name}  {standing}{former}  revision {revision}")
+}
+
+/// Those that were set, and then the others that every network has.
+fn policy_lines(set: &[NamedEntry<PolicyEntry>]) -> Vec<String> {
+    let unset = policies::ALL.iter().filter(|name| set.iter().all(|one| one.name.as_str() != **name));
+    let unset = unset.map(|name| format!("{name}  {}  by default", json!(default_policy())));
+    let set = set
+        .iter()
+        .map(|NamedEntry { name, entry }| format!("{name}  {}  revision {}", json!(entry.policy), entry.revision));
+    set.chain(unset).collect()
+}
+
+fn type_line(ListedRecordType { name, policy, standing, revision }: &ListedRecordType) -> String {
+    let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
+    format!("{name}  {standing}  {policy}  revision {revision}")
+}
+
+fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {
+    let Contract { version, module, standing, policy, revision, proposal, proposed, .. } = entry;
+    let proposed = proposed.as_ref().map_or(version, |update| &update.version);
+    let proposed = proposal.map(|id| format!("  version {proposed} is proposed by {id}")).unwrap_or_default();
+    let (standing, functions, policy) = (word(standing), names(&module.functions), json!(policy));
+    format!("{name}  {standing}  version {version}  {functions}  {policy}  revision {revision}{proposed}")
+}
+
+fn names(all: impl IntoIterator<Item = impl ToString>) -> String {
+    let names: Vec<String> = all.into_iter().map(|one| one.to_string()).collect();
     if names.is_empty() { "none".into() } else { names.join(",") }
 }
 
@@ -131,9 +126,9 @@ impl EntryAction {
     pub fn run(self, kind: Kind) -> Result<(), Failure> {
         match self {
             Self::List(List { connect }) => block_on(async {
-                let entries = all(&connect.node().await?, kind).await?;
+                let lines = list(&connect.node().await?, kind).await?;
                 let mut out = say::out();
-                entries.iter().try_for_each(|entry| writeln!(out, "{}", kind.line(entry)))?;
+                lines.iter().try_for_each(|line| writeln!(out, "{line}"))?;
                 Ok(())
             }),
             Self::Show(OfOne { connect, name }) => block_on(async {
@@ -142,7 +137,7 @@ impl EntryAction {
                 // Lists of record types leave out the schemas.
                 let found = match &key {
                     EntryKey::RecordType(name) => record_type(&node, name).await?.map(|(_, shown)| shown),
-                    _ => find(&node, &key).await?,
+                    _ => node.raw_entry(&key).await?,
                 };
                 let mut entry = match found {
                     Some(entry) => entry,
@@ -160,54 +155,39 @@ impl EntryAction {
             Self::History(OfOne { connect, name }) => block_on(async {
                 let key = kind.key(&name)?;
                 let node = connect.node().await?;
-                print_history(async |after| node.history(&key, after).await).await
+                print_history(async |query| node.history(&key, query).await).await
             }),
         }
     }
-}
-
-async fn all(node: &NodeClient, kind: Kind) -> Result<Vec<Value>, ClientError> {
-    let mut entries = node.entries(kind.collection()).await?;
-    if kind == Kind::Policy {
-        let unset: Vec<Value> = policies::ALL
-            .iter()
-            .filter(|name| entries.iter().all(|entry| entry["name"] != **name))
-            .map(|name| by_default(name))
-            .collect();
-        entries.extend(unset);
-    }
-    Ok(entries)
 }
 
 /// The default of a policy that every network has, for one that was never set.
 fn default_of(key: &EntryKey) -> Option<Value> {
     let always = [policies::ORDERERS, policies::ORGANISATIONS, policies::POLICIES];
     let name = key.name();
-    (matches!(key, EntryKey::Policy(_)) && always.contains(&name.as_str())).then(|| by_default(&name))
-}
-
-fn by_default(name: &str) -> Value {
-    json!({ "name": name, "policy": default_policy() })
+    (matches!(key, EntryKey::Policy(_)) && always.contains(&name.as_str()))
+        .then(|| json!({ "name": name, "policy": default_policy() }))
 }
 
 /// Prints a history, one change a line. `page` gets its first page, or the one that follows another.
 pub async fn print_history<F>(page: F) -> Result<(), Failure>
 where
-    F: AsyncFn(Option<&str>) -> Result<History, ClientError>,
+    F: AsyncFn(&HistoryQuery) -> Result<Changes<Value>, ClientError>,
 {
-    let mut after: Option<String> = None;
+    let mut query = HistoryQuery::default();
     loop {
-        let History { changes, next } = page(after.as_deref()).await?;
+        let Changes { changes, next, .. } = page(&query).await?;
         let mut out = say::out();
         changes.iter().try_for_each(|change| writeln!(out, "{}", line_of(change)))?;
         if next.is_none() {
             return Ok(());
         }
-        after = next;
+        query.after = next;
     }
 }
 
-fn line_of(HistoryEntry { height, created, id, author, endorsers, operation, value }: &HistoryEntry) -> String {
+fn line_of(change: &HistoricChange<Value>) -> String {
+    let HistoricChange { height, created, id, author, endorsers, operation, value, .. } = change;
     let endorsers: Vec<String> = endorsers.iter().map(ToString::to_string).collect();
     let endorsers = if endorsers.is_empty() { String::new() } else { format!(" endorsed by {}", endorsers.join(", ")) };
     let value = value.as_ref().map(|value| format!("  {}", value_text(value))).unwrap_or_default();
@@ -216,31 +196,34 @@ fn line_of(HistoryEntry { height, created, id, author, endorsers, operation, val
 
 #[cfg(test)]
 mod tests {
+    use minidlt_protocol::registry::MemberStatus;
+
     use super::*;
+    use crate::fixture::{genesis, name};
 
     #[test]
     fn entries_are_listed_one_a_line() {
-        let user = json!({
-            "name": "x", "organisation": "Org01", "roles": ["submitter"],
-            "gateways": [{"name": "node0", "organisation": "Org01"}], "standing": "suspended", "revision": 2
-        });
-        let line = "x@Org01  suspended  submitter  through node0@Org01  revision 2";
-        assert_eq!(Kind::User.line(&user), line);
-        let organisation = json!({"name": "Org01", "ca": "…", "former_ca": "…"});
-        assert_eq!(Kind::Organisation.line(&organisation), "Org01  active  with its former CA  revision 0");
-        assert_eq!(Kind::Policy.line(&by_default("policies")), "policies  {\"majority\":\"admin\"}  by default");
-        let trade = json!({"name": "trade", "policy": null, "standing": "suspended", "revision": 3});
+        let mut genesis = genesis();
+        let user = User { standing: MemberStatus::Suspended, revision: 2, ..genesis.users.remove(0) };
+        assert_eq!(user_line(&user), "trader@Org01  suspended  admin,submitter  through none  revision 2");
+        assert_eq!(node_line(&genesis.nodes[0]), "node1@Org01  active  peer,orderer  at localhost:3412  revision 0");
+        let organisation = Organisation { former_ca: Some("…".into()), ..genesis.organisations.remove(0) };
+        assert_eq!(organisation_line(&organisation), "Org01  active  with its former CA  revision 0");
+        assert!(policy_lines(&[]).contains(&"policies  {\"majority\":\"admin\"}  by default".into()));
+        let trade = ListedRecordType { name: name("trade"), policy: None, standing: user.standing, revision: 3 };
+        assert_eq!(type_line(&trade), "trade  suspended  no policy  revision 3");
+        let (id, author) = (genesis.id(), user.identity());
         let mut keeper = json!({
-            "name": "keeper", "version": "1.0", "module": {"functions": ["all", "keep"]}, "standing": "active",
-            "policy": {"majority": "admin"}, "revision": 2
+            "name": "keeper", "version": "1.0", "standing": "active", "policy": {"majority": "admin"}, "revision": 2,
+            "module": {"hash": id, "bytes": 1, "work": 1, "functions": ["all", "keep"]}, "author": author
         });
+        let line_of = |entry: &Value| contract_line(&serde_json::from_value(entry.clone()).unwrap());
         let line = "keeper  active  version 1.0  all,keep  {\"majority\":\"admin\"}  revision 2";
-        assert_eq!(Kind::Contract.line(&keeper), line);
-        keeper["proposal"] = json!("ab01");
-        assert_eq!(Kind::Contract.line(&keeper), format!("{line}  version 1.0 is proposed by ab01"));
-        keeper["proposed"] = json!({"version": "1.1"});
-        assert_eq!(Kind::Contract.line(&keeper), format!("{line}  version 1.1 is proposed by ab01"));
-        assert_eq!(Kind::RecordType.line(&trade), "trade  suspended  no policy  revision 3");
+        assert_eq!(line_of(&keeper), line);
+        keeper["proposal"] = json!(id);
+        assert_eq!(line_of(&keeper), format!("{line}  version 1.0 is proposed by {id}"));
+        keeper["proposed"] = json!({"version": "1.1", "author": author});
+        assert_eq!(line_of(&keeper), format!("{line}  version 1.1 is proposed by {id}"));
     }
 
     #[test]

@@ -297,8 +297,8 @@ impl Error for Misuse {}
 mod tests {
     use std::path::PathBuf;
 
-    use minidlt_client::problem::Problem as Refusal;
     use minidlt_config::Origin;
+    use minidlt_wire::Problem as Refusal;
 
     use super::*;
 

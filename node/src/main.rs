@@ -9,6 +9,9 @@ mod change;
 mod commands;
 mod entries;
 mod failure;
+#[cfg(test)]
+#[path = "../clients/rust/src/fixture.rs"]
+mod fixture;
 mod flags;
 mod lines;
 mod logging;

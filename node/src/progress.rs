@@ -6,7 +6,8 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
-use minidlt_client::{Progress, answers::CommittedIds};
+use minidlt_client::Progress;
+use minidlt_wire::BlockIds;
 
 use crate::{
     lines::ids_line,
@@ -54,7 +55,7 @@ impl Progress for Meter {
     }
 
     /// Prints without damaging the bar. An error is ignored: the reader of the results may stop early.
-    fn block(&self, block: &CommittedIds) {
+    fn block(&self, block: &BlockIds) {
         let print = || drop(writeln!(say::out(), "{}", ids_line(block)));
         match self {
             Self::Bar(bar) => bar.suspend(print),

@@ -91,6 +91,13 @@ pub struct ConsensusStatus {
     pub waits_for: Option<Vec<Identity>>,
 }
 
+impl ConsensusStatus {
+    /// The validators that keep the height from being decided, as far as the node can tell.
+    pub fn awaited(&self) -> &[Identity] {
+        self.waits_for.as_ref().unwrap_or(&self.missing)
+    }
+}
+
 /// Whether a node proposes and votes, and if not, why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Voting")]

@@ -14,7 +14,7 @@ use std::{
 
 use actix_rt::time::sleep;
 use futures_util::future::join_all;
-use serde::Deserialize;
+use minidlt_wire::Readiness;
 use thiserror::Error;
 
 /// Limit for all nodes together: none is ready without a quorum.
@@ -104,15 +104,6 @@ pub enum Unready {
     Late(Vec<(usize, String)>),
 }
 
-/// The answer of a node that is not ready.
-#[derive(Debug, Deserialize)]
-struct Refusal {
-    #[serde(default)]
-    reasons: Vec<String>,
-    #[serde(default)]
-    started: bool,
-}
-
 /// Waits until every node is ready, or has started and only waits for others. The latter are returned, with the reasons
 /// why they are not ready. `waiting` is called before each round of requests, with the number of nodes that are asked.
 pub async fn ready(nodes: &mut [Node], waiting: impl Fn(usize)) -> Result<Vec<(usize, String)>, Unready> {
@@ -122,12 +113,12 @@ pub async fn ready(nodes: &mut [Node], waiting: impl Fn(usize)) -> Result<Vec<(u
         waiting(asked.len());
         let answers = join_all(asked.iter().map(|at| refusal(&http, nodes[*at].health))).await;
         let refusals = asked.into_iter().zip(answers).filter_map(|(at, answer)| Some((at, answer?)));
-        let refusals: Vec<(usize, Refusal)> = refusals.collect();
+        let refusals: Vec<(usize, Readiness)> = refusals.collect();
         if let Some((at, how)) = first_ended(nodes) {
             return Err(Unready::Ended(at, how));
         }
-        let reasons = |(at, refusal): &(usize, Refusal)| (*at, refusal.reasons.join("; "));
-        if refusals.iter().all(|(_, refusal)| refusal.started) {
+        let reasons = |(at, refusal): &(usize, Readiness)| (*at, refusal.reasons.join("; "));
+        if refusals.iter().all(|(_, refusal)| refusal.started == Some(true)) {
             return Ok(refusals.iter().map(reasons).collect());
         }
         if began.elapsed() > READY_WITHIN {
@@ -139,8 +130,8 @@ pub async fn ready(nodes: &mut [Node], waiting: impl Fn(usize)) -> Result<Vec<(u
 }
 
 /// Why a node is not ready; `None` if it is.
-async fn refusal(http: &awc::Client, health: SocketAddr) -> Option<Refusal> {
-    let said = |reason: String| Refusal { reasons: vec![reason], started: false };
+async fn refusal(http: &awc::Client, health: SocketAddr) -> Option<Readiness> {
+    let said = |reason: String| Readiness { ready: false, reasons: vec![reason], started: None };
     match http.get(format!("http://{health}/readyz")).send().await {
         Ok(answer) if answer.status().is_success() => None,
         Ok(mut answer) => Some(answer.json().await.unwrap_or_else(|error| said(error.to_string()))),

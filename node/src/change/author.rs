@@ -8,10 +8,7 @@ use std::{
 };
 
 use minidlt_client::{
-    ClientError, NodeClient, Session,
-    answers::Explained,
-    api::entries::{find, revision},
-    block_on,
+    ClientError, NodeClient, Session, block_on,
     changes::{Summary, advice, check_beside, check_ca, write_new_draft},
     signer::{Signer, UNSIGNED},
     time::now,
@@ -23,10 +20,11 @@ use minidlt_protocol::{
     governance::{Change, ChangeNode, RemoveOrganisation},
     limits::MAX_LIFETIME_MILLIS,
     private::CustodyChange,
-    registry::EntryKey,
+    registry::{EntryKey, NodeRole},
     transaction::Operation,
     types::Identity,
 };
+use minidlt_wire::PolicyReport;
 
 use super::commit::{propose, submit, warn_if_hopeless};
 use crate::{
@@ -77,7 +75,10 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
 
     /// Changes an existing entry. The change names the entry's revision.
     pub fn change<A: Act>(self, key: EntryKey, change: impl FnOnce(u64) -> A) -> Result<(), Failure> {
-        self.make(async |node| Ok(change(revision(node, &key).await?)))
+        self.make(async |node| match node.revision(&key).await? {
+            Some(revision) => Ok(change(revision)),
+            None => Err(ClientError::NoEntry { url: node.url().to_string(), key }),
+        })
     }
 
     /// Writes a change to a file without asking a node, for a user whom no node trusts any more.
@@ -122,8 +123,8 @@ impl Delivery {
         match &self.out {
             Some(path) => {
                 // The file is written all the same, also if the node does not say.
-                match node.explain(&draft.to_json()).await {
-                    Ok(Explained { refusal: Some(refusal), .. }) => warn_if_hopeless(&refusal),
+                match node.explain(&draft).await {
+                    Ok(PolicyReport { refusal: Some(refusal), .. }) => warn_if_hopeless(&refusal),
                     // Such as a schema that no node takes. A token signs later.
                     Err(error @ ClientError::Refused { .. })
                         if !error.is_transient() && draft.signed.signature != UNSIGNED =>
@@ -153,8 +154,8 @@ impl Delivery {
 /// Warns if the asked node will not learn of the block that suspends it. A node that votes decides that block itself.
 pub async fn warn_if_cut_off(operation: &Operation, node: &NodeClient) {
     let Some(asked) = node.identity().filter(|asked| suspends(operation, asked)) else { return };
-    let entry = find(node, &EntryKey::Node(asked)).await.ok().flatten().unwrap_or_default();
-    if entry["roles"].as_array().is_some_and(|roles| roles.iter().all(|role| role != "orderer")) {
+    let entry = node.nodes().await.unwrap_or_default().into_iter().find(|one| one.identity() == asked);
+    if entry.is_some_and(|entry| !entry.roles.contains(&NodeRole::Orderer)) {
         say::warn(
             "this command asks the very node that the change cuts off, which does not learn of it: end it when it waits, and \
              look through another node what became of it",

@@ -7,19 +7,18 @@ use std::{
 
 use minidlt_client::{
     NodeClient,
-    answers::{ExplainedRefusal, TransactionOutcome},
-    api::{entries::find, proposals::Proposals},
-    changes::{Summary, decide},
+    api::{proposals::missing, transactions::TransactionOutcome},
+    changes::{Summary, decide, result_of},
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::{
-    contract::{CallOutput, ContractChange},
+    contract::{ContractChange, ContractStatus},
     draft::Draft,
-    registry::EntryKey,
     state::ExecutionResult,
     transaction::Operation,
     types::{Hash, Height},
 };
+use minidlt_wire::{Objection, ProblemKind, WaitingProposals};
 use thiserror::Error;
 
 use crate::{
@@ -28,7 +27,7 @@ use crate::{
 };
 
 /// The kinds of a refusal because of missing endorsements.
-const LACKS_ENDORSEMENTS: [&str; 2] = ["policy-not-met", "private-not-held"];
+const LACKS_ENDORSEMENTS: [ProblemKind; 2] = [ProblemKind::PolicyNotMet, ProblemKind::PrivateNotHeld];
 
 /// How long a command waits until a proposal with all signatures is committed.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -46,8 +45,8 @@ enum NotDone {
 
 /// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
 /// the reason may be gone by the time it is sent.
-pub fn warn_if_hopeless(ExplainedRefusal { kind, detail }: &ExplainedRefusal) {
-    if !LACKS_ENDORSEMENTS.contains(&kind.as_str()) {
+pub fn warn_if_hopeless(Objection { kind, detail }: &Objection) {
+    if LACKS_ENDORSEMENTS.iter().all(|lack| lack.name() != kind) {
         say::warn(format_args!("it would be refused now: {detail}"));
     }
 }
@@ -82,15 +81,15 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
         _ => return String::new(),
     };
     for node in nodes {
-        let Ok(Some(entry)) = find(node, &EntryKey::Contract(name.clone())).await else { continue };
-        if entry["proposal"] == id.to_string() {
+        let Ok(Some(entry)) = node.contract(name).await else { continue };
+        if entry.proposal == Some(*id) {
             return format!(
                 ", proposed and not in force yet; to approve it: minidlt contract approve {name} {id}; where several have \
                  to sign, add --propose"
             );
         }
         // A node that does not have the block yet shows the contract as it was.
-        if entry["standing"] != "proposed" && entry["revision"].as_u64() > before {
+        if entry.standing != ContractStatus::Proposed && Some(entry.revision) > before {
             return ", in force".into();
         }
     }
@@ -106,17 +105,15 @@ pub fn print_fate(operation: &Operation, fate: TransactionOutcome) -> Result<(),
 
 fn described(done: Summary, fate: TransactionOutcome) -> Result<String, NotDone> {
     let Summary { whom, what } = done;
-    let undecided = || "the node does not say why".to_owned();
-    match (fate.height, fate.result) {
-        (Some(height), Some(ExecutionResult::Ok)) => Ok(format!("{whom} {what} in block {height}")),
-        (Some(height), Some(ExecutionResult::Returned(CallOutput { result, .. }))) if result.is_empty() => {
+    match result_of(fate) {
+        Ok((height, ExecutionResult::Returned(output))) if !output.result.is_empty() => {
+            Ok(format!("{whom} {what} in block {height}: {}", one_line(&output.result)))
+        }
+        Ok((height, ExecutionResult::Ok | ExecutionResult::Returned(_))) => {
             Ok(format!("{whom} {what} in block {height}"))
         }
-        (Some(height), Some(ExecutionResult::Returned(CallOutput { result, .. }))) => {
-            Ok(format!("{whom} {what} in block {height}: {}", one_line(&result)))
-        }
-        (Some(height), Some(ExecutionResult::Failed { reason })) => Err(NotDone::Failed { whom, what, height, reason }),
-        _ => Err(NotDone::Undone { whom, what, reason: fate.detail.or(fate.reason).unwrap_or_else(undecided) }),
+        Ok((height, ExecutionResult::Failed { reason })) => Err(NotDone::Failed { whom, what, height, reason }),
+        Err(reason) => Err(NotDone::Undone { whom, what, reason }),
     }
 }
 
@@ -131,10 +128,9 @@ pub enum NotCommitted {
 
 /// Proposes a transaction. If no person has to sign it, it is submitted.
 pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    let transaction = draft.to_json();
-    let Some(refusal) = node.explain(&transaction).await?.refusal else { return submit(nodes, draft).await };
+    let Some(refusal) = node.explain(draft).await?.refusal else { return submit(nodes, draft).await };
     warn_if_hopeless(&refusal);
-    let proposal = node.propose(&transaction).await?;
+    let proposal = node.propose(draft).await?;
     if proposal.complete {
         // The others had signed what waits there.
         return follow(node, draft).await;
@@ -145,7 +141,7 @@ pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> 
         "{}: proposed to be {}; waits for {}; to sign it: minidlt proposals sign {id}",
         done.whom,
         done.what,
-        proposal.missing()
+        missing(&proposal)
     )?;
     Ok(())
 }
@@ -154,12 +150,12 @@ pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> 
 pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
     let (mut known, since) = (None, Instant::now());
     loop {
-        let Proposals { changes, proposals } = node.proposals(known).await?;
+        let WaitingProposals { changes, proposals } = node.proposals(known).await?;
         if !proposals.iter().any(|one| one.id == draft.id) {
-            return print_fate(&draft.body.operation, node.fate(&draft.id).await?);
+            return print_fate(&draft.body.operation, node.transaction(&draft.id).await?);
         }
         if since.elapsed() > PATIENCE {
-            let refusal = node.explain(&draft.to_json()).await?.refusal;
+            let refusal = node.explain(draft).await?.refusal;
             let reason = refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail));
             return Err(Failure::failed(reason));
         }
@@ -191,7 +187,7 @@ mod tests {
         let returned = |result| committed(json!({"status": "returned", "result": result, "events": [], "fuel": 9}));
         assert_eq!(described(returned("[1,\n2]")).unwrap(), "user x@Org01 enrolled in block 7: [1,\\n2]");
         assert_eq!(described(returned("")).unwrap(), "user x@Org01 enrolled in block 7");
-        let dumped = json!({"id": id, "status": "dumped", "reason": "not-seen", "detail": "no block held it"});
+        let dumped = json!({"id": id, "status": "dumped", "reason": "not-seen", "detail": "no block held it", "expires": 0, "missing": []});
         assert_eq!(described(dumped).unwrap_err(), "user x@Org01 is not enrolled: no block held it");
         let rejected = json!({"id": id, "status": "rejected", "kind": "stale-revision", "reason": "it is stale"});
         assert_eq!(described(rejected).unwrap_err(), "user x@Org01 is not enrolled: it is stale");

@@ -5,15 +5,11 @@ use std::{
     io::{self, Write as _},
 };
 
-use minidlt_client::{
-    ClientError, NodeClient,
-    api::{entries::find, record_types::record_type},
-    counted,
-};
+use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, counted};
 use minidlt_protocol::{
     contract::ContractChange,
     governance::Change,
-    registry::{Agreement, EntryKey},
+    registry::{Agreement, EntryKey, MemberStatus},
     transaction::{Operation, readable},
     types::Name,
 };
@@ -58,7 +54,7 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
     let Some(key) = changed(operation) else { return Ok(Vec::new()) };
     let now = match &key {
         EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| value),
-        _ => find(node, &key).await?,
+        _ => node.raw_entry(&key).await?,
     };
     let Some(now) = now else { return Ok(vec![format!("{key} is new")]) };
     if let Operation::Change(change) = operation
@@ -185,13 +181,10 @@ fn fingerprint(pem: &str) -> String {
 
 /// How many members an organisation loses with its removal.
 async fn members(node: &NodeClient, organisation: &Name) -> Result<String, ClientError> {
-    let mut counts = Vec::new();
-    for (list, what) in [("users", "user"), ("nodes", "node")] {
-        let all = node.entries(list).await?.into_iter();
-        let own = all.filter(|one| one["organisation"] == organisation.as_str() && one["standing"] != "revoked");
-        counts.push(counted(own.count() as u64, what));
-    }
-    Ok(counts.join(" and "))
+    let is_lost = |of: &Name, standing| of == organisation && standing != MemberStatus::Revoked;
+    let users = node.users().await?.into_iter().filter(|user| is_lost(&user.organisation, user.standing));
+    let nodes = node.nodes().await?.into_iter().filter(|node| is_lost(&node.organisation, node.standing));
+    Ok(format!("{} and {}", counted(users.count(), "user"), counted(nodes.count(), "node")))
 }
 
 #[cfg(test)]

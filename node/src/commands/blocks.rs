@@ -4,15 +4,13 @@ use std::io::Write as _;
 
 use minidlt_client::block_on;
 use minidlt_protocol::types::Height;
+use minidlt_wire::{Blocks as Page, limits::PAGE_BLOCKS};
 use serde_json::Value;
 use thiserror::Error;
 
 use crate::{
     failure::Failure,
-    flags::{
-        connect::ConnectNode,
-        values::{PAGE, count},
-    },
+    flags::{connect::ConnectNode, values::count},
     say,
 };
 
@@ -53,15 +51,15 @@ impl Blocks {
             }
             let (mut from, mut left) = (self.from.map(Height::new), self.limit);
             while left > 0 {
-                let page = node.blocks(from, left.min(PAGE)).await?;
-                let blocks = page.get("blocks").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
+                let Page { blocks, next } =
+                    node.blocks(from.unwrap_or_default(), left.min(PAGE_BLOCKS as usize)).await?;
                 if let (true, Some(height)) = (blocks.is_empty() && left == self.limit, from) {
                     return Err(Failure::failed(NotYet(height)));
                 }
                 blocks.iter().try_for_each(|block| writeln!(say::lines(), "{block:#}"))?;
                 left = left.saturating_sub(blocks.len());
-                match page.get("next").and_then(Value::as_u64) {
-                    Some(next) if !blocks.is_empty() => from = Some(Height::new(next)),
+                match next {
+                    Some(next) if !blocks.is_empty() => from = Some(next),
                     _ => break,
                 }
             }

@@ -11,12 +11,9 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use minidlt_client::{
-    ClientError, NodeClient, NodeUrl,
-    answers::{BlockSummary, Status},
-    block_on,
-};
+use minidlt_client::{ClientError, NodeClient, NodeUrl, api::blocks::RawBlock, block_on};
 use minidlt_protocol::types::{Hash, Height, Identity};
+use minidlt_wire::Status;
 use thiserror::Error;
 
 use crate::{failure::Failure, flags::connect::Connect, say};
@@ -93,7 +90,7 @@ trait Chains {
 
 impl Chains for Vec<NodeClient> {
     async fn hash(&self, node: usize, height: Height) -> Result<Hash, ClientError> {
-        Ok(self[node].block::<BlockSummary>(&height.to_string()).await?.hash)
+        Ok(self[node].block::<RawBlock>(&height.to_string()).await?.hash)
     }
 }
 

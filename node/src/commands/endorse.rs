@@ -6,9 +6,7 @@ use std::{
 };
 
 use minidlt_client::{
-    ClientError, Session,
-    api::entries::find,
-    block_on,
+    ClientError, Session, block_on,
     changes::{advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft},
     counted,
     time::rfc3339,
@@ -126,8 +124,7 @@ impl Endorse {
     async fn enrolled_key(&self) -> Result<PublicKey, ClientError> {
         let session = Session::open(&self.user, None, &[], say::notices())?;
         let (node, key) = (session.first_alive().await?.0, EntryKey::User(session.user.identity.clone()));
-        let found =
-            find(&node, &key).await?.and_then(|mut user| serde_json::from_value(user["public_key"].take()).ok());
+        let found = node.user(&session.user.identity).await?.map(|user| user.public_key);
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
     }
 }

@@ -3,7 +3,9 @@
 use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
-    Progress as _, block_on,
+    Progress as _,
+    api::status::lag,
+    block_on,
     export::{Export, Format, State, What, blocks_between},
     time::parse_time,
 };
@@ -83,7 +85,7 @@ impl ExportCommand {
         let exporting = async {
             let (node, status) = session.first_alive().await?;
             let (since, until) = blocks_between(&node, self.since, self.until, status.height).await?;
-            if let Some(lack) = status.lack(node.url()).filter(|_| self.to.is_none() && self.until.is_none()) {
+            if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none()) {
                 say::warn(format_args!("{lack}: export the rest later, or give another --node"));
             }
             let export = Export {

@@ -6,8 +6,6 @@ use std::{
 };
 
 use minidlt_client::{
-    answers::{NeededPolicy, Part},
-    api::entries::revision_if_there,
     block_on,
     changes::{check_signed, read_draft},
 };
@@ -16,6 +14,7 @@ use minidlt_protocol::{
     registry::{Agreement, EntryKey, policies},
     types::Name,
 };
+use minidlt_wire::{Explanation, NeededPolicy};
 use thiserror::Error;
 
 use crate::{
@@ -96,7 +95,7 @@ impl Set {
         }
         self.author.make(async |node| {
             // A policy that every network has gets its first revision when it is first set.
-            let revision = revision_if_there(node, &EntryKey::Policy(name.clone())).await?;
+            let revision = node.revision(&EntryKey::Policy(name.clone())).await?;
             Ok(Change::SetPolicy(SetPolicy { name, revision, policy }))
         })
     }
@@ -113,7 +112,7 @@ impl Explain {
             let draft = read_draft(&self.file, &session.user.network)?;
             check_signed(&draft, &self.file)?;
             let (node, _) = session.first_alive().await?;
-            let explained = node.explain(&draft.to_json()).await?;
+            let explained = node.explain(&draft).await?;
             let mut out = say::out();
             if explained.policies.is_empty() {
                 writeln!(out, "it needs no endorsement")?;
@@ -126,14 +125,14 @@ impl Explain {
 }
 
 /// Prints a policy as a tree of its parts.
-pub fn show(out: &mut impl Write, NeededPolicy { policy, part }: &NeededPolicy) -> io::Result<()> {
+pub fn show(out: &mut impl Write, NeededPolicy { policy, explanation: part }: &NeededPolicy) -> io::Result<()> {
     // A record type's policy has no name of its own.
     let of = if policy.contains(' ') { "of " } else { "" };
     writeln!(out, "policy {of}{policy}: {}", if part.met { "met" } else { "not met" })?;
     show_part(out, part, 1)
 }
 
-fn show_part(out: &mut impl Write, part: &Part, depth: usize) -> io::Result<()> {
+fn show_part(out: &mut impl Write, part: &Explanation, depth: usize) -> io::Result<()> {
     let mark = if part.met { "met" } else { "missing" };
     let by: Vec<String> = part.by.iter().map(ToString::to_string).collect();
     let by = if by.is_empty() { String::new() } else { format!(": {}", by.join(", ")) };

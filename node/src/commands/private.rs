@@ -2,12 +2,13 @@
 
 use std::{fs, io::Write as _, path::PathBuf};
 
-use minidlt_client::{ClientError, answers::PrivateAnswer, block_on, time::rfc3339};
+use minidlt_client::{ClientError, block_on, time::rfc3339};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
     private::{CustodyChange, Purge, Share, check_root},
     types::{Hash, Name},
 };
+use minidlt_wire::PrivateRecordContent;
 
 use crate::{
     change::author::Author,
@@ -97,7 +98,7 @@ impl Show {
         let mut session = self.connect.session()?;
         session.only_of(&[session.user.identity.organisation.clone()]).await?;
         let node = session.into_node().await?;
-        let PrivateAnswer { holders, until, content } = node.private(&self.id).await?;
+        let PrivateRecordContent { holders, until, content, .. } = node.private(&self.id).await?;
         // The names of its attachments are used only if the author has signed them.
         check_root(&node.private_record(&self.id).await?.root, &content).map_err(Failure::failed)?;
         let record = content.record.to_json().map_err(Failure::failed)?;

@@ -4,13 +4,15 @@ use std::io::Write as _;
 
 use minidlt_client::{
     ClientError, NodeClient, Session,
-    api::proposals::{Proposal, Proposals, WholeProposal},
+    api::proposals::{Proposal, missing},
     block_on,
     changes::{self, Summary},
     time::rfc3339,
 };
 use minidlt_protocol::{draft::Draft, transaction::Operation, types::Hash};
+use minidlt_wire::{WaitingProposals, WholeProposal};
 use serde::Deserialize as _;
+use serde_json::json;
 
 use super::{endorse, policy};
 use crate::{
@@ -118,7 +120,7 @@ impl List {
         let node = self.connect.node().await?;
         let (mut known, mut before) = (None, Vec::new());
         loop {
-            let Proposals { changes, proposals } = tokio::select! {
+            let WaitingProposals { changes, proposals } = tokio::select! {
                 found = node.proposals(known) => found?,
                 () = nobody_reads() => return Ok(()),
             };
@@ -155,7 +157,7 @@ fn line_of(proposal: &Proposal) -> String {
             None => text,
         }
     });
-    let waits = match proposal.missing() {
+    let waits = match missing(proposal) {
         _ if let Some(refusal) = &proposal.refusal => format!("it would be refused: {}", refusal.detail),
         _ if proposal.complete => "all have signed".into(),
         missing if proposal.asks_you => format!("waits for {missing}; to sign it: minidlt proposals sign {id}"),
@@ -212,15 +214,15 @@ impl Sign {
         endorse::show(&draft).map_err(endorse::unseen)?;
         comparison::show(&node, &draft.body.operation).await.map_err(endorse::unseen)?;
         if !proposal.asks_you {
-            let missing = if proposal.complete { "nobody".into() } else { proposal.missing() };
+            let missing = if proposal.complete { "nobody".into() } else { missing(&proposal) };
             let text = format!("your signature is not asked for; it waits for {missing}");
             return Err(Failure::failed(ClientError::Usage(text)));
         }
         warn_if_cut_off(&draft.body.operation, &node).await;
         let signature = signing_key(&session.user)?.sign(&draft.statement());
         changes::endorse(&mut draft, &session.user.identity, signature).map_err(Failure::failed)?;
-        let proposal = node.propose(&draft.to_json()).await?;
-        let waits = if proposal.complete { "nobody any more".into() } else { proposal.missing() };
+        let proposal = node.propose(&draft).await?;
+        let waits = if proposal.complete { "nobody any more".into() } else { missing(&proposal) };
         writeln!(say::out(), "signed by {}; it waits for {waits}", session.user.identity)?;
         if proposal.complete { follow(&node, &draft).await } else { Ok(()) }
     }
@@ -228,8 +230,8 @@ impl Sign {
 
 /// A proposal, and the transaction that is signed. What people see of it is read from the signed bytes.
 async fn fetch(session: &Session, node: &NodeClient, id: &Hash) -> Result<(Proposal, Draft), Failure> {
-    let WholeProposal { proposal, transaction } = node.proposal(id).await?;
-    let draft = Draft::from_json(transaction, &session.user.network).map_err(Failure::failed)?;
+    let WholeProposal { proposal, transaction, .. } = node.proposal(id).await?;
+    let draft = Draft::from_json(json!(transaction), &session.user.network).map_err(Failure::failed)?;
     if draft.id != *id {
         let what = "another transaction".into();
         return Err(ClientError::Unexpected { url: node.url().to_string(), what }.into());
@@ -239,8 +241,6 @@ async fn fetch(session: &Session, node: &NodeClient, id: &Hash) -> Result<(Propo
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -249,7 +249,7 @@ mod tests {
             let leaf = |met: bool, rule: &str| json!({"met": met, "rule": rule});
             let parts = [leaf(true, "admin of Org01"), leaf(false, "admin of Org02"), leaf(false, "admin of Org03")];
             serde_json::from_value::<Proposal>(json!({
-                "id": "ab".repeat(32), "author": {"name": "admin", "organisation": "Org01"}, "expires": 0,
+                "id": "ab".repeat(32), "author": {"name": "admin", "organisation": "Org01"}, "created": 0, "expires": 0,
                 "operation": {"change": {}}, "endorsers": [], "complete": false, "refusal": null, "asks_you": asks_you,
                 "policies": [{"policy": "policies", "met": false, "rule": "all of these 3", "parts": parts}],
             }))

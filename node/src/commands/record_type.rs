@@ -3,11 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use minidlt_client::{
-    ClientError, NodeClient,
-    api::{entries::find, record_types::record_type},
-    files::read_text,
-};
+use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, files::read_text};
 use minidlt_import::exact;
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
@@ -16,6 +12,7 @@ use minidlt_protocol::{
     transaction::Content,
     types::Name,
 };
+use serde_json::json;
 
 use crate::{
     change::author::Author,
@@ -126,20 +123,20 @@ impl Set {
 
 /// The revision of a type that is to be replaced, if there is one. Warns of what it loses.
 async fn replaced(node: &NodeClient, name: &Name, drops_policy: bool) -> Result<Option<u64>, ClientError> {
-    let Some(now) = find(node, &EntryKey::RecordType(name.clone())).await? else { return Ok(None) };
-    if drops_policy && !now["policy"].is_null() {
+    let Some(now) = node.listed_type(name).await? else { return Ok(None) };
+    if drops_policy && now.policy.is_some() {
         say::warn(format_args!(
             "this removes the policy {} of record type {name}, so that only its author signs a record; to keep it, add \
              --keep",
-            now["policy"]
+            json!(now.policy)
         ));
     }
-    if now["standing"] == "suspended" {
+    if now.standing == MemberStatus::Suspended {
         say::warn(format_args!(
             "this resumes record type {name}, which is suspended; to keep it suspended, add --keep"
         ));
     }
-    Ok(Some(now["revision"].as_u64().unwrap_or_default()))
+    Ok(Some(now.revision))
 }
 
 /// A change that sets an existing type to what it is.

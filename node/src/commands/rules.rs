@@ -1,15 +1,12 @@
 //! `minidlt rules`: agrees on a newer version of the rules by which blocks are judged.
 
-use minidlt_client::{
-    ClientError, NodeClient,
-    answers::{Rules, Status},
-    api::entries::revision_if_there,
-};
+use minidlt_client::{ClientError, NodeClient};
 use minidlt_protocol::{
     governance::{Change, SetPolicy},
     registry::{Agreement, EntryKey, Policy},
     types::{Height, Identity, Name, RulesVersion},
 };
+use minidlt_wire::{RulesStatus, Status};
 
 use crate::{change::author::Author, failure::Failure, say};
 
@@ -67,7 +64,7 @@ impl Adopt {
         let asks_others = self.author.asks_others();
         self.author.make_if_needed(async |node| {
             let Status { height, rules, .. } = node.status().await?;
-            let Rules { version, known, agreed: before, waits_for, left_behind } = rules;
+            let RulesStatus { version, known, agreed: before, waits_for, left_behind } = rules;
             if (RulesVersion::FIRST..=version).contains(&agreed.version) {
                 let rest = if asks_others { ", and nobody needs to sign it" } else { "" };
                 say::note(format_args!(
@@ -97,7 +94,7 @@ impl Withdraw {
     fn run(self) -> Result<(), Failure> {
         let wanted = RulesVersion::new(self.version);
         self.author.make(async |node| {
-            let Rules { version, agreed, .. } = node.status().await?.rules;
+            let RulesStatus { version, agreed, .. } = node.status().await?.rules;
             let mut agreed = agreed.into_iter().filter(|agreed| agreed.version == wanted);
             let Some(first) = agreed.next() else {
                 let why = if wanted <= version { "it is in force, for good" } else { "nobody agreed on it" };
@@ -114,7 +111,7 @@ impl Withdraw {
 /// The change that sets the policy of an agreement.
 async fn set(node: &NodeClient, agreed: Agreement, policy: Policy) -> Result<Change, ClientError> {
     let name: Name = agreed.policy().0.parse().map_err(|error| ClientError::Usage(format!("{error}")))?;
-    let revision = revision_if_there(node, &EntryKey::Policy(name.clone())).await?;
+    let revision = node.revision(&EntryKey::Policy(name.clone())).await?;
     Ok(Change::SetPolicy(SetPolicy { name, revision, policy }))
 }
 

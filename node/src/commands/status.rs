@@ -3,19 +3,21 @@
 use std::io::Write as _;
 
 use minidlt_actors::clocks::TOLERATED_MILLIS;
-use minidlt_client::{
-    answers::{At, Certificates, Consensus, Evidence, Fork, IndexOf, Peer, Place, Rules, Status, Validity},
-    block_on, counted,
-    time::rfc3339,
-};
+use minidlt_client::{block_on, counted, time::rfc3339};
 use minidlt_protocol::{
+    evidence::EvidenceRecord,
     genesis::Origin,
     types::{Height, Identity},
+};
+use minidlt_wire::{
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Peer, RecordedEvidence, RulesStatus, Status,
+    Validity,
 };
 
 use crate::{
     failure::Failure,
     flags::connect::ConnectNode,
+    lines::word,
     say::{self, one_line},
 };
 
@@ -76,10 +78,10 @@ fn report(status: &Status) -> String {
     }
     lines.extend(agreement(consensus));
     if let Some(reason) = &voting.reason {
-        lines.push(format!("voting     {}: {reason}", voting.state));
+        lines.push(format!("voting     {}: {reason}", word(voting.state)));
     }
-    if let Some(Fork { ours, theirs, shown_by }) = fork {
-        let Place { header: At { height }, hash } = ours;
+    if let Some(Fork { ours, theirs, shown_by, .. }) = fork {
+        let (height, hash) = (ours.header.height, ours.hash);
         lines.push(format!("FORK       at height {height}: {hash} here, {} shown by {shown_by}", theirs.hash));
     }
     lines.push(rules_line(rules));
@@ -88,10 +90,10 @@ fn report(status: &Status) -> String {
     lines.extend(own.map(|own| format!("expires    its certificate {}", when(own))));
     lines.extend(ca.map(|ca| format!("expires    the CA of {organisation} {}", when(ca))));
     lines.extend(former_ca.map(|ca| format!("expires    the former CA of {organisation} {}", when(ca))));
-    if indexes.state == BEING_MADE {
-        lines.push(index("all", indexes.height, &indexes.state));
+    if indexes.state == IndexState::BeingMade {
+        lines.push(index("all", indexes.height, indexes.state));
     }
-    lines.extend(indexes.fields.iter().map(|IndexOf { field, height, state }| index(field, *height, state)));
+    lines.extend(indexes.fields.iter().map(|IndexedField { field, height, state }| index(field, *height, *state)));
     lines.extend(indexes.failed.iter().map(|reason| format!("INDEX      {reason}")));
     if *private_lacking > 0 {
         let lacking = counted(*private_lacking, "private record");
@@ -104,7 +106,7 @@ fn report(status: &Status) -> String {
 }
 
 /// Tells which rules are in force, and what keeps the newest version from being so.
-fn rules_line(Rules { version, known, agreed, waits_for, left_behind }: &Rules) -> String {
+fn rules_line(RulesStatus { version, known, agreed, waits_for, left_behind }: &RulesStatus) -> String {
     if known <= version {
         return format!("rules      version {version}");
     }
@@ -122,8 +124,9 @@ fn rules_line(Rules { version, known, agreed, waits_for, left_behind }: &Rules) 
     format!("rules      version {version}; version {known} is {consent}{waits}{behind}")
 }
 
-fn agreement(consensus: &Consensus) -> Vec<String> {
-    let Consensus { mode, active, height, round, accepted_by, .. } = consensus;
+fn agreement(consensus: &ConsensusStatus) -> Vec<String> {
+    let ConsensusStatus { mode, active, height, round, accepted_by, .. } = consensus;
+    let mode = word(mode);
     if !active {
         return vec![format!("consensus  {mode}, height {height}: idle")];
     }
@@ -150,23 +153,20 @@ fn when(Validity { expires, days_left }: Validity) -> String {
     }
 }
 
-const BEING_MADE: &str = "being-made";
-
-fn index(of: &str, height: Height, state: &str) -> String {
-    let making = if state == BEING_MADE { ", being made" } else { "" };
+fn index(of: &str, height: Height, state: IndexState) -> String {
+    let making = if state == IndexState::BeingMade { ", being made" } else { "" };
     format!("index      {of}, up to block {height}{making}")
 }
 
 fn peer(peer: &Peer) -> String {
-    let Peer { name, organisation, address, state, height, last_error, certificate, clock_ahead_ms, version } = peer;
+    let Peer { identity, address, state, height, last_error, certificate, clock_ahead_ms, version } = peer;
+    let state = word(state);
     let height = height.map_or_else(|| "unknown".into(), |height| height.to_string());
     let version = version.as_ref().map(|version| format!(", version {version}")).unwrap_or_default();
     let error = last_error.as_ref().map(|error| format!(", last error: {error}")).unwrap_or_default();
     let certificate = certificate.map(|validity| format!(", certificate until {}", when(validity))).unwrap_or_default();
     let clock = clock_ahead_ms.filter(|ahead| ahead.unsigned_abs() > TOLERATED_MILLIS).map(clock).unwrap_or_default();
-    format!(
-        "peer       {name}@{organisation} at {address}: {state}, height {height}{version}{certificate}{clock}{error}"
-    )
+    format!("peer       {identity} at {address}: {state}, height {height}{version}{certificate}{clock}{error}")
 }
 
 fn clock(ahead_ms: i64) -> String {
@@ -174,7 +174,8 @@ fn clock(ahead_ms: i64) -> String {
     format!(", ITS CLOCK IS {} s {side} THIS NODE'S", ahead_ms.unsigned_abs() / 1_000)
 }
 
-fn lie(Evidence { voter, height, round, kind, transaction }: &Evidence) -> String {
+fn lie(RecordedEvidence { voter, record }: &RecordedEvidence) -> String {
+    let EvidenceRecord { height, round, kind, transaction } = record;
     format!("evidence   {voter} signed two {kind}s at height {height}, round {round}: transaction {transaction}")
 }
 
@@ -190,117 +191,96 @@ fn uptime(seconds: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use minidlt_wire::PeerState;
+    use serde_json::{Value, json};
 
-    /// The report on a node with these fields in the JSON of its consensus and of its peer.
-    fn status(consensus: &str, peer: &str) -> String {
-        let (hash, other) = ("ab".repeat(32), "cd".repeat(32));
-        let text = format!(
-            r#"{{"node": {{"name": "node0", "organisation": "Org01"}}, "network": {{"name": "trades", "id": "{hash}"}},
-            "consensus": {{"mode": "full-consent", "height": 8, "block": null, {consensus}}},
-            "voting": {{"state": "waiting", "from": 8, "reason": "too few"}},
-            "fork": {{"shown_by": {{"name": "node2", "organisation": "Org03"}},
-                "ours": {{"hash": "{hash}", "header": {{"height": 5}}}},
-                "theirs": {{"hash": "{other}", "header": {{"height": 5}}}}}},
-            "height": 7, "head": "{hash}", "created": 0, "uptime_s": 3661, "version": "0.1.0",
-            "peers": [{{"name": "node3", "organisation": "Org04", "address": "localhost:3432", {peer}}}],
-            "mempool": {{"transactions": 1, "bytes": 300}}}}"#
-        );
-        report(&serde_json::from_str(&text).unwrap())
+    use super::*;
+    use crate::fixture;
+
+    /// The report on a node with one peer, whose status has these values.
+    fn report_with(values: &[(&str, Value)]) -> String {
+        let mut status = json!(fixture::status(&[PeerState::Connected]));
+        for (place, value) in values {
+            *status.pointer_mut(place).expect(place) = value.clone();
+        }
+        report(&serde_json::from_value(status).unwrap())
+    }
+
+    fn node(name: &str) -> Value {
+        json!({"name": name, "organisation": "Org01"})
     }
 
     #[test]
     fn status_names_a_validator_that_equivocated() {
         let hash = "cd".repeat(32);
-        let lie = format!(
-            r#""state": "connected", "height": 7, "last_error": null}}], "evidence": [{{"height": 5, "round": 1,
-            "voter": {{"name": "node3", "organisation": "Org04"}}, "kind": "prevote", "transaction": "{hash}""#
-        );
-        let report = status(r#""active": false, "round": 0, "accepted_by": [], "missing": []"#, &lie);
-        let line = format!("evidence   node3@Org04 signed two prevotes at height 5, round 1: transaction {hash}\n");
+        let lie = json!({"voter": node("node2"), "height": 5, "round": 1, "kind": "prevote", "transaction": hash});
+        let report = report_with(&[("/evidence", json!([lie]))]);
+        let line = format!("evidence   node2@Org01 signed two prevotes at height 5, round 1: transaction {hash}\n");
         assert!(report.ends_with(&line), "{report}");
     }
 
     #[test]
     fn status_tells_of_private_records_that_are_lacking() {
-        let consensus = r#""active": false, "round": 0, "accepted_by": [], "missing": []"#;
-        let report = status(
-            consensus,
-            &format!(
-                r#"{THERE}}}], "private_lacking": 3, "evidence": [{{"height": 5, "round": 1,
-            "voter": {{"name": "node3", "organisation": "Org04"}}, "kind": "prevote", "transaction": "{}""#,
-                "cd".repeat(32)
-            ),
-        );
+        let report = report_with(&[("/private_lacking", json!(3))]);
         assert!(report.contains("\nprivate    not here yet: 3 private records; "), "{report}");
     }
 
-    const LOST: &str = r#""state": "disconnected", "height": null, "last_error": "connection refused""#;
-    const THERE: &str = r#""state": "connected", "height": 7, "last_error": null"#;
-
     #[test]
     fn status_names_missing_validators() {
-        let consensus = r#""active": true, "round": 1, "accepted_by": [{"name": "node0", "organisation": "Org01"}],
-            "missing": [{"name": "node3", "organisation": "Org04"}]"#;
-        let report = status(consensus, LOST);
-        assert!(report.contains("up 1 h 1 min") && report.contains("missing     node3@Org04"), "{report}");
+        let report = report_with(&[
+            ("/consensus/active", json!(true)),
+            ("/consensus/missing", json!([node("node2")])),
+            ("/peers/0/state", json!("disconnected")),
+            ("/peers/0/last_error", json!("connection refused")),
+        ]);
+        assert!(report.contains("up 1 h 1 min") && report.contains("missing     node2@Org01"), "{report}");
         assert!(report.contains("disconnected, height unknown, last error: connection refused"), "{report}");
-        let nobody = r#""active": true, "round": 0, "missing": [{"name": "node3", "organisation": "Org04"}]"#;
-        let report = status(nobody, THERE);
-        assert!(report.contains("height 8, round 0\n           accepted by nobody yet\n"), "{report}");
+        assert!(report.contains("height 6, round 0\n           accepted by nobody yet\n"), "{report}");
     }
 
     #[test]
     fn status_shows_the_clock_difference_of_a_peer() {
-        let line = |ahead: i64| {
-            let peer = format!(r#"{THERE}, "clock_ahead_ms": {ahead}"#);
-            status(r#""active": false, "round": 0, "accepted_by": [], "missing": []"#, &peer)
-        };
+        let line =
+            |ahead: i64| report_with(&[("/peers/0/height", json!(7)), ("/peers/0/clock_ahead_ms", json!(ahead))]);
         assert!(line(25_400).ends_with("height 7, ITS CLOCK IS 25 s AHEAD OF THIS NODE'S\n"), "{}", line(25_400));
         assert!(line(-3_000).ends_with("height 7, ITS CLOCK IS 3 s BEHIND THIS NODE'S\n"), "{}", line(-3_000));
-        assert!(line(40).ends_with("height 7\n"), "{}", line(40));
+        assert!(line(40).ends_with("peer       node2@Org01 at h:1: connected, height 7\n"), "{}", line(40));
     }
 
     #[test]
     fn status_shows_when_certificates_expire() {
-        let peer = r#""state": "connected", "height": 7, "last_error": null, "certificate": {"expires": 86400000,
-            "days_left": 29}}], "certificates": {"own": {"expires": 0, "days_left": -1}, "ca": {"expires": 3600000,
-            "days_left": 0}, "former_ca": null}, "evidence": [{"voter": {"name": "a", "organisation": "b"}, "height": 1,
-            "round": 0, "kind": "prevote", "transaction": "HASH""#;
-        let peer = peer.replace("HASH", &"cd".repeat(32));
-        let report = status(r#""active": false, "round": 0, "accepted_by": [], "missing": []"#, &peer);
+        let report = report_with(&[
+            ("/peers/0/certificate", json!({"expires": 86_400_000, "days_left": 29})),
+            ("/certificates/own", json!({"expires": 0, "days_left": -1})),
+            ("/certificates/ca", json!({"expires": 3_600_000, "days_left": 0})),
+        ]);
         let lines = "expires    its certificate 1970-01-01T00:00:00.000Z, IT HAS RUN OUT\n\
                      expires    the CA of Org01 1970-01-01T01:00:00.000Z, in 0 days\n";
         assert!(report.contains(lines), "{report}");
-        assert!(report.contains(", height 7, certificate until 1970-01-02T00:00:00.000Z, in 29 days\n"), "{report}");
+        assert!(report.contains(", certificate until 1970-01-02T00:00:00.000Z, in 29 days\n"), "{report}");
     }
 
     #[test]
     fn status_shows_an_index_that_is_being_built() {
-        let indexes = r#""state": "connected", "height": 7, "last_error": null}], "indexes": {"height": 7, "failed": null,
-            "fields": [{"field": "ISIN", "height": 7, "state": "ready"},
-                {"field": "seller", "height": 2, "state": "being-made"}]}, "evidence": [{"voter": {"name": "a",
-            "organisation": "b"}, "height": 1, "round": 0, "kind": "prevote", "transaction": "HASH""#;
-        let indexes = indexes.replace("HASH", &"cd".repeat(32));
-        let report = status(r#""active": false, "round": 0, "accepted_by": [], "missing": []"#, &indexes);
+        let field = |field, height, state| json!({"field": field, "height": height, "state": state});
+        let fields = ("/indexes/fields", json!([field("ISIN", 7, "ready"), field("seller", 2, "being-made")]));
+        let all = report_with(&[fields.clone(), ("/indexes/state", json!("being-made"))]);
+        assert!(all.contains("index      all, up to block 5, being made\nindex      ISIN, "), "{all}");
+        let report = report_with(&[fields]);
         let lines = "index      ISIN, up to block 7\nindex      seller, up to block 2, being made\n";
         assert!(report.contains(lines) && !report.contains("index      all"), "{report}");
-        let all = indexes.replace(r#""height": 7, "failed""#, r#""height": 1, "state": "being-made", "failed""#);
-        let report = status(r#""active": false, "round": 0, "accepted_by": [], "missing": []"#, &all);
-        assert!(report.contains("index      all, up to block 1, being made\nindex      ISIN, "), "{report}");
     }
 
     #[test]
-    fn status_of_an_idle_network_has_no_missing_validators() {
-        let report = status(r#""active": false, "round": 0, "accepted_by": [], "missing": []"#, THERE);
-        let end = "consensus  full-consent, height 8: idle\n\
-                   voting     waiting: too few\n";
-        assert!(report.contains(end), "{report}");
-        let (ours, theirs) = ("ab".repeat(32), "cd".repeat(32));
-        let fork = format!("FORK       at height 5: {ours} here, {theirs} shown by node2@Org03\n");
+    fn status_of_an_idle_node_shows_why_it_does_not_vote_and_a_fork() {
+        let receipt = fixture::receipt(&fixture::genesis(), 0);
+        let report = report_with(&[
+            ("/voting", json!({"state": "waiting", "reason": "too few"})),
+            ("/fork", json!({"ours": receipt.block, "theirs": receipt.next, "shown_by": node("node2"), "seen": 0})),
+        ]);
+        assert!(report.contains("consensus  full-consent, height 6: idle\nvoting     waiting: too few\n"), "{report}");
+        let (ours, theirs) = (receipt.block.hash, receipt.next.hash);
+        let fork = format!("FORK       at height 1: {ours} here, {theirs} shown by node2@Org01\n");
         assert!(report.contains(&fork), "{report}");
-        let end = "\
-                   peer       node3@Org04 at localhost:3432: connected, height 7\n";
-        assert!(report.ends_with(end), "{report}");
     }
 }

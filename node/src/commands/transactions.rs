@@ -4,10 +4,7 @@ use std::{io::Write as _, path::PathBuf, slice};
 
 use clap::builder::PossibleValuesParser;
 use minidlt_client::{
-    ClientError, NodeClient,
-    answers::Found,
-    api::entries,
-    block_on, counted,
+    ClientError, NodeClient, block_on, counted,
     export::{Format, SearchExport},
     time::{parse_time, rfc3339},
 };
@@ -15,19 +12,17 @@ use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
     governance::operations,
     registry::EntryKey,
+    state::ExecutionResult,
     transaction::{Operation, readable},
     types::{Height, Identity, Name, Timestamp},
 };
+use minidlt_wire::{FoundTransaction, FoundTransactions, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS};
 use serde::Deserialize as _;
 use serde_json::{Number, Value};
 
 use crate::{
     failure::{Failure, Interruption},
-    flags::{
-        connect::ConnectNode,
-        export, names,
-        values::{PAGE, count},
-    },
+    flags::{connect::ConnectNode, export, names, values::count},
     say::{self, one_line},
 };
 
@@ -111,23 +106,21 @@ impl Transactions {
         })
     }
 
-    fn question(&self) -> Vec<(&'static str, String)> {
-        let text = |name, value: &Option<String>| value.clone().map(|value| (name, value));
-        let number = |name, value: Option<u64>| value.map(|value| (name, value.to_string()));
-        let others = [
-            self.author.as_ref().map(|author| ("author", author.to_string())),
-            self.organisation.as_ref().map(|name| ("organisation", name.to_string())),
-            text("operation", &self.operation),
-            self.record_type.as_ref().map(|name| ("type", name.to_string())),
-            self.contract.as_ref().map(|name| ("contract", name.to_string())),
-            number("from", self.from),
-            number("to", self.to),
-            number("since", self.since.map(Timestamp::millis)),
-            number("until", self.until.map(Timestamp::millis)),
-            self.newest.then(|| ("order", "desc".to_owned())),
-        ];
-        let conditions = self.conditions.iter().map(|condition| ("where", condition.clone()));
-        conditions.chain(others.into_iter().flatten()).collect()
+    fn query(&self) -> TransactionsQuery {
+        TransactionsQuery {
+            conditions: Some(self.conditions.clone()),
+            author: self.author.as_ref().map(ToString::to_string),
+            organisation: self.organisation.clone(),
+            operation: self.operation.clone(),
+            record_type: self.record_type.clone(),
+            contract: self.contract.clone(),
+            from: self.from.map(Height::new),
+            to: self.to.map(Height::new),
+            since: self.since,
+            until: self.until,
+            order: self.newest.then_some(Order::Desc),
+            ..TransactionsQuery::default()
+        }
     }
 
     async fn find(self) -> Result<(), Failure> {
@@ -143,13 +136,11 @@ impl Transactions {
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
-        let (question, mut left, mut after, mut warned, mut lacking) = (self.question(), limit, None, false, 0);
+        let (mut query, mut left, mut warned, mut lacking) = (self.query(), limit, false, 0);
         let mut reached = Height::GENESIS;
         loop {
-            let mut asked = question.clone();
-            asked.push(("limit", left.min(PAGE).to_string()));
-            asked.extend(after.map(|after| ("after", after)));
-            let page = node.find(&asked).await?;
+            query.limit = Some(left.min(PAGE_TRANSACTIONS));
+            let page = node.find(&query).await?;
             // If a node fails, another one answers, and may have fewer blocks.
             if page.to < reached && !self.newest {
                 let to = page.to;
@@ -172,7 +163,7 @@ impl Transactions {
                 say::warn(format_args!("this node is still getting {lacking}; not everything was searched"));
             }
             match page.next {
-                Some(next) if left > 0 => after = Some(next),
+                Some(next) if left > 0 => query.after = Some(next),
                 Some(_) if self.limit.is_none() => {
                     say::note(format_args!("these are the first {limit}; for more, give --limit, or --out FILE"));
                     break;
@@ -212,7 +203,7 @@ impl Transactions {
             let mut is_known = false;
             for key in &keys {
                 // If the node does not answer, nothing is said about the name.
-                is_known |= !matches!(entries::find(node, key).await, Ok(None));
+                is_known |= !matches!(node.revision(key).await, Ok(None));
             }
             if !is_known {
                 strangers += &format!("; there is no {what} {}", keys[0].name());
@@ -223,9 +214,9 @@ impl Transactions {
 }
 
 /// Private records that the node is still getting. Without conditions, they are on the page, but without their content.
-fn not_here(page: &Found) -> usize {
+fn not_here(page: &FoundTransactions<Value>) -> usize {
     let is_empty = |found: &&Value| found["transaction"].get("content").is_some_and(Value::is_null);
-    page.lacking + page.transactions.iter().filter(is_empty).count()
+    page.lacking.unwrap_or_default() + page.transactions.iter().filter(is_empty).count()
 }
 
 /// What to write instead of a condition that has a number with a comma. Nodes compare this as text, and so find no number.
@@ -258,8 +249,10 @@ fn with_point(text: &str) -> Option<String> {
 /// searched for or, without a search, their number. A private record is shown if the node shows it to this user.
 fn line_of(found: &Value, url: &impl ToString) -> Result<String, ClientError> {
     let unexpected = |what: &str| ClientError::Unexpected { url: url.to_string(), what: format!("no {what}") };
-    let number = |name: &str| found[name].as_u64().ok_or_else(|| unexpected(name));
-    let transaction = &found["transaction"];
+    let found =
+        FoundTransaction::<Value>::deserialize(found).map_err(|error| unexpected(&format!("transaction: {error}")))?;
+    // The transaction is left as JSON: its operation may be one of a later version.
+    let FoundTransaction { id, height, position, result, created, matches, transaction, .. } = &found;
     let author: Identity = serde_json::from_value(transaction["author"].clone()).map_err(|_| unexpected("author"))?;
     let (name, operation) = match transaction["operation"].as_object().and_then(|operation| operation.iter().next()) {
         Some((name, operation)) => (name.as_str(), operation),
@@ -269,23 +262,17 @@ fn line_of(found: &Value, url: &impl ToString) -> Result<String, ClientError> {
         Some(private) => slice::from_ref(private),
         None => operation["contents"].as_array().map(Vec::as_slice).unwrap_or_default(),
     };
-    let matches = found["matches"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let shown: Vec<String> = match (contents, matches) {
+    let shown: Vec<String> = match (contents, matches.as_slice()) {
         ([one], []) => vec![one.to_string()],
         (all, []) if !all.is_empty() => vec![format!("{} records", all.len())],
-        (all, some) => {
-            let at = some.iter().filter_map(|at| all.get(usize::try_from(at.as_u64()?).ok()?));
-            at.map(Value::to_string).collect()
-        }
+        (all, some) => some.iter().filter_map(|at| all.get(*at)).map(Value::to_string).collect(),
     };
     let what = match shown.is_empty() {
         true => short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string(),
         false => shown.join(" "),
     };
-    let failed = if found["result"]["status"] == "failed" { "  failed" } else { "" };
-    let (height, position, created) = (number("height")?, number("position")?, number("created")?);
-    let (time, id) = (rfc3339(Timestamp::from_millis(created)), found["id"].as_str().unwrap_or_default());
-    let agreed = agreed(transaction, operation);
+    let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
+    let (time, agreed) = (rfc3339(*created), agreed(transaction, operation));
     Ok(one_line(&format!("block {height}.{position}  {time}  {author}  {name}{failed}  {what}{agreed}  {id}")))
 }
 
@@ -335,7 +322,7 @@ mod tests {
             let found = json!({"transaction": transaction});
             not_here(
                 &serde_json::from_value(json!({
-                    "transactions": [found], "next": null, "from": 1, "to": 2, "partial": false, "lacking": 2
+                    "transactions": [found], "next": null, "from": 1, "to": 2, "partial": false, "looked_at": 0, "lacking": 2
                 }))
                 .unwrap(),
             )
@@ -358,7 +345,7 @@ mod tests {
     fn found_transaction_is_shown_with_its_matching_records() {
         let found = |contents: Value, matches: Value| {
             json!({
-                "id": "ab", "height": 6, "position": 1, "created": 951_782_400_000_u64, "matches": matches,
+                "id": "ab".repeat(32), "status": "committed", "height": 6, "position": 1, "created": 951_782_400_000_u64, "matches": matches,
                 "result": {"status": "ok"},
                 "transaction": {
                     "author": {"name": "trader", "organisation": "Org01"},
@@ -366,6 +353,7 @@ mod tests {
                 }
             })
         };
+        let line_of = |found: &Value, url| line_of(found, url).map(|line| line.replace(&"ab".repeat(32), "ab"));
         let line = |contents, matches| line_of(&found(contents, matches), &"url").unwrap();
         let begin = "block 6.1  2000-02-29T00:00:00.000Z  trader@Org01  record  ";
         assert_eq!(line(json!([{"a": 1}]), json!([])), format!("{begin}{{\"a\":1}}  ab"));
@@ -385,9 +373,9 @@ mod tests {
         assert!(line_of(&private, &"url").unwrap().ends_with("  private  {\"a\":1}  ab"));
         let mut change = found(json!([]), json!([]));
         change["transaction"]["operation"] = json!({"change": {"enrol_user": {}}});
-        change["result"]["status"] = json!("failed");
+        change["result"] = json!({"status": "failed", "reason": "stale"});
         assert!(line_of(&change, &"url").unwrap().ends_with("change  failed  {\"enrol_user\":{}}  ab"));
-        change["result"]["status"] = json!("returned");
+        change["result"] = json!({"status": "returned", "result": "", "events": [], "fuel": 1});
         assert!(line_of(&change, &"url").unwrap().ends_with("change  {\"enrol_user\":{}}  ab"), "it took effect");
         let module = ModuleBytes::from(vec![0; 100_000]);
         let policy = json!({"organisation": "Org01", "role": "admin"});

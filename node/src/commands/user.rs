@@ -8,10 +8,9 @@ use minidlt_networks::layout::lay_out_user;
 use minidlt_protocol::{
     crypto::PublicKey,
     governance::{Change, ChangeUser, EnrolUser},
-    registry::Role,
+    registry::{Node, Role},
     types::Identity,
 };
-use serde_json::Value;
 use thiserror::Error;
 
 use crate::{
@@ -159,14 +158,13 @@ impl Enrol {
 /// A node that a user without gateways could submit through. `None` if it needs no gateway, because its organisation
 /// has never had a node, or if the asked node does not say.
 async fn gateway_for(user: &Identity, node: &NodeClient) -> Option<Identity> {
-    own_node(user, &node.entries("nodes").await.ok()?)
+    own_node(user, &node.nodes().await.ok()?)
 }
 
 /// A node of the user's organisation, an active one if there is any.
-fn own_node(user: &Identity, nodes: &[Value]) -> Option<Identity> {
-    let own = nodes.iter().filter(|node| node["organisation"] == user.organisation.as_str());
-    let node = own.min_by_key(|node| node["standing"].as_str().is_some_and(|standing| standing != "active"))?;
-    Some(Identity::new(node["name"].as_str()?.parse().ok()?, user.organisation.clone()))
+fn own_node(user: &Identity, nodes: &[Node]) -> Option<Identity> {
+    let own = nodes.iter().filter(|node| node.organisation == user.organisation);
+    own.min_by_key(|node| !node.standing.is_active()).map(Node::identity)
 }
 
 /// Makes the directory of a new user, with a key unless that is in a token. The user will talk to its gateways or, if none is found, to the nodes that its
@@ -228,21 +226,22 @@ fn lay_out(
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use minidlt_protocol::registry::MemberStatus;
 
     use super::*;
-    use crate::flags::connect::Connect;
+    use crate::{
+        fixture::{genesis, name},
+        flags::connect::Connect,
+    };
 
     #[test]
     fn user_without_gateways_needs_one_only_if_its_organisation_has_nodes() {
-        let nodes = [
-            json!({"name": "node0", "organisation": "Org01", "standing": "revoked"}),
-            json!({"name": "node1", "organisation": "Org02"}),
-            json!({"name": "node4", "organisation": "Org01", "standing": "active"}),
-        ];
+        let mut nodes = genesis().nodes;
+        nodes[0].standing = MemberStatus::Revoked;
+        nodes[1].organisation = name("Org02");
         let gateway = |user: &str| own_node(&user.parse().unwrap(), &nodes).map(|node| node.to_string());
-        assert_eq!(gateway("clerk@Org01").as_deref(), Some("node4@Org01"));
-        assert_eq!(gateway("clerk@Org02").as_deref(), Some("node1@Org02"));
+        assert_eq!(gateway("clerk@Org01").as_deref(), Some("node3@Org01"));
+        assert_eq!(gateway("clerk@Org02").as_deref(), Some("node2@Org02"));
         assert_eq!(gateway("clerk@Org03"), None);
     }
 

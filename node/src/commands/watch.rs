@@ -56,6 +56,7 @@ mod tests {
         let hash = "ab".repeat(32);
         let text = format!(
             r#"{{"height": 7, "hash": "{hash}", "previous": "{hash}", "created": 951782400000, "round": 0,
+            "transactions_root": "{hash}", "results_root": "{hash}", "state_root": "{hash}",
             "proposer": {{"name": "node0", "organisation": "Org01"}}, "content": [{{"id": "x"}}, {{}}]}}"#
         );
         let line = summary(&Event { height: Height::new(7), text }).unwrap();

@@ -40,9 +40,6 @@ pub fn node_role(text: &str) -> Result<NodeRole, String> {
     }
 }
 
-/// The most blocks that a node sends at once.
-pub const PAGE: usize = 100;
-
 /// Parses the number of blocks to show.
 pub fn count(text: &str) -> Result<usize, String> {
     let count = text.parse().ok().filter(|count| *count > 0);

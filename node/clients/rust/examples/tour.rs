@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, path::Path};
 
-use minidlt_client::{Client, block_on};
+use minidlt_client::{Client, block_on, wire::TransactionsQuery};
 use serde_json::json;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -23,7 +23,8 @@ pub async fn tour(user: &Path) -> Result<String, Box<dyn Error>> {
 
     let receipt = client.receipt(&commit.id).await?;
 
-    let page = client.find(&[("where", "symbol:eq:ACME".into())]).await?;
+    let query = TransactionsQuery { conditions: Some(vec!["symbol:eq:ACME".into()]), ..Default::default() };
+    let page = client.find(&query).await?;
     assert!(!page.transactions.is_empty());
     Ok(receipt)
 }

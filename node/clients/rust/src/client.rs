@@ -7,12 +7,12 @@ use minidlt_protocol::{
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
 };
+use minidlt_wire::{FoundTransactions, TransactionsQuery};
 use serde_json::Value;
 
 use crate::{
-    answers::Found,
     api::events::{Events, View},
-    changes::decide,
+    changes::{decide, result_of},
     error::ClientError,
     notices::Notices,
     proofs::receipts,
@@ -65,14 +65,12 @@ impl Client {
         let signed = signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
         let id = signed.id;
         let outcome = decide(&self.session.nodes, &id, &signed.bytes).await?;
-        match (outcome.height, outcome.result) {
-            (Some(height), Some(result)) => Ok(Commit { id, height, result }),
-            _ => Err(ClientError::NotCommitted { id, reason: outcome.detail.or(outcome.reason).unwrap_or_default() }),
-        }
+        let (height, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
+        Ok(Commit { id, height, result })
     }
 
-    /// A page of the transactions that match a query, which is given as parameters of the API.
-    pub async fn find(&self, query: &[(&str, String)]) -> Result<Found, ClientError> {
+    /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].
+    pub async fn find(&self, query: &TransactionsQuery) -> Result<FoundTransactions<Value>, ClientError> {
         self.node.find(query).await
     }
 

@@ -13,10 +13,9 @@ use minidlt_protocol::{
     state_proof::StateProofError,
     types::{Hash, Name},
 };
+use minidlt_wire::{Problem, ProblemKind};
 use openssl::error::ErrorStack;
 use thiserror::Error;
-
-use crate::problem::Problem;
 
 #[derive(Debug, Error)]
 pub enum ClientError {
@@ -117,7 +116,7 @@ impl ClientError {
             // Also a node that did not answer in time. An untrusted one got nothing.
             Self::Unreachable { .. } | Self::Unexpected { .. } | Self::Certificate { .. } => true,
             Self::Refused { problem, .. } => {
-                let is_of_some = problem.kind() == "not-indexed" || problem.is_for_another_node();
+                let is_of_some = problem.is(ProblemKind::NotIndexed) || is_for_another_node(problem);
                 problem.status >= 500 || matches!(problem.status, 408 | 429) || is_of_some
             }
             _ => false,
@@ -126,7 +125,7 @@ impl ClientError {
 
     /// Whether the node refused a transaction that another one may take.
     pub fn is_for_another_node(&self) -> bool {
-        matches!(self, Self::Refused { problem, .. } if problem.is_for_another_node())
+        matches!(self, Self::Refused { problem, .. } if is_for_another_node(problem))
     }
 
     /// How long the node asks to wait before the next try.
@@ -137,12 +136,9 @@ impl ClientError {
         }
     }
 
-    /// The kind of the problem, if the node answered with a problem document.
-    pub fn problem_kind(&self) -> Option<&str> {
-        match self {
-            Self::Refused { problem, .. } => Some(problem.kind()),
-            _ => None,
-        }
+    /// Whether the node answered with a problem of this kind.
+    pub fn is(&self, kind: ProblemKind) -> bool {
+        matches!(self, Self::Refused { problem, .. } if problem.is(kind))
     }
 }
 
@@ -196,6 +192,10 @@ pub enum HidingError {
     Random(#[from] ErrorStack),
 }
 
+/// Whether another node may take what this one refuses: only some are gateways of the user.
+pub fn is_for_another_node(problem: &Problem) -> bool {
+    problem.is(ProblemKind::GatewayNotPermitted) || problem.is(ProblemKind::GatewayNoHolder)
+}
 #[cfg(test)]
 mod tests {
     use super::*;

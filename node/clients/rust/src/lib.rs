@@ -13,18 +13,18 @@
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
-pub mod answers;
 pub mod api;
 pub mod changes;
 mod client;
 mod error;
 pub mod export;
 pub mod files;
+#[cfg(test)]
+mod fixture;
 pub mod lock;
 #[cfg(test)]
 mod mock_node;
 mod notices;
-pub mod problem;
 pub mod proofs;
 mod runtime;
 mod session;
@@ -34,6 +34,7 @@ pub mod time;
 mod transport;
 
 pub use minidlt_protocol as protocol;
+pub use minidlt_wire as wire;
 
 pub use self::{
     client::{Client, Commit},

@@ -15,7 +15,7 @@ use openssl::ssl::{SslAcceptor, SslAcceptorBuilder, SslConnector, SslMethod, Ssl
 use tempfile::TempDir;
 
 use crate::{
-    proofs::fixture::genesis,
+    fixture::genesis,
     transport::node::{NodeClient, http_client},
 };
 

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::answers::CommittedIds;
+use minidlt_wire::BlockIds;
 
 /// Something that is no error and no result. The texts quote what nodes say, so escape them for a terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,7 +63,7 @@ pub trait Progress {
     /// What became of one of them, or what they wait for.
     fn note(&self, _text: &str) {}
     /// A block that was committed during a submission.
-    fn block(&self, _block: &CommittedIds) {}
+    fn block(&self, _block: &BlockIds) {}
     fn finish(&self) {}
 }
 

@@ -8,11 +8,14 @@ use minidlt_protocol::{
     limits::CLOCK_WINDOW_MILLIS,
     types::{Hash, Name},
 };
+use minidlt_wire::Status;
 use tokio::time::sleep;
 
 use crate::{
-    answers::Status,
-    api::proven,
+    api::{
+        proven,
+        status::{is_apart, lag},
+    },
     error::ClientError,
     notices::{Notice, Notices},
     transport::{
@@ -70,7 +73,7 @@ impl Session {
     /// The first node that answers. If a read fails there later, another one is asked.
     pub async fn into_node(mut self) -> Result<NodeClient, ClientError> {
         let (node, status) = self.first_alive().await?;
-        if let Some(lack) = status.lack(node.url()) {
+        if let Some(lack) = lag(&node, &status) {
             self.notices.warn(format_args!("{lack}; --node asks another one"));
         }
         // The others come first: they are asked when this node has failed.
@@ -84,7 +87,7 @@ impl Session {
 
     /// The first node that answers, and its status. One that is connected with no other node comes last.
     pub async fn first_alive(&self) -> Result<(NodeClient, Status), ClientError> {
-        self.first(|status| !status.is_apart()).await
+        self.first(|status| !is_apart(status)).await
     }
 
     /// The first node that answers, however it is, and its status.

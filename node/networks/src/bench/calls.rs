@@ -9,21 +9,20 @@ use std::{fmt::Display, path::Path, time::Duration};
 
 use minidlt_client::{
     ClientError, Notices,
-    answers::TransactionOutcome,
-    api::{entries::find, simulation::CallSimulation},
-    changes::decide,
+    api::simulation::CallSimulation,
+    changes::{decide, result_of},
     files::{read_module, read_text},
     time::now,
 };
 use minidlt_protocol::{
     contract::{ContractChange, Deploy, Invoke, MAX_FUEL, ModuleBytes},
-    registry::{EntryKey, Policy},
+    registry::Policy,
     state::ExecutionResult,
     transaction::{Content, Operation},
     types::Name,
 };
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
 use super::{error::BenchError, users::Users};
@@ -86,11 +85,10 @@ impl Contract {
         let Self { name, module, file: File { deployed_by, policy, invokers, before, each } } = self;
         let mut users = Users::of(directory.to_owned(), notices.clone());
         let version: Name = VERSION.parse().expect("it is a name");
-        let is_ours =
-            |there: &Value| (&there["version"], &there["module"]["hash"]) == (&json!(version), &json!(module.hash()));
+
         let (node, _) = users.session(&deployed_by)?.first_alive().await?;
-        let there = find(&node, &EntryKey::Contract(name.clone())).await?;
-        if there.as_ref().is_some_and(|there| !is_ours(there)) {
+        let there = node.contract(&name).await?;
+        if there.as_ref().is_some_and(|there| there.version != version || there.module.hash != module.hash()) {
             return Err(BenchError::AnotherContract(name));
         }
         let is_new = there.is_none();
@@ -159,8 +157,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 async fn done(users: &mut Users, by: &[String], operation: Operation, what: &str) -> Result<(), BenchError> {
     let (id, bytes) = users.sign(by, operation, now())?;
     let nodes = users.session(by)?.nodes;
-    let TransactionOutcome { height, result, detail, reason, .. } = decide(&nodes, &id, &bytes).await?;
-    if let Some(height) = height {
+    let outcome = result_of(decide(&nodes, &id, &bytes).await?);
+    if let Ok((height, _)) = outcome {
         let all = async {
             for node in &nodes {
                 while node.status().await.is_ok_and(|status| status.height < height) {
@@ -170,11 +168,11 @@ async fn done(users: &mut Users, by: &[String], operation: Operation, what: &str
         };
         let _ = timeout(BEHIND, all).await;
     }
-    let failed = |reason| Err(BenchError::Preparing { what: what.to_owned(), reason });
-    match result {
-        Some(ExecutionResult::Ok | ExecutionResult::Returned(_)) => Ok(()),
-        Some(ExecutionResult::Failed { reason }) => failed(reason),
-        None => failed(detail.or(reason).unwrap_or_else(|| "it was not committed".into())),
+    match outcome {
+        Ok((_, ExecutionResult::Ok | ExecutionResult::Returned(_))) => Ok(()),
+        Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => {
+            Err(BenchError::Preparing { what: what.to_owned(), reason })
+        }
     }
 }
 
@@ -217,6 +215,8 @@ fn numbered(value: &Value, number: &str) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

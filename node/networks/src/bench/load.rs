@@ -15,10 +15,10 @@ use actix_rt::{
 };
 use minidlt_client::{
     ClientError, NodeClient,
-    answers::{CommittedIds, State, SubmittedEntry},
     api::events::{Events, View},
 };
 use minidlt_protocol::types::Height;
+use minidlt_wire::{BlockIds, ItemStatus};
 use tokio::sync::{Notify, Semaphore};
 
 use super::{
@@ -200,10 +200,10 @@ impl LoadState {
         let sequence = self.presigned.transactions[range.clone()].iter().flat_map(|bytes| bytes.as_slice()).copied();
         match node.submit(sequence.collect()).await {
             Ok(submitted) => {
-                for (number, SubmittedEntry { status, problem }) in range.zip(submitted.transactions) {
-                    if status.is_none_or(|status| matches!(status, State::Rejected | State::Dumped)) {
+                for (number, item) in range.zip(submitted.transactions) {
+                    if let ItemStatus::Refused(refused) = item {
                         self.settle(number, Fate::Refused);
-                        self.complain(|| problem.map_or_else(|| "refused".into(), |problem| problem.to_string()));
+                        self.complain(|| refused.problem.to_string());
                     }
                 }
             }
@@ -240,7 +240,7 @@ impl LoadState {
         self.measured.borrow_mut().complaint.get_or_insert_with(what);
     }
 
-    fn on_block(&self, block: &CommittedIds) {
+    fn on_block(&self, block: &BlockIds) {
         let now = self.now();
         let mut seen = BlockSeen { transactions: block.ids.len(), bytes: 0 };
         for id in &block.ids {

@@ -2,6 +2,7 @@
 
 use std::{fmt, time::Duration};
 
+use minidlt_protocol::vote::ConsensusMode;
 use serde_json::{Value, json};
 
 use super::{
@@ -13,7 +14,7 @@ use super::{
 
 /// What is known before the load.
 pub struct Facts<'a> {
-    pub consensus: String,
+    pub consensus: ConsensusMode,
     pub nodes: usize,
     /// Those of them that do not run.
     pub down: usize,
@@ -141,8 +142,6 @@ fn rounded(value: f64) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use minidlt_protocol::vote::ConsensusMode;
-
     use super::*;
     use crate::bench::{
         load::{BlockSeen, Sample},
@@ -185,7 +184,7 @@ mod tests {
             contract: None,
         };
         let facts = Facts {
-            consensus: "bft".into(),
+            consensus: ConsensusMode::Bft,
             nodes: 1,
             down: 0,
             cores: 2,

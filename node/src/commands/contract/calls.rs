@@ -4,7 +4,6 @@ use std::{io::Write as _, path::Path};
 
 use minidlt_client::{
     ClientError, NodeClient,
-    answers::{Simulation, StateEntry},
     api::simulation::{CallSimulation, Fuel},
     block_on,
     files::read,
@@ -16,6 +15,7 @@ use minidlt_protocol::{
     transaction::Content,
     types::Name,
 };
+use minidlt_wire::{Simulation, StateEntry};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
@@ -143,7 +143,7 @@ impl Invoke {
     }
 }
 
-fn lines(Simulation { result, fuel, writes, refusal }: &Simulation) -> Vec<String> {
+fn lines(Simulation { result, fuel, writes, refusal, .. }: &Simulation) -> Vec<String> {
     let mut lines = Vec::new();
     if let ExecutionResult::Returned(returned) = result {
         lines.push(format!("result   {}", one_line(&returned.result)));

@@ -4,19 +4,13 @@ use std::io::Write as _;
 
 use minidlt_client::{
     ClientError,
-    answers::{Emitted, EmittedInBlock},
-    api::{
-        entries::find,
-        events::{Event, Events, View},
-    },
+    api::events::{Event, Events, View},
     block_on,
     time::rfc3339,
     with_notice,
 };
-use minidlt_protocol::{
-    registry::EntryKey,
-    types::{Height, Name},
-};
+use minidlt_protocol::types::{Height, Name};
+use minidlt_wire::{ContractEvent, ContractEvents};
 
 use crate::{
     failure::Failure,
@@ -49,7 +43,7 @@ impl EventsOf {
         block_on(async {
             let session = self.connect.session()?;
             if let Ok((node, _)) = session.first_alive().await
-                && let Ok(None) = find(&node, &EntryKey::Contract(self.name.clone())).await
+                && let Ok(None) = node.contract(&self.name).await
             {
                 let node = node.url();
                 say::note(format_args!("minidlt: {node} knows no contract {} yet; waiting for one", self.name));
@@ -73,10 +67,10 @@ impl EventsOf {
 }
 
 fn lines(event: &Event) -> Result<Vec<String>, ClientError> {
-    let EmittedInBlock { height, created, events } = event.read()?;
-    let time = rfc3339(created);
-    let line = |Emitted { transaction, author, name, data }: Emitted| {
-        format!("block {height}  {time}  {name}  {}  {author}  {transaction}", one_line(&data))
+    let ContractEvents { height, created, events, .. } = event.read()?;
+    let time = rfc3339(created.unwrap_or_default());
+    let line = |ContractEvent { transaction, author, event, .. }: ContractEvent| {
+        format!("block {height}  {time}  {}  {}  {author}  {transaction}", event.name, one_line(&event.data))
     };
     Ok(events.into_iter().map(line).collect())
 }

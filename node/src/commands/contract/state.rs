@@ -2,8 +2,9 @@
 
 use std::io::Write as _;
 
-use minidlt_client::{answers::StateEntry, block_on};
+use minidlt_client::block_on;
 use minidlt_protocol::types::{Height, Name};
+use minidlt_wire::{StateEntry, StateQuery};
 
 use crate::{entries::print_history, failure::Failure, flags::connect::ConnectNode, lines::value_text, say};
 
@@ -40,15 +41,15 @@ impl State {
     /// All pages are of the same height, however long this takes.
     async fn all(&self) -> Result<(), Failure> {
         let node = self.connect.node().await?;
-        let (mut from, mut height) = (String::new(), self.height.map(Height::new));
+        let mut query = StateQuery { height: self.height.map(Height::new), ..StateQuery::default() };
         loop {
-            let page = node.state_page(&self.name, &from, height).await?;
+            let page = node.state_page(&self.name, &query).await?;
             let mut out = say::out();
             page.entries
                 .iter()
                 .try_for_each(|StateEntry { key, value }| writeln!(out, "{key}  {}", value_text(value)))?;
             match page.next {
-                Some(next) => (from, height) = (next, Some(page.height)),
+                Some(next) => (query.from, query.height) = (next, Some(page.height)),
                 None => return Ok(()),
             }
         }
@@ -56,13 +57,13 @@ impl State {
 
     async fn one(&self, key: &str) -> Result<(), Failure> {
         let node = self.connect.node().await?;
-        let entry = node.state_value(&self.name, key, self.height.map(Height::new)).await?;
+        let entry = node.state_value(&self.name, key, self.height.map(Height::new)).await?.entry;
         writeln!(say::out(), "{}", value_text(&entry.value))?;
         Ok(())
     }
 
     async fn past(&self, key: &str) -> Result<(), Failure> {
         let node = self.connect.node().await?;
-        print_history(async |after| node.key_history(&self.name, key, after).await).await
+        print_history(async |query| node.key_history(&self.name, key, query).await).await
     }
 }

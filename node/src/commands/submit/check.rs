@@ -128,8 +128,8 @@ pub async fn check_holders(node: &NodeClient, holders: &[Name]) -> Result<(), Cl
     if holders.is_empty() {
         return Ok(());
     }
-    let known = node.entries("organisations").await?;
-    let known: BTreeSet<&str> = known.iter().filter_map(|one| one["name"].as_str()).collect();
+    let known = node.organisations().await?;
+    let known: BTreeSet<&str> = known.iter().map(|one| one.name.as_str()).collect();
     match holders.iter().find(|holder| !known.contains(holder.as_str())) {
         None => Ok(()),
         Some(unknown) => {

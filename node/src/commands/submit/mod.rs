@@ -13,7 +13,7 @@ use std::{
 
 use minidlt_client::{
     ClientError, NodeClient,
-    api::{attachments::AttachmentFile, entries::find},
+    api::attachments::AttachmentFile,
     block_on,
     changes::write_new_draft,
     counted,
@@ -26,10 +26,10 @@ use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
     draft::Draft,
     private::Attachment,
-    registry::{EntryKey, Policy, SignerRole},
+    registry::{Policy, SignerRole},
     types::Hash,
 };
-use serde::Deserialize as _;
+
 use thiserror::Error;
 
 use self::{
@@ -182,8 +182,8 @@ impl Submit {
     /// Says how people sign, if the records' type asks for them. A private record cannot be proposed.
     async fn name_propose(&self, node: &NodeClient) {
         let Some(name) = self.record_type.as_ref().filter(|_| self.private_to.is_empty()) else { return };
-        let Ok(Some(found)) = find(node, &EntryKey::RecordType(name.clone())).await else { return };
-        if Policy::deserialize(&found["policy"]).is_ok_and(|policy| asks_people(&policy)) {
+        let Ok(Some(found)) = node.listed_type(name).await else { return };
+        if found.policy.as_ref().is_some_and(asks_people) {
             say::note(format_args!(
                 "people have to sign records of type {name}: with --propose, the records wait at the nodes until all have \
                  signed"

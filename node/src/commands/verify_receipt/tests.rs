@@ -2,11 +2,8 @@
 
 use minidlt_protocol::contract::CallOutput;
 
-use self::fixture::{genesis, name, pinned, receipt};
 use super::*;
-
-#[path = "../../../clients/rust/src/proofs/fixture.rs"]
-mod fixture;
+use crate::fixture::{genesis, name, pinned, receipt};
 
 fn verify_text(text: &str, genesis: &Genesis) -> Result<String, String> {
     let dir = tempfile::tempdir().unwrap();

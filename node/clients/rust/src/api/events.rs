@@ -9,8 +9,8 @@ use awc::{
     ws::{Frame, Message},
 };
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
-use minidlt_actors::api::limits::EVENT_FRAME_BYTES;
 use minidlt_protocol::types::{Height, Name};
+use minidlt_wire::{EventsQuery, Problem, limits::EVENT_FRAME_BYTES};
 use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
@@ -19,7 +19,10 @@ use serde_json::Value;
 use tokio::sync::mpsc;
 
 use super::ownership::drop_contents_of;
-use crate::{error::ClientError, problem::Problem, transport::node::NodeClient};
+use crate::{
+    error::ClientError,
+    transport::{node::NodeClient, url::with_query},
+};
 
 /// After this time without a frame, the node gets a ping. After the same time again, the connection is given up.
 const QUIET: Duration = Duration::from_secs(20);
@@ -219,18 +222,13 @@ impl Events {
 }
 
 async fn connect(node: &NodeClient, view: &View, from: Option<Height>) -> Result<Box<dyn Socket>, ClientError> {
-    let mut query = Vec::new();
-    query.extend(from.map(|from| format!("from={from}")));
-    match view {
-        View::Blocks => {}
-        View::Ids => query.push("view=ids".to_owned()),
-        View::Contract { name, event } => {
-            query.push(format!("contract={name}"));
-            query.extend(event.iter().map(|event| format!("event={event}")));
-        }
-    }
-    let url = node.url().to_string();
-    let address = format!("{url}/v1/events?{}", query.join("&"));
+    let query = match view.clone() {
+        View::Blocks => EventsQuery::default(),
+        View::Ids => EventsQuery { view: Some(minidlt_wire::View::Ids), ..EventsQuery::default() },
+        View::Contract { name, event } => EventsQuery { contract: Some(name), event, ..EventsQuery::default() },
+    };
+    let (url, address) =
+        (node.url().to_string(), node.address(&with_query("/v1/events", &EventsQuery { from, ..query })));
     match node.http()?.ws(address).max_frame_size(EVENT_FRAME_BYTES).connect().await {
         Ok((_, socket)) => Ok(Box::new(socket)),
         Err(WsClientError::InvalidResponseStatus(status)) => {

@@ -1,12 +1,16 @@
-//! What one node can be asked. Most of it are methods of [`crate::NodeClient`].
+//! The requests to one node, a file for each resource. Most are methods of [`crate::NodeClient`], and return types of
+//! [`minidlt_wire`]. What commands pass on is read as [`serde_json::Value`], so that it keeps what a newer node adds.
 
 pub mod attachments;
+pub mod blocks;
+mod contracts;
 pub mod entries;
 pub mod events;
 pub(crate) mod ownership;
 pub mod proposals;
 pub mod record_types;
-mod routes;
 pub mod simulation;
+pub mod status;
+pub mod transactions;
 
 pub use self::ownership::proven;

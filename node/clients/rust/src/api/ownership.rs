@@ -13,7 +13,6 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::{
-    answers::Stranger,
     error::ClientError,
     proofs::state::{self, StateKey},
     transport::{
@@ -21,6 +20,14 @@ use crate::{
         node::{Asker, NodeClient},
     },
 };
+
+/// A node that is not of the user's organisation.
+#[derive(Debug, Clone)]
+pub struct Stranger {
+    pub url: String,
+    /// Whose it is, in words.
+    pub owner: String,
+}
 
 impl NodeClient {
     /// Whose the node is that has answered, unless it is of the user's organisation.
@@ -37,18 +44,12 @@ impl NodeClient {
         Ok(Some(Stranger { url: self.url().to_string(), owner }))
     }
 
-    /// Gets transactions. If the node that gave this very answer is another organisation's, `distrust` is applied to it.
-    pub(super) async fn told<T: DeserializeOwned>(
-        &self,
-        path: &str,
-        distrust: fn(&mut T, Stranger),
-    ) -> Result<T, ClientError> {
+    /// Gets what may have private records. Also tells if the node that gave this very answer is another organisation's.
+    pub(super) async fn told<T: DeserializeOwned>(&self, path: &str) -> Result<(T, Option<Stranger>), ClientError> {
         self.read(async |node| {
-            let mut answer = node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)?;
-            if let Some(stranger) = node.stranger().await? {
-                distrust(&mut answer, stranger);
-            }
-            Ok(answer)
+            let body = node.answer(node.http()?.get(node.address(path)), Vec::new()).await?;
+            let stranger = node.stranger().await?;
+            Ok((node.json(&body)?, stranger))
         })
         .await
     }

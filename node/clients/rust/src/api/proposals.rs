@@ -1,70 +1,41 @@
 //! Transactions that wait at nodes for the endorsements of people.
 
-use awc::http::header::CONTENT_TYPE;
-use minidlt_protocol::types::{Hash, Identity, Timestamp};
-use serde::Deserialize;
+use minidlt_protocol::{draft::Draft, types::Hash};
+use minidlt_wire::{Explanation, ProposalsQuery, WaitingProposal, WaitingProposals, WholeProposal};
 use serde_json::Value;
 
+use super::transactions::body_of;
 use crate::{
-    answers::{ExplainedRefusal, NeededPolicy, Part},
     error::ClientError,
-    transport::node::NodeClient,
+    transport::{
+        node::{JSON, NodeClient},
+        url::with_query,
+    },
 };
 
-/// `GET /v1/proposals`
-#[derive(Debug, Clone, Deserialize)]
-pub struct Proposals {
-    /// The number of changes of the list.
-    pub changes: u64,
-    pub proposals: Vec<Proposal>,
-}
+/// A proposal whose operation is left as JSON: it may be one of a later version.
+pub type Proposal = WaitingProposal<Value>;
 
-#[derive(Debug, Clone, Deserialize)]
-pub struct Proposal {
-    pub id: Hash,
-    pub author: Identity,
-    pub expires: Timestamp,
-    /// `None` in a list, if it is large.
-    pub operation: Option<Value>,
-    pub endorsers: Vec<Identity>,
-    pub policies: Vec<NeededPolicy>,
-    pub complete: bool,
-    /// Why it is not committed although nobody's signature is missing.
-    pub refusal: Option<ExplainedRefusal>,
-    pub asks_you: bool,
-}
-
-/// `GET /v1/proposals/{id}`
-#[derive(Debug, Clone, Deserialize)]
-pub struct WholeProposal {
-    #[serde(flatten)]
-    pub proposal: Proposal,
-    /// What is signed, for [`minidlt_protocol::draft::Draft::from_json`].
-    pub transaction: Value,
-}
-
-impl Proposal {
-    /// The signatures that are missing, as the policies say it.
-    pub fn missing(&self) -> String {
-        let mut missing: Vec<String> = Vec::new();
-        for needed in self.policies.iter().filter(|needed| !needed.part.met) {
-            let lacks = lacking(&needed.part);
-            if !missing.contains(&lacks) {
-                missing.push(lacks);
-            }
+/// The signatures that a proposal lacks, as the policies say it.
+pub fn missing(proposal: &Proposal) -> String {
+    let mut missing: Vec<String> = Vec::new();
+    for needed in proposal.policies.iter().filter(|needed| !needed.explanation.met) {
+        let lacks = lacking(&needed.explanation);
+        if !missing.contains(&lacks) {
+            missing.push(lacks);
         }
-        missing.join(", ")
     }
+    missing.join(", ")
 }
 
 /// What a part that is not met still needs.
-fn lacking(part: &Part) -> String {
-    let open: Vec<&Part> = part.parts.iter().filter(|part| !part.met).collect();
+fn lacking(part: &Explanation) -> String {
+    let open: Vec<&Explanation> = part.parts.iter().filter(|part| !part.met).collect();
     let met = part.parts.len() - open.len();
     let needed = part.at_least.map_or(open.len(), |least| least.saturating_sub(met));
     let each = |between| {
-        let is_several = |part: &Part| part.parts.iter().filter(|part| !part.met).count() > 1;
-        let text = |part: &&Part| if is_several(part) { format!("({})", lacking(part)) } else { lacking(part) };
+        let is_several = |part: &Explanation| part.parts.iter().filter(|part| !part.met).count() > 1;
+        let text = |part: &&Explanation| if is_several(part) { format!("({})", lacking(part)) } else { lacking(part) };
         open.iter().map(text).collect::<Vec<_>>().join(between)
     };
     match (needed, open.len()) {
@@ -78,20 +49,17 @@ fn lacking(part: &Part) -> String {
 
 impl NodeClient {
     /// All proposals. With the number of changes that the caller knows, the node waits some time for another one.
-    pub async fn proposals(&self, known: Option<u64>) -> Result<Proposals, ClientError> {
-        let known = known.map(|changes| format!("?changes={changes}")).unwrap_or_default();
-        self.get(&format!("/v1/proposals{known}")).await
+    pub async fn proposals(&self, changes: Option<u64>) -> Result<WaitingProposals<Proposal>, ClientError> {
+        self.get(&with_query("/v1/proposals", &ProposalsQuery { changes })).await
     }
 
-    pub async fn proposal(&self, id: &Hash) -> Result<WholeProposal, ClientError> {
+    pub async fn proposal(&self, id: &Hash) -> Result<WholeProposal<Value>, ClientError> {
         self.get(&format!("/v1/proposals/{id}")).await
     }
 
-    /// Proposes a signed transaction, given in its JSON form, or adds its endorsements to the one that is there.
-    pub async fn propose(&self, transaction: &Value) -> Result<Proposal, ClientError> {
-        let request = self.http()?.post(self.address("/v1/proposals"));
-        let request = request.insert_header((CONTENT_TYPE, "application/json"));
-        self.json(&self.answer(request, transaction.to_string().into_bytes()).await?)
+    /// Proposes a signed transaction, or adds its endorsements to the one that is there.
+    pub async fn propose(&self, draft: &Draft) -> Result<Proposal, ClientError> {
+        self.post("/v1/proposals", JSON, body_of(draft)).await
     }
 
     pub async fn withdraw_proposal(&self, id: &Hash) -> Result<(), ClientError> {

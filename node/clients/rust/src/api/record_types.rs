@@ -7,7 +7,6 @@ use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::entries::find;
 use crate::{error::ClientError, transport::node::NodeClient};
 
 /// How long to wait for the next header. It certifies what the last block changed, and comes soon by itself.
@@ -21,10 +20,10 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
     let unexpected = |what: String| ClientError::Unexpected { url: node.url().to_string(), what };
     let began = Instant::now();
     loop {
-        let Some(now) = find(node, &key).await? else { return Ok(None) };
+        let Some(now) = node.revision(&key).await? else { return Ok(None) };
         if let Some(value) = node.certified(&key).await? {
             let found = RecordType::deserialize(&value).map_err(|error| unexpected(format!("{key}: {error}")))?;
-            if now["revision"].as_u64() == Some(found.revision) {
+            if now == found.revision {
                 return Ok(Some((found, value)));
             }
         }

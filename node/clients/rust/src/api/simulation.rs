@@ -1,9 +1,10 @@
 //! Simulates a call of a contract before it is signed: what it would do, and how much fuel to declare.
 
 use minidlt_protocol::{contract::MAX_FUEL, state::ExecutionResult, types::Name};
+use minidlt_wire::{Simulation, SimulationQuery};
 use serde_json::Value;
 
-use crate::{answers::Simulation, error::ClientError, transport::node::NodeClient};
+use crate::{error::ClientError, transport::node::NodeClient};
 
 /// Added to the fuel that a simulation used, together with a quarter of it: the state may change before the call is
 /// committed.
@@ -30,7 +31,8 @@ impl CallSimulation<'_> {
     /// What the call would do with this much fuel. A call that fails is an error.
     pub async fn run(&self, fuel: Option<u64>) -> Result<Simulation, ClientError> {
         let Self { node, contract, function, arguments, endorsers } = self;
-        let simulation = node.simulate(contract, function, *arguments, fuel, *endorsers).await?;
+        let query = SimulationQuery { fuel, endorsers: endorsers.map(Into::into) };
+        let simulation = node.simulate(contract, function, *arguments, &query).await?;
         match simulation.result {
             ExecutionResult::Failed { reason } => {
                 Err(ClientError::WouldFail { contract: (*contract).clone(), function: (*function).clone(), reason })

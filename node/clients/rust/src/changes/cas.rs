@@ -26,7 +26,7 @@ pub async fn check_ca(operation: &Operation, node: &NodeClient) -> Result<(), Cl
     if !matches!(**change, Change::AddOrganisation(_) | Change::ChangeOrganisation(_)) {
         return Ok(());
     }
-    let entries = node.entries("organisations").await?.into_iter();
+    let entries = node.raw_list("organisations").await?.into_iter();
     // Entries that only a later version can read are left out. The node itself checks the CA against them.
     let organisations: Vec<Organisation> = entries.filter_map(|entry| serde_json::from_value(entry).ok()).collect();
     check_beside(operation, &organisations).map_err(ClientError::Change)

@@ -6,14 +6,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_protocol::{transaction::TransactionBytes, types::Hash};
+use minidlt_protocol::{
+    state::ExecutionResult,
+    transaction::TransactionBytes,
+    types::{Hash, Height},
+};
+use minidlt_wire::ProblemKind;
 use tokio::time::sleep;
 
-use crate::{
-    answers::{State, TransactionOutcome},
-    error::ClientError,
-    transport::node::NodeClient,
-};
+use crate::{api::transactions::TransactionOutcome, error::ClientError, transport::node::NodeClient};
 
 /// Pause before the next try, if the node does not ask for another.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -43,11 +44,11 @@ async fn decide_within(
     let mut strangers = BTreeSet::new();
     loop {
         match ask(&nodes[at], bytes).await {
-            Ok(fate) if fate.status != State::Pending => return Ok(fate),
-            Ok(_) => (heard, noted, may_be_taken) = (Instant::now(), false, true),
+            Ok(TransactionOutcome::Pending(_)) => (heard, noted, may_be_taken) = (Instant::now(), false, true),
+            Ok(fate) => return Ok(fate),
             Err(error) => {
                 // They may take long, and another node may lack them. The transaction's expiry ends this.
-                let are_coming = error.problem_kind() == Some("attachments-on-their-way");
+                let are_coming = error.is(ProblemKind::AttachmentsOnTheirWay);
                 if are_coming {
                     heard = Instant::now();
                 }
@@ -61,7 +62,7 @@ async fn decide_within(
                 let is_over = !is_stranger && heard.elapsed() >= patience;
                 if !may_go_on || strangers.len() == nodes.len() || is_over {
                     // It was right when it was signed. A block under way may still hold what has expired since.
-                    let has_expired = error.problem_kind() == Some("expired-transaction");
+                    let has_expired = error.is(ProblemKind::ExpiredTransaction);
                     let is_undecided = may_be_taken && (may_go_on || has_expired);
                     return Err(if is_undecided {
                         ClientError::Undecided { error: error.into(), id: *id }
@@ -85,17 +86,24 @@ async fn decide_within(
 
 async fn ask(node: &NodeClient, bytes: &TransactionBytes) -> Result<TransactionOutcome, ClientError> {
     let fate = node.submit_and_wait(bytes.as_slice().to_vec()).await?;
-    if fate.status != State::Pending {
-        return Ok(fate);
-    }
+    let TransactionOutcome::Pending(pending) = &fate else { return Ok(fate) };
     // An accepted transaction can still be rejected, because of one that was committed before it.
-    match node.fate(&fate.id).await {
+    match node.transaction(&pending.id).await {
         // It left the pool with the key of a node that had endorsed it. The same bytes, sent again, are endorsed anew.
-        Err(error) if error.problem_kind() == Some("not-found") => Ok(fate),
+        Err(error) if error.is(ProblemKind::NotFound) => Ok(fate),
         told => told,
     }
 }
 
+/// The block and the result of a committed transaction, or else why it is not committed.
+pub fn result_of(outcome: TransactionOutcome) -> Result<(Height, ExecutionResult), String> {
+    match outcome {
+        TransactionOutcome::Committed(committed) => Ok((committed.height, committed.result)),
+        TransactionOutcome::Dumped(dumped) => Err(dumped.detail),
+        TransactionOutcome::Rejected(rejected) => Err(rejected.reason),
+        TransactionOutcome::Pending(_) => Err("the node does not say why".into()),
+    }
+}
 #[cfg(test)]
 mod tests {
     use std::{collections::VecDeque, sync::Mutex};
@@ -123,7 +131,7 @@ mod tests {
         let (status, kind) = left.lock().unwrap().pop_front().expect("no further request");
         let mut response = HttpResponse::build(StatusCode::from_u16(status).unwrap());
         match kind {
-            "" => response.json(json!({"id": Hash::from_bytes([1; 32]), "status": "committed", "height": 7})),
+            "" => response.json(json!({"id": Hash::from_bytes([1; 32]), "status": "committed", "height": 7, "position": 0, "result": {"status": "ok"}})),
             _ => {
                 let problem = json!({"type": format!("urn:minidlt:problem:{kind}"), "title": kind, "status": status});
                 response.insert_header(("retry-after", "0")).json(problem)
@@ -151,7 +159,10 @@ mod tests {
             let nodes: Vec<NodeClient> = nodes.iter().map(|answers| start(answers)).collect();
             decide_within(patience, &nodes, &Hash::ZERO, &bytes).await
         });
-        let kind = |error: ClientError| error.problem_kind().unwrap_or_default().to_owned();
+        let kind = |error| match error {
+            ClientError::Refused { problem, .. } => problem.kind().to_owned(),
+            other => panic!("{other}"),
+        };
         outcome.map(drop).map_err(|error| match error {
             ClientError::Undecided { error, .. } => (kind(*error), true),
             error => (kind(error), false),

@@ -1,6 +1,6 @@
 //! The files of transactions that others endorse.
 
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
 use minidlt_protocol::{
     crypto::{PublicKey, Signature},
@@ -8,12 +8,12 @@ use minidlt_protocol::{
     transaction::{Endorsement, Refusal},
     types::{Hash, Identity, Timestamp},
 };
+use minidlt_wire::TransactionStatus;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::cas::check_beside;
 use crate::{
-    answers::State,
     error::ClientError,
     files::{InPlace, read_text, write_atomic, write_private},
     signer::UNSIGNED,
@@ -77,7 +77,7 @@ fn endorsed_at(path: &Path) -> Option<There> {
 async fn is_committed(id: &Hash, nodes: &[NodeClient]) -> bool {
     for node in nodes {
         if let Ok(found) = node.transaction(id).await {
-            return found.status == State::Committed;
+            return matches!(found, TransactionStatus::Committed(_));
         }
     }
     false
@@ -93,25 +93,17 @@ pub fn bad_draft(path: &Path, error: DraftError) -> ClientError {
 /// Lowers the S of signatures that other tools made, and leaves out those of members who are suspended or revoked: for one
 /// of these, nodes would refuse the whole transaction. The node tells the signers' keys and standing.
 pub async fn normalise(draft: &mut Draft, node: &NodeClient) -> Result<(), ClientError> {
-    let (users, nodes) = (node.entries("users").await?, node.entries("nodes").await?);
-    let entry_of = |signer: &Identity| {
-        let is_it = |entry: &&Value| {
-            entry["name"] == signer.name.as_str() && entry["organisation"] == signer.organisation.as_str()
-        };
-        users.iter().chain(&nodes).find(is_it)
-    };
+    let users = node.users().await?.into_iter().map(|user| (user.identity(), (user.standing, user.public_key)));
+    let nodes = node.nodes().await?.into_iter().map(|node| (node.identity(), (node.standing, node.public_key)));
+    let members: BTreeMap<_, _> = nodes.chain(users).collect();
     draft.signed.endorsements.retain(|Endorsement { endorser, .. }| {
-        let standing = entry_of(endorser).and_then(|entry| entry["standing"].as_str());
-        let is_over = matches!(standing, Some("suspended" | "revoked"));
+        let is_over = members.get(endorser).is_some_and(|(standing, _)| !standing.is_active());
         if is_over {
             node.notices.warn(format_args!("{endorser} is not in good standing any more: the signature is left out"));
         }
         !is_over
     });
-    draft.normalise(|signer: &Identity| {
-        let key = entry_of(signer)?["public_key"].clone();
-        serde_json::from_value::<PublicKey>(key).ok().map(|key| key.kind())
-    });
+    draft.normalise(|signer: &Identity| members.get(signer).map(|(_, key)| key.kind()));
     Ok(())
 }
 
@@ -220,7 +212,8 @@ mod tests {
         assert_eq!(read_draft(&path, &Hash::ZERO).unwrap(), endorsed);
         let put_if = |status: &'static str| {
             block_on(async {
-                let answer = move || ready(HttpResponse::Ok().json(json!({ "id": Hash::ZERO, "status": status })));
+                let found = move || json!({ "id": Hash::ZERO, "status": status, "height": 1, "position": 0, "result": {"status": "ok"} });
+                let answer = move || ready(HttpResponse::Ok().json(found()));
                 let app = move || App::new().route("/v1/transactions/{id}", web::get().to(answer));
                 let server = HttpServer::new(app).workers(1).disable_signals();
                 let server = server.bind_openssl("127.0.0.1:0", acceptor()).unwrap();
@@ -245,7 +238,8 @@ mod tests {
         }
         block_on(async {
             let user = |organisation: &str, standing: &str| {
-                json!({ "name": "admin", "organisation": organisation, "standing": standing, "public_key": null })
+                let key = SecretKey::from_bytes(&[9; 32]).unwrap().public_key();
+json!({ "name": "admin", "organisation": organisation, "standing": standing, "public_key": key, "roles": [], "gateways": [] })
             };
             let users = json!({ "users": [user("Org02", "active"), user("Org03", "suspended")] });
             let app = move || {

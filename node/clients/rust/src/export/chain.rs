@@ -6,6 +6,7 @@
 use std::{path::Path, time::Duration};
 
 use minidlt_protocol::types::{Hash, Height, Name, Timestamp};
+use minidlt_wire::ProblemKind;
 use serde_json::Value;
 
 use super::{
@@ -16,7 +17,7 @@ use super::{
     workbook,
 };
 use crate::{
-    answers::{BlocksPage, ToldBlock},
+    api::{blocks::RawBlock, ownership::Stranger},
     error::ClientError,
     notices::Progress,
     transport::node::NodeClient,
@@ -89,17 +90,17 @@ impl Export<'_> {
     }
 
     /// The next page of blocks. A busy node is asked again. Lost records are waited for in vain only once.
-    async fn page(&self, next: Height, to: Height, waited: &mut bool) -> Result<Vec<ToldBlock>, ExportError> {
+    async fn page(&self, next: Height, to: Height, waited: &mut bool) -> Result<Vec<RawBlock>, ExportError> {
         let mut tries = 0;
         loop {
             let gives_up = self.without_lost && tries >= if *waited { 1 } else { TRIES };
             match self.whole_page(next, gives_up).await {
-                Ok(page) if page.blocks.is_empty() => {
+                Ok((blocks, _)) if blocks.is_empty() => {
                     return Err(ExportError::Behind { url: self.node.url().to_string(), next, to });
                 }
-                Ok(page) => {
+                Ok((blocks, stranger)) => {
                     *waited |= gives_up;
-                    return self.check_shown(&page).map(|()| page.blocks);
+                    return self.check_shown(&blocks, stranger).map(|()| blocks);
                 }
                 Err(error) if error.is_transient() && tries < TRIES => {
                     tries += 1;
@@ -111,9 +112,9 @@ impl Export<'_> {
     }
 
     /// Only nodes of the user's organisation show its private records. At others, these would be missing without a word.
-    fn check_shown(&self, page: &BlocksPage) -> Result<(), ExportError> {
-        let Some(stranger) = page.stranger.clone() else { return Ok(()) };
-        match first_private_of(&self.own, &page.blocks) {
+    fn check_shown(&self, blocks: &[RawBlock], stranger: Option<Stranger>) -> Result<(), ExportError> {
+        let Some(stranger) = stranger else { return Ok(()) };
+        match first_private_of(&self.own, blocks) {
             None => Ok(()),
             Some(height) => {
                 Err(ExportError::Hidden { height, own: self.own.clone(), url: stranger.url, other: stranger.owner })
@@ -122,9 +123,9 @@ impl Export<'_> {
     }
 
     /// A page of blocks, with the private records that the node left out: there were too many, or it is still getting them.
-    async fn whole_page(&self, next: Height, gives_up: bool) -> Result<BlocksPage, ClientError> {
-        let mut page = self.node.blocks_with_results(next, PAGE).await?;
-        let all = page.blocks.iter_mut().flat_map(|block| &mut block.content);
+    async fn whole_page(&self, next: Height, gives_up: bool) -> Result<(Vec<RawBlock>, Option<Stranger>), ClientError> {
+        let (mut blocks, stranger) = self.node.blocks_with_results(next, PAGE).await?;
+        let all = blocks.iter_mut().flat_map(|block| &mut block.content);
         for transaction in all.filter(|transaction| transaction.get("content").is_some_and(Value::is_null)) {
             let id = serde_json::from_value(transaction["id"].clone());
             let id = id.map_err(|_| self.node.unexpected("a transaction without its id"))?;
@@ -136,17 +137,17 @@ impl Export<'_> {
                     transaction["content"] = found.content.record.to_json().unwrap_or_default();
                 }
                 // It was destroyed meanwhile.
-                Err(error) if error.problem_kind() == Some("not-found") => {}
-                Err(error) if gives_up && error.problem_kind() == Some("not-ready") => {
+                Err(error) if error.is(ProblemKind::NotFound) => {}
+                Err(error) if gives_up && error.is(ProblemKind::NotReady) => {
                     self.node.notices.warn(format_args!("the private record of transaction {id} is left out: {error}"));
                 }
                 Err(error) => return Err(error),
             }
         }
-        Ok(page)
+        Ok((blocks, stranger))
     }
 
-    fn write(&self, part: &mut Part, blocks: Vec<ToldBlock>, to: Height) -> Result<(), ExportError> {
+    fn write(&self, part: &mut Part, blocks: Vec<RawBlock>, to: Height) -> Result<(), ExportError> {
         let table = Table::new(self.what, self.format, self.fields.clone());
         let (mut text, mut rows, mut private) = (Vec::new(), 0, 0);
         let (mut next, mut last) = (part.state.next, part.state.last);
@@ -184,7 +185,7 @@ impl Export<'_> {
 }
 
 /// The first block with a private record that this organisation holds, or that gives it an earlier one.
-fn first_private_of(own: &Name, blocks: &[ToldBlock]) -> Option<Height> {
+fn first_private_of(own: &Name, blocks: &[RawBlock]) -> Option<Height> {
     let holds = |transaction: &Value| {
         let operation = &transaction["operation"];
         let holders = operation["private"]["holders"].as_array();
@@ -194,7 +195,7 @@ fn first_private_of(own: &Name, blocks: &[ToldBlock]) -> Option<Height> {
     blocks.iter().find(|block| block.content.iter().any(holds)).map(|block| block.height)
 }
 
-fn check(block: &ToldBlock, next: Height, last: Option<Hash>) -> Result<(), ExportError> {
+fn check(block: &RawBlock, next: Height, last: Option<Hash>) -> Result<(), ExportError> {
     if block.height != next {
         return Err(ExportError::NotNext(block.height, next));
     }

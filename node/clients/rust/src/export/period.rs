@@ -1,6 +1,7 @@
 //! Finds the blocks of a period of time.
 
 use minidlt_protocol::types::{Height, Timestamp};
+use minidlt_wire::{Order, TransactionsQuery};
 
 use super::error::ExportError;
 use crate::{error::ClientError, transport::node::NodeClient};
@@ -12,16 +13,11 @@ pub async fn blocks_between(
     until: Option<Timestamp>,
     head: Height,
 ) -> Result<(Option<Height>, Option<Height>), ExportError> {
-    let time = |name, time: Option<Timestamp>| time.map(|time| (name, time.millis().to_string()));
-    let times: Vec<_> = [time("since", since), time("until", until)].into_iter().flatten().collect();
-    if times.is_empty() {
+    if since.is_none() && until.is_none() {
         return Ok((None, None));
     }
-    let page = async |order: &str| {
-        let others = [("limit", "1".to_owned()), ("order", order.to_owned())];
-        node.find(&times.iter().cloned().chain(others).collect::<Vec<_>>()).await
-    };
-    let (oldest, newest) = (page("asc").await?, page("desc").await?);
+    let query = |order| TransactionsQuery { since, until, order: Some(order), limit: Some(1), ..Default::default() };
+    let (oldest, newest) = (node.find(&query(Order::Asc)).await?, node.find(&query(Order::Desc)).await?);
     // Later blocks may also be within these times, or only they.
     if (oldest.partial && oldest.from > oldest.to) || (newest.partial && until.is_some()) {
         return Err(ExportError::NotIndexed { url: node.url().to_string(), indexed: newest.to });
@@ -48,7 +44,8 @@ mod tests {
 
     /// Asks for the blocks between two times. The node finds `from` to `to`, as far as it has indexed its 90 blocks.
     fn between([from, to]: [u64; 2], partial: bool, times: [Option<u64>; 2]) -> Result<[Option<u64>; 2], ExportError> {
-        let page = json!({ "transactions": [], "next": null, "from": from, "to": to, "partial": partial });
+        let page =
+            json!({ "transactions": [], "next": null, "from": from, "to": to, "partial": partial, "looked_at": 0 });
         let found = block_on(async {
             let answer = move || ready(HttpResponse::Ok().json(&page));
             let server = HttpServer::new(move || App::new().route("/v1/transactions", web::get().to(answer.clone())));

@@ -5,7 +5,7 @@ use std::{fmt, path::Path};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::answers::ToldBlock;
+use crate::api::blocks::RawBlock;
 
 /// What is exported, each on a line of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,8 +89,8 @@ pub fn columns(what: What, fields: &[String]) -> Vec<String> {
 }
 
 /// The block itself, its transactions or its records, each with all that the API says about it.
-pub fn things(what: What, block: ToldBlock) -> Vec<Value> {
-    let ToldBlock { height, hash, previous, created, content, more } = block;
+pub fn things(what: What, block: RawBlock) -> Vec<Value> {
+    let RawBlock { height, hash, previous, created, content, more } = block;
     if what == What::Blocks {
         let mut whole = Map::new();
         whole.insert("height".into(), json!(height));
@@ -201,7 +201,7 @@ pub fn text_of(value: Value) -> String {
 mod tests {
     use super::*;
 
-    fn block() -> ToldBlock {
+    fn block() -> RawBlock {
         let hash = "ab".repeat(32);
         let transaction = |id: &str, operation: Value, result: Value| {
             let author = json!({"name": "x", "organisation": "O"});

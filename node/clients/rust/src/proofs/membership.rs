@@ -6,7 +6,7 @@ use crate::{error::ClientError, transport::node::NodeClient};
 
 /// Fetches the proof of who is enrolled now, and checks it like a node that is started with it.
 pub async fn fetch(node: &NodeClient, genesis: &Genesis) -> Result<String, ClientError> {
-    let text = node.introduction().await?;
+    let text = node.text("/v1/introduction", "an introduction").await?;
     match MembershipProof::from_text(&text)
         .and_then(|introduction| introduction.verify(&genesis.id(), &genesis.registry()))
     {

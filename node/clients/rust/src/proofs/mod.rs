@@ -1,7 +1,5 @@
 //! Fetches proofs, and keeps only those that verify against the genesis: not even the user's own node is trusted.
 
-#[cfg(test)]
-pub mod fixture;
 pub mod membership;
 pub mod receipts;
 pub mod state;

@@ -13,6 +13,7 @@ use minidlt_protocol::{
     receipt::{HeaderError, Receipt, ReceiptError},
     types::Hash,
 };
+use minidlt_wire::ProblemKind;
 
 use crate::{
     error::ClientError,
@@ -69,16 +70,13 @@ pub async fn fetch_from_any(
 
 async fn fetch_once(node: &NodeClient, id: &Hash, genesis: &Genesis) -> Result<String, ClientError> {
     let bad = |reason| ClientError::BadReceipt { url: node.url().to_string(), id: *id, reason: Box::new(reason) };
-    let text = node.receipt(id).await?;
+    let text = node.text(&format!("/v1/transactions/{id}/receipt"), "a receipt").await?;
     check(&text, id, genesis).map(|()| text).map_err(bad)
 }
 
 fn comes_later(error: &ClientError, known: Expectation) -> bool {
-    match error.problem_kind() {
-        Some("receipt-not-ready") => true,
-        Some("not-found") => known == Expectation::Committed,
-        _ => error.is_transient(),
-    }
+    let is_late = error.is(ProblemKind::NotFound) && known == Expectation::Committed;
+    is_late || error.is(ProblemKind::ReceiptNotReady) || error.is_transient()
 }
 
 /// Verifies a receipt as `verify-receipt` does, and checks that it is of the requested transaction.
@@ -213,7 +211,7 @@ impl Network<'_> {
 
 /// Adds to the error of a node which transaction it does not know.
 pub fn not_found(error: ClientError, id: &Hash) -> ClientError {
-    if error.problem_kind() == Some("not-found") {
+    if error.is(ProblemKind::NotFound) {
         return ClientError::NoTransaction { id: *id, refusal: Box::new(error) };
     }
     error

@@ -10,11 +10,15 @@ use minidlt_protocol::{
     state_proof::{StateProof, StateProofError},
     types::Name,
 };
+use minidlt_wire::EntryQuery;
 use thiserror::Error;
 
 use crate::{
     error::ClientError,
-    transport::{node::NodeClient, url::key_path},
+    transport::{
+        node::NodeClient,
+        url::{key_path, with_query},
+    },
 };
 
 /// A key of the state that nodes prove.
@@ -70,7 +74,7 @@ pub async fn fetch(node: &NodeClient, key: &StateKey, genesis: &Genesis) -> Resu
         key: key.to_string(),
         reason: Box::new(reason),
     };
-    let text = node.state_proof(&key.path()).await?;
+    let text = node.text(&with_query(&key.path(), &EntryQuery { proof: true }), "a state proof").await?;
     check(&text, key, genesis).map(|()| text).map_err(bad)
 }
 
@@ -86,7 +90,7 @@ fn check(text: &str, key: &StateKey, genesis: &Genesis) -> Result<(), StateProof
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proofs::fixture::pinned;
+    use crate::fixture::pinned;
 
     #[test]
     fn contract_keys_are_named_as_in_the_state() {

@@ -6,39 +6,30 @@ use std::{
     thread,
 };
 
-use minidlt_protocol::types::Identity;
+use minidlt_wire::PeerState;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::mock_node::{World, acceptor, node_at};
+use crate::{
+    fixture,
+    mock_node::{World, acceptor, node_at},
+};
 
 /// The status of a mock node.
 fn status(network: &Hash) -> Value {
-    let node: Identity = "node0@Org01".parse().unwrap();
-    json!({
-        "node": node,
-        "network": { "name": "test", "id": network },
-        "consensus": { "mode": "bft", "active": false, "height": 1, "round": 0 },
-        "voting": { "state": "voting" },
-        "height": 0,
-        "head": network,
-        "created": 0,
-        "mempool": { "transactions": 0, "bytes": 0 },
-        "uptime_s": 0,
-        "version": "0",
-    })
+    let mut status = fixture::status(&[]);
+    status.network.id = *network;
+    json!(status)
 }
 
 #[test]
 fn node_without_connections_is_apart() {
-    let with = |states: &[&str]| {
-        let mut status = status(&Hash::ZERO);
-        let peer = |state| json!({ "name": "node1", "organisation": "Org02", "address": "h:1", "state": state });
-        status["peers"] = states.iter().map(peer).collect();
-        serde_json::from_value::<Status>(status).unwrap()
-    };
-    assert!(with(&["disconnected", "disconnected"]).is_apart());
-    assert!(!with(&["disconnected", "connected"]).is_apart() && !with(&[]).is_apart(), "a network can have one node");
+    let is_apart = |states| is_apart(&fixture::status(states));
+    assert!(is_apart(&[PeerState::Disconnected, PeerState::Disconnected]));
+    assert!(
+        !is_apart(&[PeerState::Disconnected, PeerState::Connected]) && !is_apart(&[]),
+        "a network can have one node"
+    );
 }
 
 /// Starts a mock node that answers with its status and a list of users. If it `stops`, it sends only half of the list.
@@ -69,12 +60,12 @@ fn interrupted_answer_is_read_from_the_next_node() {
     let network = user.network;
     actix_rt::System::new().block_on(async {
         let stopping = start(network, true);
-        let error = stopping.entries("users").await.unwrap_err();
+        let error = stopping.raw_list("users").await.unwrap_err();
         assert!(error.is_transient() && error.to_string().contains("in the middle of its answer"), "{error}");
 
         let session =
             Session { user: user.into(), nodes: vec![stopping, start(network, false)], notices: Notices::default() };
         let node = session.into_node().await.unwrap();
-        assert_eq!(node.entries("users").await.unwrap(), [json!("trader")]);
+        assert_eq!(node.raw_list("users").await.unwrap(), [json!("trader")]);
     });
 }

@@ -25,18 +25,18 @@ use minidlt_protocol::{
     limits::{MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     types::{Hash, Height, Identity, Timestamp},
 };
+use minidlt_wire::{BlockIds, ItemStatus, ProblemKind, RefusedTransaction, SequenceStatus};
 use tokio::sync::mpsc;
 
 use super::{source::SourceItem, tally::Tally};
 use crate::{
-    answers::{CommittedIds, State, Submitted, SubmittedEntry, TransactionStatus},
     api::{
         attachments::AttachmentFile,
         events::{Event, Events, View},
+        transactions::TransactionOutcome,
     },
-    error::ClientError,
+    error::{ClientError, is_for_another_node},
     notices::Progress,
-    problem::Problem,
     signer::Envelope,
     time::rfc3339,
     transport::node::NodeClient,
@@ -56,7 +56,6 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(120);
 /// After this many failures in a row, which take more than half a minute, the submission ends.
 const MAX_FAILURES: u32 = 12;
-pub const NO_REASON: &str = "no reason given";
 /// How many rejections are reported one by one, and how many undecided transactions at the end.
 const MAX_REPORTED: u64 = 10;
 
@@ -110,7 +109,7 @@ struct Slot {
 type Upload = (Hash, Result<(), ClientError>);
 type EventsReceiver = mpsc::Receiver<Result<Event, ClientError>>;
 /// Transactions, the index of the node that they were sent to, and its answer.
-type Post = (Vec<Hash>, usize, Result<Submitted, ClientError>);
+type Post = (Vec<Hash>, usize, Result<SequenceStatus, ClientError>);
 
 pub struct Pipeline<'a> {
     options: Options<'a>,
@@ -132,7 +131,7 @@ pub struct Pipeline<'a> {
     /// The time of the last block seen.
     ledger_time: Timestamp,
     last_news: Instant,
-    question: FuturesUnordered<LocalBoxFuture<'static, (Hash, Result<TransactionStatus, ClientError>)>>,
+    question: FuturesUnordered<LocalBoxFuture<'static, (Hash, Result<TransactionOutcome, ClientError>)>>,
     reported: u64,
     /// The validators whose acceptance was missing when a node was last asked, as text.
     last_missing: String,
@@ -180,7 +179,7 @@ pub async fn submit_all(
     pipeline.finish()
 }
 
-async fn next_event(events: &mut Option<EventsReceiver>) -> Result<CommittedIds, ClientError> {
+async fn next_event(events: &mut Option<EventsReceiver>) -> Result<BlockIds, ClientError> {
     let event = match events {
         None => std::future::pending().await,
         Some(events) => events.recv().await,
@@ -266,11 +265,10 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    fn on_answer(&mut self, ids: &[Hash], at: usize, answer: Result<Submitted, ClientError>) {
+    fn on_answer(&mut self, ids: &[Hash], at: usize, answer: Result<SequenceStatus, ClientError>) {
         match answer {
             Ok(submitted) if submitted.transactions.len() == ids.len() => {
-                let is_elsewhere =
-                    |entry: &SubmittedEntry| entry.problem.as_ref().is_some_and(Problem::is_for_another_node);
+                let is_elsewhere = |entry: &ItemStatus| matches!(entry, ItemStatus::Refused(refused) if is_for_another_node(&refused.problem));
                 let is_stranger = submitted.transactions.iter().any(is_elsewhere);
                 if !is_stranger {
                     self.failures = 0;
@@ -302,7 +300,7 @@ impl<'a> Pipeline<'a> {
         let pause = FIRST_PAUSE.saturating_mul(1 << self.failures.min(5)).min(LONGEST_PAUSE);
         self.pause(error.retry_after().unwrap_or(pause));
         if let ClientError::Refused { problem, .. } = &error
-            && problem.kind() == "not-ready"
+            && problem.is(ProblemKind::NotReady)
             && first
         {
             // It may be catching up, which can take hours. Another node takes the same at once.
@@ -341,23 +339,24 @@ impl<'a> Pipeline<'a> {
         self.not_before = self.not_before.max(Instant::now() + pause);
     }
 
-    fn on_entry(&mut self, id: &Hash, entry: SubmittedEntry) {
-        match (entry.status, entry.problem) {
-            (Some(State::Committed), _) => self.committed(id),
-            (Some(State::Pending), _) => self.accepted(id),
-            (Some(State::Dumped), _) => self.dumped(id, ""),
-            (Some(State::Rejected) | None, Some(problem)) => match problem.kind() {
-                "already-pending" => self.accepted(id),
-                "already-committed" => self.committed(id),
-                "attachment-missing" if !problem.missing.is_empty() => self.upload(*id, &problem),
-                _ if problem.is_transient() => {
-                    self.say_not_yet(&problem);
-                    self.ready.push_back(*id);
-                    self.pause(Duration::from_secs(1));
-                }
-                _ => self.rejected(id, &problem),
-            },
-            (Some(State::Rejected) | None, None) => self.rejected(id, &NO_REASON),
+    fn on_entry(&mut self, id: &Hash, entry: ItemStatus) {
+        let problem = match entry {
+            ItemStatus::Committed(_) => return self.committed(id),
+            ItemStatus::Pending(_) => return self.accepted(id),
+            ItemStatus::Refused(RefusedTransaction { problem, .. }) => problem,
+        };
+        if problem.is(ProblemKind::AlreadyPending) {
+            self.accepted(id);
+        } else if problem.is(ProblemKind::AlreadyCommitted) {
+            self.committed(id);
+        } else if problem.is(ProblemKind::AttachmentMissing) && !problem.missing.is_empty() {
+            self.upload(*id, &problem);
+        } else if problem.is_transient() {
+            self.say_not_yet(&problem);
+            self.ready.push_back(*id);
+            self.pause(Duration::from_secs(1));
+        } else {
+            self.rejected(id, &problem);
         }
     }
 
@@ -417,7 +416,7 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    fn on_event(&mut self, event: Result<CommittedIds, ClientError>) {
+    fn on_event(&mut self, event: Result<BlockIds, ClientError>) {
         match event {
             Ok(block) => {
                 if self.options.blocks {

@@ -16,10 +16,10 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use minidlt_protocol::{
     crypto::PublicKey,
     limits::CLOCK_WINDOW_MILLIS,
-    registry::EntryKey,
+    registry::{Node, NodeRole},
     types::{Hash, Identity, Timestamp},
 };
-use serde_json::Value;
+use minidlt_wire::{ProblemKind, Status, TransactionStatus};
 use tokio::time::sleep;
 
 use super::{
@@ -27,14 +27,7 @@ use super::{
     journal::{Backlog, Fate},
     pipeline::Outcome,
 };
-use crate::{
-    answers::{State, Status},
-    api::entries::find,
-    error::ClientError,
-    notices::counted,
-    time,
-    transport::node::NodeClient,
-};
+use crate::{error::ClientError, notices::counted, time, transport::node::NodeClient};
 
 const QUESTIONS: usize = 16;
 const PAUSE: Duration = Duration::from_secs(1);
@@ -121,9 +114,7 @@ async fn settle_replaced(
         return Ok(());
     }
     let Some(first) = nodes.first().filter(|_| !checkpoint.left.transactions.is_empty()) else { return Ok(()) };
-    let user = find(first, &EntryKey::User(author.clone())).await?.unwrap_or_default();
-    let was_changed = user["revision"].as_u64().is_some_and(|revision| revision > 0);
-    if !was_changed || user["public_key"] != key.to_string() {
+    if !first.user(author).await?.is_some_and(|user| user.revision > 0 && user.public_key == *key) {
         return Ok(());
     }
     let replaced = checkpoint.signed_otherwise(key)?;
@@ -163,11 +154,11 @@ async fn ask_about(left: &mut Backlog, transactions: &[u64], node: &NodeClient) 
 }
 
 async fn fate(node: &NodeClient, id: &Hash) -> Result<Fate, ClientError> {
-    match node.transaction(id).await.map(|found| found.status) {
-        Ok(State::Committed) => Ok(Fate::Committed),
-        Ok(State::Pending) => Ok(Fate::Pending),
-        Ok(State::Rejected | State::Dumped) => Ok(Fate::Unknown),
-        Err(error) if error.problem_kind() == Some("not-found") => Ok(Fate::Unknown),
+    match node.transaction(id).await {
+        Ok(TransactionStatus::Committed(_)) => Ok(Fate::Committed),
+        Ok(TransactionStatus::Pending(_)) => Ok(Fate::Pending),
+        Ok(TransactionStatus::Rejected(_) | TransactionStatus::Dumped(_)) => Ok(Fate::Unknown),
+        Err(error) if error.is(ProblemKind::NotFound) => Ok(Fate::Unknown),
         Err(error) => Err(error),
     }
 }
@@ -176,7 +167,7 @@ async fn fate(node: &NodeClient, id: &Hash) -> Result<Fate, ClientError> {
 async fn wait_until_past(node: &NodeClient, expires: Timestamp) -> Result<(), ClientError> {
     let began = Instant::now();
     let mut noted = false;
-    let orderers = orderers_in(&node.entries("nodes").await?);
+    let orderers = orderers_in(&node.nodes().await?);
     while !is_past(&node.status().await?, &orderers, expires, time::now()) {
         if began.elapsed() > PATIENCE {
             let what = "it is not certain yet whether what was sent before is committed; try again when the network is";
@@ -190,23 +181,18 @@ async fn wait_until_past(node: &NodeClient, expires: Timestamp) -> Result<(), Cl
     Ok(())
 }
 
-/// The nodes that decide blocks, each as `name@organisation`.
-fn orderers_in(nodes: &[Value]) -> BTreeSet<String> {
-    let decides = |node: &&Value| {
-        let is_orderer = node["roles"].as_array().is_some_and(|roles| roles.iter().any(|role| role == "orderer"));
-        is_orderer && node["standing"].as_str().is_none_or(|standing| standing == "active")
-    };
-    let name = |node: &Value| Some(format!("{}@{}", node["name"].as_str()?, node["organisation"].as_str()?));
-    nodes.iter().filter(decides).filter_map(name).collect()
+/// The nodes that decide blocks.
+fn orderers_in(nodes: &[Node]) -> BTreeSet<Identity> {
+    let decides = |node: &&Node| node.roles.contains(&NodeRole::Orderer) && node.standing.is_active();
+    nodes.iter().filter(decides).map(Node::identity).collect()
 }
 
 /// Whether no later block can hold a transaction that expired at this time. No block is older than the one before, so a
 /// head after the expiry proves it. An idle network has no such block. Then it is enough that the time is past by every
 /// member's clock, that nothing waits to be committed, and that a quorum of the orderers has the same height.
-fn is_past(status: &Status, orderers: &BTreeSet<String>, expires: Timestamp, now: Timestamp) -> bool {
+fn is_past(status: &Status, orderers: &BTreeSet<Identity>, expires: Timestamp, now: Timestamp) -> bool {
     let peers = status.peers.iter().filter(|peer| peer.height.is_some_and(|height| height == status.height));
-    let peers = peers.map(|peer| format!("{}@{}", peer.name, peer.organisation));
-    let level = peers.chain([status.node.to_string()]).filter(|node| orderers.contains(node)).count();
+    let level = peers.map(|peer| &peer.identity).chain([&status.node]).filter(|node| orderers.contains(node)).count();
     let is_quorum = 3 * level > 2 * orderers.len();
     let is_idle = !status.consensus.active && status.mempool.transactions == 0 && is_quorum;
     status.created > expires || (is_idle && now > expires.plus_millis(CLOCK_WINDOW_MILLIS))
@@ -214,32 +200,17 @@ fn is_past(status: &Status, orderers: &BTreeSet<String>, expires: Timestamp, now
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use minidlt_protocol::types::Height;
+    use minidlt_wire::PeerState;
 
     use super::*;
+    use crate::fixture;
 
     fn status(created: u64, active: bool, heights: [Option<u64>; 3]) -> Status {
-        let peer = |at: usize| {
-            json!({
-                "name": format!("node{}", at + 1), "organisation": "Org01", "address": "a", "state": "connected",
-                "height": heights[at],
-            })
-        };
-        let (hash, peers) = (Hash::ZERO.to_string(), [0, 1, 2].map(peer));
-        serde_json::from_value(json!({
-            "node": {"name": "node0", "organisation": "Org01"},
-            "network": {"name": "n", "id": hash},
-            "consensus": {"mode": "bft", "active": active, "height": 6, "round": 0},
-            "voting": {"state": "voting", "reason": Value::Null},
-            "height": 5,
-            "head": hash,
-            "created": created,
-            "peers": peers,
-            "mempool": {"transactions": 0, "bytes": 0},
-            "uptime_s": 1,
-            "version": "0.1.0",
-        }))
-        .unwrap()
+        let mut status = fixture::status(&[PeerState::Connected; 3]);
+        (status.created, status.consensus.active) = (Timestamp::from_millis(created), active);
+        status.peers.iter_mut().zip(heights).for_each(|(peer, height)| peer.height = height.map(Height::new));
+        status
     }
 
     #[test]
@@ -247,11 +218,11 @@ mod tests {
         let [expires, soon, late] = [100_000, 110_000, 200_000].map(Timestamp::from_millis);
         let level = [Some(5), Some(5), None];
         let nodes = |orderers: &[usize]| {
-            let node = |at: usize| {
-                let roles = if orderers.contains(&at) { ["peer", "orderer"].as_slice() } else { &["peer"] };
-                json!({ "name": format!("node{at}"), "organisation": "Org01", "roles": roles })
-            };
-            orderers_in(&[0, 1, 2, 3].map(node))
+            let mut nodes = fixture::genesis().nodes;
+            for (at, node) in nodes.iter_mut().enumerate() {
+                node.roles.retain(|role| *role != NodeRole::Orderer || orderers.contains(&at));
+            }
+            orderers_in(&nodes)
         };
         let all = nodes(&[0, 1, 2, 3]);
         assert!(is_past(&status(100_001, true, [None; 3]), &all, expires, soon));

@@ -18,6 +18,7 @@ use minidlt_protocol::{
     transaction::{Body, Content, Operation, SignedTransaction, Transaction, TransactionBytes},
     types::{Hash, Height, Identity, Timestamp},
 };
+use minidlt_wire::{Problem, ProblemKind};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -78,22 +79,22 @@ async fn post(node: NodeState, body: Bytes) -> HttpResponse {
         rest = after;
         node.received.push(item.to_vec());
         let id = Transaction::parse(item.to_vec().into(), &NETWORK).unwrap().id;
-        let problem = |kind: &str| json!({"problem": {"type": format!("urn:minidlt:problem:{kind}"), "title": kind}});
+        let problem = |kind| json!({"problem": Problem::new(kind, String::new())});
         if node.committed.contains(&id) {
-            answers.push(problem("already-committed"));
+            answers.push(problem(ProblemKind::AlreadyCommitted));
         } else if node.stranger {
-            answers.push(problem("gateway-not-permitted"));
+            answers.push(problem(ProblemKind::GatewayNotPermitted));
         } else if node.full_once.remove(&id) {
-            answers.push(problem("mempool-full"));
+            answers.push(problem(ProblemKind::MempoolFull));
         } else if node.bad.contains(&id) {
-            answers.push(problem("bad-signature"));
+            answers.push(problem(ProblemKind::BadSignature));
         } else {
             answers.push(json!({"id": id, "status": "pending"}));
             ids.extend((!node.stuck.contains(&id)).then_some(id));
         }
     }
     node.blocks.push((time::now().millis(), ids));
-    HttpResponse::Accepted().json(json!({"transactions": answers}))
+    HttpResponse::Accepted().json(json!({"transactions": answers, "accepted": 0, "refused": 0}))
 }
 
 async fn events(node: NodeState, request: HttpRequest, stream: web::Payload) -> actix_web::Result<HttpResponse> {
@@ -124,7 +125,9 @@ async fn status(node: NodeState, path: web::Path<String>) -> HttpResponse {
     }
     let missing = ["node2@Org03".parse::<Identity>().unwrap()];
     let reason = "acceptance-missing";
-    HttpResponse::Ok().json(json!({"id": *path, "status": "dumped", "reason": reason, "missing": missing}))
+    HttpResponse::Ok().json(
+        json!({"id": *path, "status": "dumped", "reason": reason, "missing": missing, "expires": 0, "detail": ""}),
+    )
 }
 
 fn start(node: &Arc<Mutex<Node>>) -> NodeClient {

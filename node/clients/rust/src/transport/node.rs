@@ -14,15 +14,15 @@ use awc::{
     error::PayloadError,
     http::{
         StatusCode, Uri,
-        header::{ACCEPT, DATE, RETRY_AFTER},
+        header::{ACCEPT, CONTENT_TYPE, DATE, RETRY_AFTER},
     },
 };
 use futures_util::future::LocalBoxFuture;
-use minidlt_actors::api::limits::BLOCKS_ANSWER_BYTES;
 use minidlt_protocol::{
     genesis::Genesis,
     types::{Identity, Name},
 };
+use minidlt_wire::{Problem, Status, limits::BLOCKS_ANSWER_BYTES};
 use openssl::{error::ErrorStack, ssl::SslConnector};
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
@@ -33,7 +33,7 @@ use super::{
     verdict::{Distrust, Verdict},
     waiting::{on_commit, with_notice},
 };
-use crate::{answers::Status, error::ClientError, notices::Notices, problem::Problem, time::seconds_ahead};
+use crate::{error::ClientError, notices::Notices, time::seconds_ahead};
 
 /// Limit for opening a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,6 +66,8 @@ pub fn http_client_through(proxy: Proxy, tls: SslConnector) -> Client {
 
 type HttpClient = Result<Client, ErrorStack>;
 type Another = dyn Fn() -> LocalBoxFuture<'static, Result<NodeClient, ClientError>>;
+
+pub const JSON: &str = "application/json";
 
 /// What tells whether a node is of the user's own organisation.
 pub struct Asker {
@@ -157,6 +159,22 @@ impl NodeClient {
 
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         self.read(async |node| node.json(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)).await
+    }
+
+    /// The text of a proof, byte for byte as the node sent it. `what` names it in an error.
+    pub(crate) async fn text(&self, path: &str, what: &str) -> Result<String, ClientError> {
+        let body = self.answer(self.http()?.get(self.address(path)), Vec::new()).await?;
+        String::from_utf8(body).map_err(|_| self.unexpected(&format!("{what} that is not UTF-8 text")))
+    }
+
+    pub(crate) async fn post<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        media_type: &'static str,
+        body: Vec<u8>,
+    ) -> Result<T, ClientError> {
+        let request = self.http()?.post(self.address(path)).insert_header((CONTENT_TYPE, media_type));
+        self.json(&self.answer(request, body).await?)
     }
 
     /// Sends a request that changes nothing. If it fails here, it may be sent to another node.

@@ -1,10 +1,12 @@
 //! The address of a node, and paths below it.
 
-use std::{fmt, rc::Rc, str::FromStr};
+use std::{fmt, rc::Rc, slice, str::FromStr};
 
 use awc::http::Uri;
 use minidlt_config::user::is_node_url;
 use minidlt_protocol::types::Name;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::error::ClientError;
 
@@ -45,8 +47,24 @@ pub fn escaped(text: &str) -> String {
     text.bytes().map(byte).collect()
 }
 
+/// A path with the parameters of a query. What is not set, or false, is left out: an older node may not know it.
+pub fn with_query(path: &str, query: &impl Serialize) -> String {
+    let mut pairs = Vec::new();
+    for (name, value) in json!(query).as_object().into_iter().flatten() {
+        for value in value.as_array().map_or(slice::from_ref(value), Vec::as_slice) {
+            match value {
+                Value::Null | Value::Bool(false) => {}
+                Value::String(text) => pairs.push(format!("{name}={}", escaped(text))),
+                other => pairs.push(format!("{name}={other}")),
+            }
+        }
+    }
+    if pairs.is_empty() { path.into() } else { format!("{path}?{}", pairs.join("&")) }
+}
 #[cfg(test)]
 mod tests {
+    use minidlt_wire::{EntryQuery, TransactionsQuery};
+
     use super::*;
 
     #[test]
@@ -55,6 +73,14 @@ mod tests {
         for bad in ["localhost:3401", "http://localhost:3401", "https://h/v1", "https://h?x=1", "https://u:p@h", ""] {
             assert!(bad.parse::<NodeUrl>().is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn query_has_only_what_is_set() {
+        let conditions = Some(vec!["a:eq:1 & 2".into(), "b:lt:3".into()]);
+        let query = TransactionsQuery { conditions, ..Default::default() };
+        assert_eq!(with_query("/t", &query), "/t?where=a%3Aeq%3A1%20%26%202&where=b%3Alt%3A3");
+        assert_eq!(with_query("/e", &EntryQuery { proof: false }), "/e");
     }
 
     #[test]

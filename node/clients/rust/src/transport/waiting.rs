@@ -2,12 +2,10 @@
 
 use std::{pin::pin, time::Duration};
 
+use minidlt_wire::{PeerState, Status};
 use tokio::time::timeout;
 
-use crate::{
-    answers::{Peer, Status},
-    notices::{Notice, Notices},
-};
+use crate::notices::{Notice, Notices};
 
 /// How long a request waits without a notice.
 const QUIET: Duration = Duration::from_secs(3);
@@ -42,12 +40,8 @@ async fn with_notice_after<T>(
 
 /// What the next block waits for, as text.
 pub fn on_commit(status: &Status) -> String {
-    let away = |name: &str, organisation: &str| {
-        let is_it = |peer: &&Peer| peer.name == name && peer.organisation == organisation;
-        status.peers.iter().find(is_it).is_some_and(|peer| !peer.is_connected())
-    };
     let missing = status.consensus.awaited().iter().map(|one| {
-        let is_away = away(one.name.as_str(), one.organisation.as_str());
+        let is_away = status.peers.iter().any(|peer| peer.identity == *one && peer.state != PeerState::Connected);
         format!("{one}{}", if is_away { " (not connected)" } else { "" })
     });
     let is_collecting = !status.consensus.active && status.mempool.transactions == 0;
@@ -63,6 +57,7 @@ mod tests {
     use tokio::sync::oneshot;
 
     use super::*;
+    use crate::fixture::status;
 
     #[actix_rt::test]
     async fn waiting_is_reported_only_if_it_takes_long() {
@@ -82,22 +77,11 @@ mod tests {
 
     #[test]
     fn waiting_for_a_block_names_the_missing_validators() {
-        let waits_for = |consensus: &str, transactions: usize| {
-            let hash = "ab".repeat(32);
-            let text = format!(
-                r#"{{"node": {{"name": "node0", "organisation": "Org01"}}, "network": {{"name": "n", "id": "{hash}"}},
-                "consensus": {{"mode": "bft", "height": 8, "round": 0, {consensus}}}, "voting": {{"state": "voting"}},
-                "height": 7, "head": "{hash}", "created": 0, "uptime_s": 1, "version": "0.1.0",
-                "peers": [{{"name": "node3", "organisation": "Org04", "address": "h:1", "state": "disconnected"}}],
-                "mempool": {{"transactions": {transactions}, "bytes": 0}}}}"#
-            );
-            on_commit(&serde_json::from_str(&text).unwrap())
-        };
-        let missing = r#""active": true, "missing": [{"name": "node2", "organisation": "Org03"},
-            {"name": "node3", "organisation": "Org04"}]"#;
-        let expected = "a block, which waits for node2@Org03, node3@Org04 (not connected)";
-        assert_eq!(waits_for(missing, 1), expected);
-        assert_eq!(waits_for(r#""active": false"#, 1), "a block");
-        assert_eq!(waits_for(r#""active": false"#, 0), "other nodes to endorse it, or for a block");
+        let mut status = status(&[PeerState::Connected, PeerState::Disconnected]);
+        assert_eq!(on_commit(&status), "other nodes to endorse it, or for a block");
+        status.mempool.transactions = 1;
+        assert_eq!(on_commit(&status), "a block");
+        status.consensus.missing = status.peers.iter().map(|peer| peer.identity.clone()).collect();
+        assert_eq!(on_commit(&status), "a block, which waits for node2@Org01, node3@Org01 (not connected)");
     }
 }

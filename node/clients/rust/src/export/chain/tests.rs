@@ -4,7 +4,7 @@ use actix_web::{
     App, HttpResponse, HttpServer,
     web::{self, Data, Query},
 };
-use minidlt_actors::api::limits::BLOCKS_ANSWER_BYTES;
+use minidlt_wire::limits::BLOCKS_ANSWER_BYTES;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -129,7 +129,7 @@ fn private_records_that_another_node_would_leave_out_are_noticed() {
         let content =
             json!([{ "operation": { "private": { "holders": holders } } }, { "operation": { "record": {} } }]);
         let block = json!({ "height": height, "hash": hash(1), "previous": hash(0), "created": 0, "content": content });
-        serde_json::from_value::<ToldBlock>(block).unwrap()
+        serde_json::from_value::<RawBlock>(block).unwrap()
     };
     let mut shared = block(3, &[]);
     shared.content = vec![json!({ "operation": { "custody": { "share": { "with": "Org04" } } } })];

@@ -10,8 +10,8 @@ use minidlt_protocol::state::ExecutionResult;
 
 use super::*;
 use crate::{
+    fixture::{genesis, receipt},
     mock_node::{acceptor, node_at},
-    proofs::fixture::{genesis, receipt},
 };
 
 async fn give(texts: Data<BTreeMap<String, String>>, id: web::Path<String>) -> HttpResponse {

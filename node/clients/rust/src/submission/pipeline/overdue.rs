@@ -6,13 +6,13 @@ use std::{
 };
 
 use futures_util::FutureExt as _;
-use minidlt_protocol::types::{Hash, Timestamp};
+use minidlt_protocol::types::{Hash, Identity, Timestamp};
+use minidlt_wire::{ClockSkew, DumpReason, DumpedStatus, Problem, ProblemKind};
 
-use super::{NO_REASON, Pipeline};
+use super::Pipeline;
 use crate::{
-    answers::{State, TransactionStatus},
+    api::transactions::TransactionOutcome,
     error::ClientError,
-    problem::Problem,
     submission::tally::Tally,
     time::{now, rfc3339},
 };
@@ -25,19 +25,23 @@ const UNDECIDED_MILLIS: u64 = 60_000;
 /// If no node says within this time after the expiry why a transaction was dumped, it is reported without the reason.
 const WHY_MILLIS: u64 = 10_000;
 
-fn names(status: &TransactionStatus) -> String {
-    let names: Vec<String> = status.missing.iter().map(ToString::to_string).collect();
+fn names(missing: &[Identity]) -> String {
+    let names: Vec<String> = missing.iter().map(ToString::to_string).collect();
     if names.is_empty() { String::new() } else { format!(" (missing: {})", names.join(", ")) }
 }
 
 /// Why a transaction was dumped, as text.
-fn why(status: &TransactionStatus) -> String {
-    match status.reason.as_deref() {
-        Some("nobody-missing") => match &status.clock {
-            Some(clock) => clock.to_string(),
-            None => " (nobody's acceptance was missing)".to_owned(),
-        },
-        _ => names(status),
+fn why(status: &DumpedStatus) -> String {
+    match (status.reason, &status.clock) {
+        (DumpReason::NobodyMissing, Some(ClockSkew { ahead_ms, proposer })) => {
+            let since = proposer.as_ref().map(|one| format!(", since a block of {one}")).unwrap_or_default();
+            let ahead = ahead_ms / 1_000;
+            format!(
+                " (the ledger's time is {ahead} s ahead of the node's clock{since}: one of the two clocks is wrong)"
+            )
+        }
+        (DumpReason::NobodyMissing, None) => " (nobody's acceptance was missing)".to_owned(),
+        _ => names(&status.missing),
     }
 }
 
@@ -66,9 +70,9 @@ impl Pipeline<'_> {
 
     /// Handles the answer about one of them. The block's event may arrive before the node's mempool knows the block, so
     /// this waits for a better answer. If none comes in time, or the node cannot say why, the reason is left out.
-    fn on_why(&mut self, expires: Timestamp, answer: Result<TransactionStatus, ClientError>) {
+    fn on_why(&mut self, expires: Timestamp, answer: Result<TransactionOutcome, ClientError>) {
         let why = match answer {
-            Ok(status) if status.status == State::Dumped => {
+            Ok(TransactionOutcome::Dumped(status)) => {
                 let words = why(&status);
                 self.outcome.missing.extend(status.missing);
                 words
@@ -112,29 +116,29 @@ impl Pipeline<'_> {
         self.question.push(async move { (id, node.transaction(&id).await) }.boxed_local());
     }
 
-    pub(super) fn on_status(&mut self, id: &Hash, answer: Result<TransactionStatus, ClientError>) {
+    pub(super) fn on_status(&mut self, id: &Hash, answer: Result<TransactionOutcome, ClientError>) {
         let expires = self.waiting.get(id).map(|waiting| waiting.prepared.expires);
-        let committed = matches!(&answer, Ok(TransactionStatus { status: State::Committed, .. }));
+        let committed = matches!(&answer, Ok(TransactionOutcome::Committed(_)));
         if let Some(expires) = expires.filter(|expires| *expires < self.ledger_time && !committed) {
             return self.on_why(expires, answer);
         }
         match answer {
-            Ok(status) => match status.status {
-                State::Committed => {
+            Ok(status) => match status {
+                TransactionOutcome::Committed(_) => {
                     self.committed(id);
                     // The node that tells of blocks is behind, so others are probably committed, too.
                     self.ask_about_oldest();
                 }
-                State::Dumped => self.dumped(id, &why(&status)),
-                State::Rejected => {
-                    self.rejected(id, &status.reason.as_deref().unwrap_or(NO_REASON));
+                TransactionOutcome::Dumped(status) => self.dumped(id, &why(&status)),
+                TransactionOutcome::Rejected(status) => {
+                    self.rejected(id, &status.reason);
                     // Its signer has lost a right or a key, so the others that wait are probably rejected, too.
                     self.ask_about_oldest();
                 }
-                State::Pending => self.say_missing(&status),
+                TransactionOutcome::Pending(status) => self.say_missing(&status.missing.unwrap_or_default()),
             },
             // A restarted node has lost its mempool. The same bytes are sent again.
-            Err(error) if error.problem_kind() == Some("not-found") => {
+            Err(error) if error.is(ProblemKind::NotFound) => {
                 let lost = self.waiting.values().filter(|w| w.accepted.is_some_and(|at| at.elapsed() > STALE));
                 let lost: Vec<Hash> = lost.map(|w| w.prepared.id).collect();
                 self.progress
@@ -149,8 +153,8 @@ impl Pipeline<'_> {
         }
     }
 
-    fn say_missing(&mut self, status: &TransactionStatus) {
-        let missing = names(status);
+    fn say_missing(&mut self, missing: &[Identity]) {
+        let missing = names(missing);
         if !mem::replace(&mut self.told_waiting, true) || missing != self.last_missing {
             self.progress.note(&format!("waiting for a block with {} transactions{missing}", self.waiting.len()));
             self.last_missing = missing;

@@ -2,9 +2,10 @@
 
 use futures_util::FutureExt as _;
 use minidlt_protocol::types::Hash;
+use minidlt_wire::Problem;
 
 use super::Pipeline;
-use crate::{api::attachments::AttachmentFile, error::ClientError, problem::Problem};
+use crate::{api::attachments::AttachmentFile, error::ClientError};
 
 impl Pipeline<'_> {
     /// Sends the attachments that the node lacks.

@@ -195,7 +195,8 @@ fn contents_are_believed_only_from_the_own_node_that_gave_the_answer() {
     const ANSWER: &str = r#"{
         "content": [{"content": {"price": "secret"}, "attachments": ["secret"]}],
         "blocks": [{"content": [{"content": {"price": "secret"}}]}],
-        "transactions": [{"transaction": {"content": {"price": "secret"}}}], "from": 1, "to": 1, "partial": false
+        "transactions": [{"transaction": {"content": {"price": "secret"}}}], "from": 1, "to": 1, "partial": false,
+        "looked_at": 1
     }"#;
     let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
     let ca = world.directory.path().join("ca.pem");
@@ -211,8 +212,8 @@ fn contents_are_believed_only_from_the_own_node_that_gave_the_answer() {
             let node = nodes[0].clone().or_at(move || Box::pin(std::future::ready(Ok(second.clone()))));
             let told = [
                 node.block::<serde_json::Value>("1").await.unwrap()["content"].to_string(),
-                node.blocks(None, 1).await.unwrap()["blocks"].to_string(),
-                node.find(&[]).await.unwrap().transactions[0].to_string(),
+                node.blocks(Default::default(), 1).await.unwrap().blocks[0].to_string(),
+                node.find(&Default::default()).await.unwrap().transactions[0].to_string(),
             ];
             assert_eq!(told.map(|told| told.contains("secret")), [expected; 3]);
         }

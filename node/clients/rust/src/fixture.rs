@@ -1,4 +1,5 @@
-//! A test network of four nodes, a block with three transactions, and their receipts.
+//! A test network of four nodes, a block with three transactions, their receipts, and a node's status. The
+//! program's tests use it, too.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,6 +20,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
     vote::{Certificate, CommitSignature, ConsensusMode, Phase, Vote},
 };
+use minidlt_wire::{PeerState, Status};
 use serde_json::json;
 
 const COUNT: u8 = 4;
@@ -137,9 +139,29 @@ pub fn receipt(genesis: &Genesis, at: usize) -> Receipt {
 
 /// The pinned proofs, and the genesis against which they verify.
 pub fn pinned() -> (Genesis, [String; 2]) {
-    let text = include_str!("../../../../../protocol/tests/vectors.json");
+    let text = include_str!("../../../../protocol/tests/vectors.json");
     let mut vectors: BTreeMap<String, String> = serde_json::from_str(text).unwrap();
     let genesis = serde_json::from_str(&vectors["genesis bft, as JSON"]).unwrap();
     let names = ["state proof of presence, policy/orderers", "state proof of absence, user/nobody@Org01"];
     (genesis, names.map(|name| vectors.remove(name).unwrap()))
+}
+
+/// The status of `node1`, idle at height 5, whose peers `node2`, `node3` and so on have these states.
+pub fn status(peers: &[PeerState]) -> Status {
+    let peers = peers.iter().zip(2..).map(|(state, number)| {
+        json!({ "name": format!("node{number}"), "organisation": "Org01", "address": "h:1", "state": state })
+    });
+    let status = json!({
+        "node": { "name": "node1", "organisation": "Org01" },
+        "network": { "name": "made-up", "id": Hash::ZERO },
+        "consensus": { "mode": "full-consent", "active": false, "height": 6, "round": 0, "accepted_by": [], "missing": [] },
+        "voting": { "state": "voting" },
+        "height": 5, "head": Hash::ZERO, "created": 0,
+        "peers": peers.collect::<Vec<_>>(),
+        "certificates": {},
+        "mempool": { "transactions": 0, "bytes": 0 },
+        "indexes": { "height": 5, "state": "ready", "fields": [] },
+        "evidence": [], "uptime_s": 3661, "version": "0.1.0",
+    });
+    serde_json::from_value(status).unwrap()
 }

@@ -1,0 +1,67 @@
+//! Blocks.
+
+use minidlt_protocol::types::{Hash, Height, Timestamp};
+use minidlt_wire::{AnyBlock, Blocks, BlocksQuery};
+use serde::{
+    Deserialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
+use serde_json::Value;
+
+use super::ownership::{Stranger, drop_contents, drop_contents_of};
+use crate::{
+    error::ClientError,
+    transport::{node::NodeClient, url::with_query},
+};
+
+/// A block whose transactions are not read.
+pub type BlockOutline = AnyBlock<IgnoredAny>;
+
+/// A block with all that the node says about it, to be passed on.
+#[derive(Debug, Clone, Deserialize)]
+pub struct RawBlock {
+    pub height: Height,
+    pub hash: Hash,
+    pub previous: Hash,
+    pub created: Timestamp,
+    pub content: Vec<Value>,
+    #[serde(flatten)]
+    pub more: serde_json::Map<String, Value>,
+}
+
+impl NodeClient {
+    /// `which` is a height, a hash or `latest`.
+    pub async fn block<T: DeserializeOwned>(&self, which: &str) -> Result<T, ClientError> {
+        let (mut block, stranger) = self.told(&format!("/v1/blocks/{which}")).await?;
+        if stranger.is_some() {
+            drop_contents_of(&mut block);
+        }
+        serde_json::from_value(block).map_err(|error| self.unexpected(&error.to_string()))
+    }
+
+    /// A page of blocks.
+    pub async fn blocks(&self, from: Height, limit: usize) -> Result<Blocks<Value>, ClientError> {
+        let (mut page, stranger): (Blocks<Value>, _) = self.told(&page_path(from, limit, false)).await?;
+        for block in page.blocks.iter_mut().filter(|_| stranger.is_some()) {
+            drop_contents_of(block);
+        }
+        Ok(page)
+    }
+
+    /// The same, each transaction with its result. Also tells if another organisation's node gave them.
+    pub(crate) async fn blocks_with_results(
+        &self,
+        from: Height,
+        limit: usize,
+    ) -> Result<(Vec<RawBlock>, Option<Stranger>), ClientError> {
+        let (Blocks::<RawBlock> { mut blocks, .. }, stranger) = self.told(&page_path(from, limit, true)).await?;
+        if stranger.is_some() {
+            drop_contents(blocks.iter_mut().flat_map(|block| &mut block.content));
+        }
+        Ok((blocks, stranger))
+    }
+}
+
+fn page_path(from: Height, limit: usize, results: bool) -> String {
+    with_query("/v1/blocks", &BlocksQuery { from: from.get(), limit: Some(limit as u64), results })
+}

@@ -5,7 +5,7 @@ use minidlt_protocol::{
     block::Block,
     genesis::Genesis,
     limits::MAX_BLOCK_BYTES,
-    transaction::{Operation, TransactionBytes},
+    transaction::{Operation, TransactionBytes, id_of, open},
     types::{Hash, Height},
     view::{BlockView, TransactionView},
 };
@@ -21,7 +21,7 @@ use crate::{
         auth::By,
         cache,
         json::{PageItems, encode, json_text},
-        parameters::{Query, wrong},
+        parameters::{Query, page_limit, wrong},
         problem::Problem,
         turns::{in_turn, made_in_turn},
     },
@@ -97,15 +97,18 @@ fn unreadable(height: Height, error: &dyn std::fmt::Display) -> Problem {
     Problem::internal(format!("block {height} does not read"))
 }
 
+/// The ids of a block's transactions.
+pub fn ids_of(state: &State, block: &Block) -> Result<Vec<Hash>, Problem> {
+    let id = |bytes: &TransactionBytes| open(bytes.as_slice()).map(|(signed, _)| id_of(&state.network, &signed.body));
+    block.transactions.iter().map(id).collect::<Result<_, _>>().map_err(|error| unreadable(block.header.height, &error))
+}
+
 pub async fn list(
     state: web::Data<State>,
     By(caller): By,
     Query(query): Query<BlocksQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let limit = query.limit.unwrap_or(DEFAULT_PAGE_BLOCKS);
-    if !(1..=PAGE_BLOCKS).contains(&limit) {
-        return Err(Problem::bad_request(format!("limit={limit}: from 1 to {PAGE_BLOCKS}")));
-    }
+    let limit = page_limit(query.limit, DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS)?;
     let from = Height::new(query.from);
     let results = if query.results { Results::OfAll } else { Results::OfFallible };
     // The size of a page is known only when it is made, so only a few are made at the same time.

@@ -18,7 +18,7 @@ use crate::{
     server::{
         auth::{By, Caller},
         json::encode,
-        parameters::Query,
+        parameters::{Query, page_limit},
         problem::Problem,
         turns::in_turn,
     },
@@ -46,10 +46,7 @@ pub async fn respond(
     key: String,
     query: HistoryQuery,
 ) -> Result<HttpResponse, Problem> {
-    let limit = query.limit.unwrap_or(PAGE_CHANGES);
-    if !(1..=PAGE_CHANGES).contains(&limit) {
-        return Err(Problem::bad_request(format!("limit={limit}: from 1 to {PAGE_CHANGES}")));
-    }
+    let limit = page_limit(query.limit, PAGE_CHANGES, PAGE_CHANGES)?;
     let after = query.after.map(|text| text.parse::<Cursor>()).transpose()?.map(|Cursor(place)| place);
     // Each change is looked up in its block, so a page takes as long as a page of blocks.
     let reading = state.clone();

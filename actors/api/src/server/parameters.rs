@@ -88,6 +88,14 @@ pub fn part<T: FromStr<Err: Display>>(name: &str, text: &str) -> Result<T, Probl
     text.parse().map_err(|error: T::Err| wrong(name, text, error))
 }
 
+/// The size of a page: the parameter `limit`, or else the usual size.
+pub fn page_limit<T: Copy + Display + From<u8> + Ord>(limit: Option<T>, usual: T, most: T) -> Result<T, Problem> {
+    match limit.unwrap_or(usual) {
+        limit if (T::from(1)..=most).contains(&limit) => Ok(limit),
+        limit => Err(Problem::bad_request(format!("limit={limit}: from 1 to {most}"))),
+    }
+}
+
 /// The error for a wrong parameter.
 pub fn wrong(name: &str, text: &str, why: impl Display) -> Problem {
     Problem::bad_request(format!("{}={}: {why}", clipped(name), clipped(text)))

@@ -17,7 +17,7 @@ use crate::{
     server::{
         auth::By,
         json::encode,
-        parameters::{Query, part, wrong},
+        parameters::{Query, page_limit, part, wrong},
         problem::Problem,
         turns::in_turn,
     },
@@ -41,10 +41,7 @@ pub async fn list(
 ) -> Result<HttpResponse, Problem> {
     let name = part::<Name>("contract", &path)?;
     known(&state.api.members.registry(), &name)?;
-    let limit = query.limit.unwrap_or(PAGE_KEYS);
-    if !(1..=PAGE_KEYS).contains(&limit) {
-        return Err(Problem::bad_request(format!("limit={limit}: from 1 to {PAGE_KEYS}")));
-    }
+    let limit = page_limit(query.limit, PAGE_KEYS, PAGE_KEYS)?;
     let height = height_of(&state, query.height)?;
     let reading = state.clone();
     in_turn(&state.pages, &caller.identity, move || page(&reading, &name, &query, limit, height)).await

@@ -6,8 +6,8 @@ use actix_web::web;
 use bytestring::ByteString;
 use minidlt_protocol::{
     block::SharedTransaction,
-    transaction::{Effect, TransactionBytes, id_of, open},
-    types::{Hash, Height, Identity},
+    transaction::Effect,
+    types::{Height, Identity},
 };
 use minidlt_services::private_records::Access;
 use minidlt_wire::{BlockIds, View};
@@ -102,9 +102,7 @@ fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
         Some(block) => (block.header.clone(), block.transactions.iter().map(|transaction| transaction.id).collect()),
         None => {
             let Some(block) = state.api.ledger.block(height)? else { return Ok(None) };
-            let id = |bytes: &TransactionBytes| open(bytes.as_slice()).map(|(signed, _)| id_of(network, &signed.body));
-            let ids = block.transactions.iter().map(id).collect::<Result<Vec<Hash>, _>>();
-            let ids = ids.map_err(|error| Problem::internal(format!("block {height} does not read: {error}")))?;
+            let ids = blocks::ids_of(state, &block)?;
             (block.header, ids)
         }
     };

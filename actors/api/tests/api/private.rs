@@ -86,3 +86,21 @@ async fn private_record_is_waited_for_until_its_block_comes() {
         assert!(began.elapsed() >= COMMITTED_WAIT, "{path}: {:?}", began.elapsed());
     }
 }
+
+/// A block that was not searched yet may share the record with this organisation.
+#[actix_web::test]
+async fn private_record_of_others_is_denied_only_when_the_last_block_is_searched() {
+    let node = Node::start();
+    let holders = vec!["Org02".parse().unwrap()];
+    let private = PrivateRecord { root: Hash::ZERO, holders, record_type: None, until: None };
+    let body = Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, 1) };
+    let signed = SignedTransaction::sign(&body, &key_of(TRADER));
+    let path = format!("/v1/transactions/{}/private", id_of(&node.network.genesis.id(), &signed.body));
+    let head = node.chain.commit(vec![(&signed).into()]);
+
+    let answer = node.get(TRADER, &path).await;
+    assert!(answer.problem() == "not-ready" && answer.text.contains("still searching"), "{}", answer.text);
+    node.vault.has_searched(head.height);
+    let answer = node.get(TRADER, &path).await;
+    assert!(answer.problem() == "not-found" && answer.text.contains("Org01 does not hold"), "{}", answer.text);
+}

@@ -1,4 +1,4 @@
-//! Operating a node: `/v1/admin`. These routes need the role `admin`.
+//! Operating a node: `/v1/admin`.
 
 use minidlt_protocol::types::{Hash, Height, Name};
 use schemars::JsonSchema;

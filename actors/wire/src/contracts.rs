@@ -110,8 +110,8 @@ pub struct SimulationQuery {
 pub enum StateValue {
     /// The value, if it is UTF-8.
     Text(String),
-    /// The value, if it is not.
-    Base64(String),
+    /// The value, if it is not UTF-8.
+    Base64(#[schemars(extend("contentEncoding" = "base64"))] String),
     /// The key was removed, or would be.
     Removed(#[schemars(extend("const" = true))] bool),
 }

@@ -44,9 +44,11 @@ pub struct Status {
     pub fork: Option<Fork>,
     /// After a recovery: the network that this one carries on.
     pub predecessor: Option<Origin>,
-    /// The height, hash and time of its last block.
+    /// The height of its last block.
     pub height: Height,
+    /// The hash of its last block.
     pub head: Hash,
+    /// The time of its last block.
     pub created: Timestamp,
     pub peers: Vec<Peer>,
     #[serde(default)]

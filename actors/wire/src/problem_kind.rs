@@ -53,8 +53,8 @@ kinds! {
     /// A proof was asked for before the first block.
     NothingCertified("nothing-certified", 409, "There is nothing to prove it by yet")
         => "Ask again when a block is committed.",
-    /// The same work is being done already.
-    Busy("busy", 409, "This is already under way") => "Wait until it is done.",
+    /// The same work is being done already, or a proposal that is to be withdrawn is submitted.
+    Busy("busy", 409, "This is already under way") => "Wait for its outcome.",
     /// The query would have to read too many transactions without an index.
     NotIndexed("not-indexed", 409, "The node has no index for the question")
         => "Add one of `fields` to the setting `indexes`, ask another node, or ask about fewer blocks.",
@@ -163,20 +163,20 @@ kinds! {
     AddressTaken("address-taken", 409, REFUSED) => "Choose another one.",
     /// There is no such organisation.
     UnknownOrganisation("unknown-organisation", 422, REFUSED) => "See `minidlt organisation list`.",
-    /// A gateway is no node of this network.
+    /// A gateway is no active node of this network.
     UnknownGateway("unknown-gateway", 422, REFUSED) => "See `minidlt node list`.",
     /// A node's address is not `host:port`.
     BadAddress("bad-address", 422, REFUSED) => "Correct it.",
-    /// A node would have no role.
-    NoRole("no-role", 422, REFUSED) => "Give it `peer`, `orderer` or both.",
+    /// A user or node would have no role.
+    NoRole("no-role", 422, REFUSED) => "Give it one.",
     /// The time for a node's former key is wrong, or there is no new key.
     BadFormerKey("bad-former-key", 422, REFUSED) => "The detail says what is allowed.",
     /// The policy is malformed, too large, or could never be met.
     BadPolicy("bad-policy", 422, REFUSED) => "Correct it: the detail says how.",
     /// The certificate cannot be an organisation's CA.
     BadCa("bad-ca", 422, REFUSED) => "The detail says why.",
-    /// A key of this kind is not accepted here.
-    KeyKind("key-kind", 422, REFUSED) => "The detail names the kinds.",
+    /// The rules in force are too old for a key of this kind.
+    KeyKind("key-kind", 422, REFUSED) => "Use another kind, or see `minidlt rules adopt`.",
     /// The JSON Schema of a record type is not accepted.
     BadSchema("bad-schema", 422, REFUSED) => "Correct it: the detail says how.",
     /// An organisation would have no active admin.
@@ -221,7 +221,7 @@ kinds! {
         => "Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk.",
     /// The node lacks the attachments that `missing` names.
     AttachmentMissing("attachment-missing", 409, REFUSED) => "Send them, and submit the same transaction again.",
-    /// An attachment is larger, or there are more, than this node takes.
+    /// An attachment, or all of a record together, are larger than this node takes.
     AttachmentTooLarge("attachment-too-large", 413, REFUSED)
         => "Raise `limits.private.attachment_bytes`, or send less.",
 }

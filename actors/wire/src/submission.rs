@@ -19,7 +19,8 @@ use crate::{
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let refusals = ProblemKind::all().filter(|kind| kind.is_refusal());
+    let harmless = [ProblemKind::AlreadyCommitted, ProblemKind::AlreadyPending];
+    let refusals = ProblemKind::all().filter(|kind| kind.is_refusal() && !harmless.contains(kind));
     let endpoints = [
         Endpoint::new("submit", "POST /v1/transactions", "Submit one signed transaction, or many")
             .details("Submitting the same transaction again is harmless: the answer tells where it stands.")

@@ -11,19 +11,16 @@ use actix_web::{
     web::{self, Bytes},
 };
 use futures_util::{StreamExt as _, stream};
-use minidlt_protocol::{
-    private::ContentId,
-    types::{Hash, Identity},
-};
+use minidlt_protocol::{private::ContentId, types::Hash};
 use minidlt_services::{private_records::Upload, throttle::Throttle};
 use minidlt_storage::vault::{AttachmentError, IncomingAttachment, PIECE_BYTES, StoredFile};
 use minidlt_wire::{OCTETS, ProblemKind};
-use tokio::{sync::OwnedSemaphorePermit, time::timeout};
+use tokio::time::timeout;
 
 use super::private;
 use crate::{
     State, blocking,
-    server::{auth::By, parameters::part, problem::Problem},
+    server::{auth::By, parameters::part, problem::Problem, turns::Turn},
 };
 
 /// What is gathered before it is written.
@@ -38,7 +35,7 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let (id, name) = path.into_inner();
     let record: Hash = part("id", &id)?;
-    let _turn = turn(&state, &caller.identity).await?;
+    let _turn = state.transfers.wait(&caller.identity).await?;
     let unknown = Problem::not_found(format!("no private record {record} with attachment {name:?} waits here"));
     match state.private.begin_upload(caller.identity.clone(), record, name).await? {
         Upload::Unknown => return Err(unknown),
@@ -47,13 +44,6 @@ pub async fn put(
         Upload::Open(incoming) => receive(&state, *incoming, payload).await?,
     }
     Ok(HttpResponse::NoContent().finish())
-}
-
-/// Waits for the caller's turn to send or fetch an attachment.
-async fn turn(state: &State, caller: &Identity) -> Result<[OwnedSemaphorePermit; 2], Problem> {
-    let transfers = &state.transfers;
-    let turn = transfers.turn(transfers.of(caller)).await;
-    turn.ok_or_else(|| Problem::not_ready("the node is stopping"))
 }
 
 /// Writes a body while it arrives. Each part of it must come in time, not the whole.
@@ -99,11 +89,11 @@ pub async fn get(
     let (id, name) = path.into_inner();
     let id: Hash = part("id", &id)?;
     let access = private::access(&state, &caller.identity, id).await?;
-    let turn = turn(&state, &caller.identity).await?;
+    let turn = Arc::new(state.transfers.wait(&caller.identity).await?);
     let (node, wanted) = (state.clone(), name.clone());
     let absent = format!("the private record {id} has no attachment {name:?} here");
     let unknown = move || Problem::not_found(absent);
-    let found = private::read(&state, access, id, unknown.clone(), move |access, _, content| {
+    let found = private::read(&state, &turn, access, id, unknown.clone(), move |access, _, content| {
         let attached = content.attached().unwrap_or_default();
         let leaf = attached.iter().find(|(_, one)| one.name == wanted).map(|(leaf, _)| *leaf).ok_or_else(unknown)?;
         let file = node.api.vault.open_attachment(&ContentId { record: id, root: leaf })?;
@@ -121,13 +111,11 @@ pub async fn get(
         .insert_header(ContentDisposition { disposition: DispositionType::Attachment, parameters })
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .no_chunking(bytes)
-        .streaming(pieces((Arc::new(file), Arc::new(turn)))))
+        .streaming(pieces((Arc::new(file), turn))))
 }
 
 /// Reads one piece after another, as the reader takes them, and not too fast. Keeps the reader's turn until the end.
-fn pieces(
-    (file, turn): (Arc<StoredFile>, Arc<[OwnedSemaphorePermit; 2]>),
-) -> impl stream::Stream<Item = io::Result<Bytes>> {
+fn pieces((file, turn): (Arc<StoredFile>, Arc<Turn>)) -> impl stream::Stream<Item = io::Result<Bytes>> {
     stream::unfold((0, Throttle::default()), move |(number, mut throttle)| {
         let (file, turn) = (file.clone(), turn.clone());
         async move {

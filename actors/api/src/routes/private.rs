@@ -1,5 +1,7 @@
 //! The content of a private record, for members of this node's organisation.
 
+use std::sync::Arc;
+
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
     private::{PrivateContent, PrivateRecord, private_record},
@@ -11,13 +13,13 @@ use minidlt_wire::{PrivateRecordContent, limits::COMMITTED_WAIT};
 
 use super::wait;
 use crate::{
-    State,
+    State, blocking,
     server::{
         auth::By,
         json::{encode, json_text},
         parameters::part,
         problem::Problem,
-        turns::made_in_turn,
+        turns::Turn,
     },
 };
 
@@ -25,7 +27,8 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
     let id = part("id", &path)?;
     let no_record = move || Problem::not_found(format!("transaction {id} holds no private record"));
     let access = access(&state, &caller.identity, id).await?;
-    let text = read(&state, access, id, no_record, move |access, record, content| {
+    let turn = Arc::new(state.shown.wait(&caller.identity).await?);
+    let text = read(&state, &turn, access, id, no_record, move |access, record, content| {
         access.log(&id);
         let PrivateRecord { holders, record_type, until, .. } = record;
         encode(&PrivateRecordContent { id, holders, record_type, until, content })
@@ -44,13 +47,16 @@ pub async fn access(state: &web::Data<State>, caller: &Identity, id: Hash) -> Re
 /// content, the problem says why.
 pub async fn read<T: Send + 'static>(
     state: &web::Data<State>,
+    turn: &Arc<Turn>,
     access: Access,
     id: Hash,
     no_record: impl FnOnce() -> Problem + Send + 'static,
     make: impl FnOnce(&Access, PrivateRecord, PrivateContent) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    let (node, caller) = (state.clone(), access.who.clone());
-    let made = made_in_turn(&state.shown, &caller, move || {
+    let (node, turn) = (state.clone(), turn.clone());
+    let made = blocking(move || {
+        // Held by the work, not by the request: the work continues if the caller disconnects.
+        let _turn = turn;
         let (_, transaction) = node.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
         let record = private_record(&transaction).ok_or_else(no_record)?;
         match access.view().content(&id, &record)? {

@@ -16,6 +16,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::problem::Problem;
 use crate::{blocking, server::json::json_text};
 
+/// One of the caller's turns, and one of all.
+pub type Turn = [OwnedSemaphorePermit; 2];
+
 pub struct Turns {
     whole: Arc<Semaphore>,
     share: usize,
@@ -40,9 +43,14 @@ impl Turns {
         turns
     }
 
+    /// Waits for a turn of a caller.
+    pub async fn wait(&self, caller: &Identity) -> Result<Turn, Problem> {
+        self.turn(self.of(caller)).await.ok_or_else(|| Problem::not_ready("the node is stopping"))
+    }
+
     /// Waits for a turn: first among the caller's own, then among all. `None` only if a semaphore was closed, which
     /// never happens.
-    pub async fn turn(&self, own: Arc<Semaphore>) -> Option<[OwnedSemaphorePermit; 2]> {
+    pub async fn turn(&self, own: Arc<Semaphore>) -> Option<Turn> {
         Some([own.acquire_owned().await.ok()?, self.whole.clone().acquire_owned().await.ok()?])
     }
 }
@@ -62,7 +70,7 @@ pub async fn made_in_turn<T: Send + 'static>(
     caller: &Identity,
     make: impl FnOnce() -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    let turn = turns.turn(turns.of(caller)).await.ok_or_else(|| Problem::not_ready("the node is stopping"))?;
+    let turn = turns.wait(caller).await?;
     blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;

@@ -22,7 +22,7 @@ const SEARCH_WAIT: Duration = Duration::from_millis(200);
 /// The right to see the private records that this node's organisation holds.
 pub struct Access {
     records: Arc<PrivateRecords>,
-    pub who: Identity,
+    who: Identity,
     now: Timestamp,
 }
 

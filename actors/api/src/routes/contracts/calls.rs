@@ -23,7 +23,6 @@ use minidlt_wire::{
     limits::{QUERIES, QUERY_FUEL, QUERY_WAIT},
 };
 use serde_json::Value;
-use tokio::sync::OwnedSemaphorePermit;
 
 use super::known;
 use crate::{
@@ -34,6 +33,7 @@ use crate::{
         body,
         parameters::{Query, part, wrong},
         problem::Problem,
+        turns::Turn,
     },
 };
 
@@ -163,10 +163,9 @@ async fn ask(state: &web::Data<State>, caller: &Caller, asked: OwnedQuery) -> Re
     .await
 }
 
-async fn turn(state: &State, caller: &Identity) -> Result<[OwnedSemaphorePermit; 2], Problem> {
-    let own = state.queries.of(caller);
-    match tokio::time::timeout(QUERY_WAIT, state.queries.turn(own)).await {
-        Ok(turn) => turn.ok_or_else(|| Problem::not_ready("the node is stopping")),
+async fn turn(state: &State, caller: &Identity) -> Result<Turn, Problem> {
+    match tokio::time::timeout(QUERY_WAIT, state.queries.wait(caller)).await {
+        Ok(turn) => turn,
         Err(_) => Err(Problem::too_many_requests(format!(
             "{QUERIES} queries of contracts, or the caller's share of them, are under way and none ended in {} s",
             QUERY_WAIT.as_secs()

@@ -7,15 +7,21 @@ use std::{
     process::{Command, Stdio},
 };
 
+use minidlt_client::{
+    Client, block_on,
+    wire::{CertifiedBlock, CertifiedBlocksQuery},
+};
 use minidlt_integration::{
     Cluster, Load, Mode, Plan, commands::done, free_base_port, heights_of, released::unpack, root, run, secret_key,
     until,
 };
 use minidlt_protocol::{
+    merkle,
     receipt::Receipt,
+    state::{ExecutionResult, ResultLeaf},
     vote::{Certificate, CommitSignature, Phase, Vote},
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{rotation::replace_key, websocket::python};
 
@@ -125,6 +131,72 @@ fn python_client_calls_a_contract_with_an_object() {
     let keeper = root().join("actors/tests/support/keeper.wat");
     let said = run(in_python(&cluster).arg("call").arg(cluster.user("admin")).arg(cluster.user("trader")).arg(keeper));
     assert_eq!(said.trim(), r#"{"price":27.18,"to":"x"}"#);
+}
+
+/// Prints the hash and the results of each block. The hash is made of the bytes that the client gives.
+const CERTIFIED_IN_PYTHON: &str = r#"
+import cbor2, hashlib, minidlt, sys
+with minidlt.Ledger.open(sys.argv[1]) as ledger:
+    network = bytes.fromhex(ledger.status()["network"]["id"])
+    for one in ledger.certified_blocks():
+        header = cbor2.dumps(one["block"]["header"])
+        digest = hashlib.sha256(b"minidlt/block/v1\0" + network + len(header).to_bytes(8, "big") + header)
+        print(digest.hexdigest(), sum(map(len, one["block"]["transactions"])), len(one["results"]))
+"#;
+const CERTIFIED_IN_TYPESCRIPT: &str = r#"
+const { Ledger, toHex } = await import(process.argv[1]);
+const ledger = await Ledger.open(process.argv[2]);
+for await (const { block, certificate, results } of ledger.certifiedBlocks()) {
+  console.log(`${toHex(certificate.block)} ${block.transactions.reduce((all, one) => all + one.length, 0)} ${results.length}`);
+}
+await ledger.close();
+"#;
+
+#[test]
+fn clients_get_certified_blocks_that_verify_without_a_node() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let (trader, genesis) = (cluster.user("trader"), cluster.genesis());
+    let keeper = root().join("actors/tests/support/keeper.wat");
+    // For results other than `ok`.
+    run(in_python(&cluster).arg("call").arg(cluster.user("admin")).arg(&trader).arg(keeper));
+    let blocks = block_on(async {
+        let client = Client::connect(&trader).await.unwrap();
+        // More than a page has. The last one is waited for with its receipt, so that the block after it is there, too.
+        for number in 0..25 {
+            let commit = client.submit(&json!({ "number": number }), None).await.unwrap();
+            if number == 24 {
+                client.receipt(&commit.id).await.unwrap();
+            }
+        }
+        let page = async |from, limit| client.node().certified_blocks(&CertifiedBlocksQuery { from, limit }).await;
+        let blocks = page(0, Some(100)).await.unwrap();
+        assert_eq!(page(3, Some(2)).await.unwrap(), blocks[2..4]);
+        assert_eq!(page(u64::MAX, None).await.unwrap(), []);
+        assert!(page(1, Some(101)).await.is_err());
+        blocks
+    });
+    assert!(blocks.len() > 25 && blocks.iter().flat_map(|one| &one.results).any(|one| *one != ExecutionResult::Ok));
+
+    let (network, registry) = (genesis.id(), genesis.registry());
+    let (mut previous, mut results_root, mut expected) = (network, None, String::new());
+    for CertifiedBlock { block, certificate, results } in &blocks {
+        let header = &block.header;
+        certificate.verify(&network, registry.validators_at(header.height)).unwrap();
+        assert_eq!((header.previous, certificate.block), (previous, header.hash(&network)));
+        assert_eq!(header.transactions_root, merkle::root(&block.leaves()));
+        assert!(results_root.is_none_or(|root| root == header.results_root), "block {}", header.height);
+        let (transactions, count) = (block.parse(&network).unwrap(), results.len() as u64);
+        let leaves = transactions.iter().zip(results).zip(0..).map(|((transaction, result), position)| {
+            ResultLeaf { transaction: transaction.id, position, count, outcome: result.clone() }.hash()
+        });
+        (previous, results_root) = (certificate.block, Some(merkle::root(&leaves.collect::<Vec<_>>())));
+        let bytes: usize = block.transactions.iter().map(|one| one.as_slice().len()).sum();
+        expected += &format!("{previous} {bytes} {count}\n");
+    }
+    assert_eq!(run(python_client(&cluster).args(["-c", CERTIFIED_IN_PYTHON]).arg(&trader)), expected);
+    let mut in_node = node(&cluster);
+    in_node.args(["--input-type=module", "--eval", CERTIFIED_IN_TYPESCRIPT]);
+    assert_eq!(run(in_node.arg(root().join("node/clients/typescript/dist/index.js")).arg(&trader)), expected);
 }
 
 /// Receipts of the first release and of today, and edited ones, as the program judges them, too.

@@ -1,14 +1,17 @@
 //! Blocks: `/v1/blocks`.
 
 use minidlt_protocol::{
+    block,
     genesis::Genesis,
+    state::ExecutionResult,
     types::{Hash, Height, Timestamp},
+    vote::Certificate,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Block, Endpoint, Transaction,
+    Block, CBOR_SEQUENCE, Endpoint, Transaction,
     limits::{DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS},
     tagged,
 };
@@ -27,6 +30,13 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<BlockQuery>()
             .answers::<AnyBlock>(200, "The block.")
             .cacheable(),
+        Endpoint::new("listCertifiedBlocks", "GET /v1/certified-blocks", "Blocks as they were signed, to be verified")
+            .details(
+                "Each item is a map of `block`, `certificate` and `results`, in the ledger's one encoding. The header \
+                 of the next block certifies the results. Private records come without their contents.",
+            )
+            .query::<CertifiedBlocksQuery>()
+            .answers_bytes(CBOR_SEQUENCE, "Blocks in order; none beyond the last. A page of large blocks ends early."),
     ];
     tagged("ledger", endpoints)
 }
@@ -51,6 +61,26 @@ pub struct BlockQuery {
     /// Add the certificate that decided it.
     #[serde(default)]
     pub certificate: bool,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CertifiedBlocksQuery {
+    /// The first height. The genesis has no certificate, so 0 means 1.
+    #[serde(default)]
+    pub from: u64,
+    /// Most blocks of a page.
+    #[schemars(range(min = 1, max = PAGE_BLOCKS), extend("default" = DEFAULT_PAGE_BLOCKS))]
+    pub limit: Option<u64>,
+}
+
+/// An item of `/v1/certified-blocks`, in CBOR.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CertifiedBlock {
+    pub block: block::Block,
+    pub certificate: Certificate,
+    /// One for each transaction, in their order.
+    pub results: Vec<ExecutionResult>,
 }
 
 /// A page of blocks.

@@ -3,6 +3,7 @@
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     block::Block,
+    codec,
     genesis::Genesis,
     limits::MAX_BLOCK_BYTES,
     transaction::{Operation, TransactionBytes, id_of, open},
@@ -11,8 +12,8 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_wire::{
-    BlockQuery, Blocks, BlocksQuery, GenesisBlock,
-    limits::{DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS},
+    BlockQuery, Blocks, BlocksQuery, CBOR_SEQUENCE, CertifiedBlock, CertifiedBlocksQuery, GenesisBlock,
+    limits::{DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS, PAGE_BYTES},
 };
 
 use crate::{
@@ -126,6 +127,35 @@ fn page(state: &State, from: Height, limit: u64, results: Results, access: Optio
         (height, count) = (height.next(), count + 1);
     }
     blocks.within(&Blocks::<()> { blocks: Vec::new(), next: (height <= head).then_some(height) })
+}
+
+pub async fn certified(
+    state: web::Data<State>,
+    By(caller): By,
+    Query(query): Query<CertifiedBlocksQuery>,
+) -> Result<HttpResponse, Problem> {
+    let limit = page_limit(query.limit, DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS)?;
+    let (from, reading) = (query.from.max(1), state.clone());
+    let page = made_in_turn(&state.pages, &caller.identity, move || {
+        let last = reading.api.ledger.head().height.get().min(from.saturating_add(limit - 1));
+        let mut page = Vec::new();
+        for height in (from..=last).map(Height::new) {
+            page.extend(codec::encode(&certified_block(&reading, height)?));
+            if page.len() >= PAGE_BYTES {
+                break;
+            }
+        }
+        Ok(page)
+    });
+    Ok(HttpResponse::Ok().content_type(CBOR_SEQUENCE).body(page.await?))
+}
+
+fn certified_block(state: &State, height: Height) -> Result<CertifiedBlock, Problem> {
+    let ledger = &state.api.ledger;
+    let found = ledger.block(height)?.zip(ledger.certificate(height)?);
+    let (block, certificate) = found.ok_or_else(|| unreadable(height, &"it is missing"))?;
+    let results = ledger.outcomes(&ids_of(state, &block)?)?;
+    Ok(CertifiedBlock { block, certificate, results })
 }
 
 pub async fn get(

@@ -41,6 +41,7 @@ fn handler(id: &str) -> Route {
         "getOpenApi" => web::to(async || HttpResponse::Ok().content_type(JSON).body(OPENAPI)),
         "listBlocks" => web::to(blocks::list),
         "getBlock" => web::to(blocks::get),
+        "listCertifiedBlocks" => web::to(blocks::certified),
         "watch" => web::to(events::get),
         "submit" => web::to(submit::post),
         "prepare" => web::to(prepare::post),

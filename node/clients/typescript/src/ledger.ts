@@ -26,6 +26,7 @@ import {
 } from "./options.js";
 import type { Node, User } from "./platform.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
+import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
 import { checkNetwork, followChain } from "./queries/chain.js";
 import { Contents } from "./queries/contents.js";
 import {
@@ -418,6 +419,14 @@ export class Ledger {
       const lostAt = withoutLost ? frame.height : undefined;
       return [blockOf({ ...frame, content: await this.#contents.complete(node, frame.content, { signal, lostAt }) })];
     });
+  }
+
+  /**
+   * Yields the blocks as they were signed, with their certificates and results, from a height to the last one that the
+   * node has. Nothing is verified here: the caller has all that it needs for that.
+   */
+  certifiedBlocks(start = 1): AsyncGenerator<CertifiedBlock, void> {
+    return certifiedBlocks(this.#connection, start);
   }
 
   /** Yields the events of a contract, each once, from a height on, and then new ones as they come. */

@@ -1,7 +1,10 @@
 //! Blocks.
 
-use minidlt_protocol::types::{Hash, Height, Timestamp};
-use minidlt_wire::{AnyBlock, Blocks, BlocksQuery};
+use minidlt_protocol::{
+    codec::{self, CodecError},
+    types::{Hash, Height, Timestamp},
+};
+use minidlt_wire::{AnyBlock, Blocks, BlocksQuery, CertifiedBlock, CertifiedBlocksQuery};
 use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
@@ -48,7 +51,22 @@ impl NodeClient {
         Ok(page)
     }
 
-    /// The same, each transaction with its result. Also tells if another organisation's node gave them.
+    /// A page of blocks as they were signed, each with its certificate and results. It is empty beyond the node's last
+    /// block. Nothing is verified here: the caller has all that it needs for that.
+    pub async fn certified_blocks(&self, query: &CertifiedBlocksQuery) -> Result<Vec<CertifiedBlock>, ClientError> {
+        let path = with_query("/v1/certified-blocks", query);
+        let page = self.read(async |node| node.answer(node.http()?.get(node.address(&path)), Vec::new()).await).await?;
+        let malformed = |error: CodecError| self.unexpected(&format!("a block that does not read: {error}"));
+        let (mut blocks, mut rest) = (Vec::new(), page.as_slice());
+        while !rest.is_empty() {
+            let (item, after) = rest.split_at(codec::first_item(rest).map_err(malformed)?);
+            blocks.push(codec::decode(item, item.len()).map_err(malformed)?);
+            rest = after;
+        }
+        Ok(blocks)
+    }
+
+    /// A page of blocks, each transaction with its result. Also tells if another organisation's node gave them.
     pub(crate) async fn blocks_with_results(
         &self,
         from: Height,

@@ -10,8 +10,8 @@
 //! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": …}`. A large file is read in steps, so
 //! that the page stays alive: the open file is kept between questions.
 
+mod options;
 mod questions;
-mod reading;
 #[cfg(test)]
 mod tests;
 

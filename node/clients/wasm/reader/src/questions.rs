@@ -14,7 +14,7 @@ use minidlt_rules::record_type::{Fit, Schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::reading::{Reading, format_of};
+use crate::options::{ReadOptions, format_of};
 
 /// What the page can ask.
 #[derive(Deserialize)]
@@ -28,7 +28,7 @@ pub enum Question {
         private: Option<Vec<Attachment>>,
     },
     /// Look through the kept file. What are its columns, and what should the person know?
-    Open { name: String, reading: Reading },
+    Open { name: String, reading: ReadOptions },
     /// What are the next records of the file, at most so many?
     Next { count: usize },
     /// Is this text, JSON, a record as wanted?
@@ -37,7 +37,7 @@ pub enum Question {
 
 /// Why there is no answer: of a file also the refused lines.
 #[derive(Debug, Default, Serialize)]
-pub struct Refused {
+pub struct Refusal {
     reason: String,
     /// Each with its place and the reason.
     faults: Vec<(String, String)>,
@@ -45,13 +45,13 @@ pub struct Refused {
     more: u64,
 }
 
-impl From<String> for Refused {
+impl From<String> for Refusal {
     fn from(reason: String) -> Self {
         Self { reason, ..Self::default() }
     }
 }
 
-impl From<RecordError> for Refused {
+impl From<RecordError> for Refusal {
     fn from(error: RecordError) -> Self {
         let reason = error.to_string();
         let RecordError::Several { faults: Faults { listed, more }, .. } = error else { return reason.into() };
@@ -60,7 +60,7 @@ impl From<RecordError> for Refused {
 }
 
 #[derive(Default)]
-struct Wanted {
+struct Requirements {
     schema: Option<Schema>,
     private: Option<Vec<Attachment>>,
 }
@@ -69,25 +69,25 @@ struct Wanted {
 pub struct Reader {
     file: Option<Arc<[u8]>>,
     records: Option<SiftedRecords>,
-    wanted: Wanted,
+    wanted: Requirements,
 }
 
 impl Reader {
     #[expect(clippy::new_without_default, reason = "a static needs a constant function")]
     pub const fn new() -> Self {
-        Self { file: None, records: None, wanted: Wanted { schema: None, private: None } }
+        Self { file: None, records: None, wanted: Requirements { schema: None, private: None } }
     }
 
     pub fn keep(&mut self, file: Vec<u8>) {
         (self.file, self.records) = (Some(file.into()), None);
     }
 
-    pub fn answer(&mut self, question: Question) -> Result<Value, Refused> {
+    pub fn answer(&mut self, question: Question) -> Result<Value, Refusal> {
         match question {
             Question::Want { schema, private } => {
                 let schema = schema.map(|schema| Schema::compile(&Content::from_json(&schema)));
                 let schema = schema.transpose().map_err(|error| error.to_string())?;
-                self.wanted = Wanted { schema, private };
+                self.wanted = Requirements { schema, private };
                 Ok(Value::Null)
             }
             Question::Open { name, reading } => self.open(&name, reading),
@@ -99,7 +99,7 @@ impl Reader {
         }
     }
 
-    fn open(&mut self, name: &str, reading: Reading) -> Result<Value, Refused> {
+    fn open(&mut self, name: &str, reading: ReadOptions) -> Result<Value, Refusal> {
         let file = self.file.clone().ok_or_else(|| "there is no file".to_owned())?;
         let schema = self.wanted.schema.as_ref().and_then(|schema| schema.content().to_json().ok());
         let options = reading.options(schema.as_ref().map(kinds_of_schema).unwrap_or_default())?;
@@ -111,7 +111,7 @@ impl Reader {
     }
 
     /// Fewer records than asked for are the last ones.
-    fn next(&mut self, count: usize) -> Result<Value, Refused> {
+    fn next(&mut self, count: usize) -> Result<Value, Refusal> {
         let records = self.records.as_mut().ok_or_else(|| "no file is open".to_owned())?;
         let mut answer = Vec::new();
         for sifted in records.take(count) {
@@ -141,7 +141,7 @@ fn named(kind: Kind) -> &'static str {
     }
 }
 
-impl Wanted {
+impl Requirements {
     /// The record as it would be signed, with its fault if it has one.
     fn checked(&self, mut value: Value, refused: Vec<RefusedCell>) -> Value {
         as_in_pages(&mut value);

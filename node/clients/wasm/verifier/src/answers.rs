@@ -16,8 +16,9 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::{
-    drafts::{self, Endorsed},
+    drafts::{self, GivenEndorsement},
     hiding::{Hide, open_field},
+    text,
 };
 
 /// What a client can ask. Files are given as text, byte for byte.
@@ -39,11 +40,7 @@ pub enum Question {
     /// What does such a file hold?
     ReadDraft { network: Hash, text: String },
     /// The file with more endorsements.
-    Endorse { network: Hash, text: String, endorsements: Vec<Endorsed> },
-}
-
-pub fn text(error: impl ToString) -> String {
-    error.to_string()
+    Endorse { network: Hash, text: String, endorsements: Vec<GivenEndorsement> },
 }
 
 fn read(genesis: &str) -> Result<Genesis, String> {

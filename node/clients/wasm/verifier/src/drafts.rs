@@ -13,12 +13,12 @@ use minidlt_rules::{
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::answers::text;
+use crate::text;
 
 /// An endorsement, as clients write it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Endorsed {
+pub struct GivenEndorsement {
     endorser: Identity,
     /// In base64.
     signature: String,
@@ -36,10 +36,10 @@ pub fn read(file: &str, network: &Hash) -> Result<Value, String> {
     shown(&Draft::from_text(file, network).map_err(text)?)
 }
 
-pub fn endorse(file: &str, network: &Hash, endorsements: Vec<Endorsed>) -> Result<Value, String> {
+pub fn endorse(file: &str, network: &Hash, endorsements: Vec<GivenEndorsement>) -> Result<Value, String> {
     let mut draft = Draft::from_text(file, network).map_err(text)?;
     check_ca(&draft.body.operation).map_err(text)?;
-    for Endorsed { endorser, signature } in endorsements {
+    for GivenEndorsement { endorser, signature } in endorsements {
         let signature = Signature::read(&STANDARD.decode(signature).map_err(text)?).map_err(text)?;
         draft.endorse(Endorsement { endorser, signature }).map_err(text)?;
     }

@@ -9,7 +9,7 @@ use minidlt_core::{
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::answers::text;
+use crate::text;
 
 /// Which fields to hide.
 #[derive(Deserialize)]

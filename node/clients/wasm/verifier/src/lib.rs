@@ -23,14 +23,14 @@ use serde_json::json;
 /// The question, and then the answer. The client reads and writes it in the module's memory.
 static TEXT: Mutex<Vec<u8>> = Mutex::new(Vec::new());
 
-fn text() -> MutexGuard<'static, Vec<u8>> {
+fn buffer() -> MutexGuard<'static, Vec<u8>> {
     TEXT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Makes room for a question of this size, in bytes. Returns where it is to be written.
 #[unsafe(no_mangle)]
 pub extern "C" fn question(size: usize) -> *mut u8 {
-    let mut text = text();
+    let mut text = buffer();
     *text = vec![0; size];
     text.as_mut_ptr()
 }
@@ -38,7 +38,7 @@ pub extern "C" fn question(size: usize) -> *mut u8 {
 /// Answers the question. Returns where the answer is.
 #[unsafe(no_mangle)]
 pub extern "C" fn answer() -> *const u8 {
-    let mut text = text();
+    let mut text = buffer();
     let question = serde_json::from_slice::<Question>(&text).map_err(|error| format!("not a question: {error}"));
     let answer = match question.and_then(Question::answer) {
         Ok(answer) => json!({ "ok": answer }),
@@ -48,4 +48,9 @@ pub extern "C" fn answer() -> *const u8 {
     let size = u32::try_from(answer.len()).unwrap_or_default();
     *text = [&size.to_le_bytes(), answer.as_slice()].concat();
     text.as_ptr()
+}
+
+/// An error as an answer has it.
+fn text(error: impl ToString) -> String {
+    error.to_string()
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 /// What the page says. The rest is found out.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Reading {
+pub struct ReadOptions {
     encoding: Option<String>,
     separator: Option<char>,
     decimal: Option<String>,
@@ -23,7 +23,7 @@ pub struct Reading {
     number: Vec<String>,
 }
 
-impl Reading {
+impl ReadOptions {
     /// The options, with the types that a schema gives to fields.
     pub fn options(self, schema: BTreeMap<String, Kind>) -> Result<Options, String> {
         let of = |names: Vec<String>, kind| names.into_iter().map(move |name| (name, kind));

@@ -191,6 +191,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/certified-blocks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Blocks as they were signed, to be verified
+         * @description Each item is a map of `block`, `certificate` and `results`, in the ledger's one encoding. The header of the next block certifies the results. Private records come without their contents.
+         */
+        get: operations["listCertifiedBlocks"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/contracts": {
         parameters: {
             query?: {
@@ -1324,7 +1344,7 @@ export interface components {
         };
         /** @description A key, and its value after a block: `text` or `base64`. */
         ContractValue: {
-            /** @description The value, if it is not. */
+            /** @description The value, if it is not UTF-8. */
             base64?: string;
             height: number;
             key: string;
@@ -1600,7 +1620,7 @@ export interface components {
         /** @description A transaction that changed an entry. For a contract's key, the last change in a block has the value after that block: the state between two transactions is not stored. */
         HistoricChange: {
             author: components["schemas"]["Identity"];
-            /** @description The value, if it is not. */
+            /** @description The value, if it is not UTF-8. */
             base64?: string;
             /** @description The time of its block. */
             created: components["schemas"]["Time"];
@@ -2182,7 +2202,7 @@ export interface components {
         Standing: "active" | "suspended" | "revoked";
         /** @description A key as its contract names it, and one of `text`, `base64` and `removed`. */
         StateEntry: {
-            /** @description The value, if it is not. */
+            /** @description The value, if it is not UTF-8. */
             base64?: string;
             key: string;
             /**
@@ -2217,13 +2237,15 @@ export interface components {
         Status: {
             certificates: components["schemas"]["Certificates"];
             consensus: components["schemas"]["ConsensusStatus"];
+            /** @description The time of its last block. */
             created: components["schemas"]["Time"];
             /** @description The equivocations of validators that the ledger has recorded: of each the first 16, the oldest first. */
             evidence: components["schemas"]["RecordedEvidence"][];
             /** @description Null while it has seen none. */
             fork: components["schemas"]["Fork"] | null;
+            /** @description The hash of its last block. */
             head: components["schemas"]["Hash"];
-            /** @description The height, hash and time of its last block. */
+            /** @description The height of its last block. */
             height: number;
             indexes: components["schemas"]["Indexes"];
             mempool: components["schemas"]["MempoolStatus"];
@@ -2977,6 +2999,33 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listCertifiedBlocks: {
+        parameters: {
+            query?: {
+                /** @description The first height. The genesis has no certificate, so 0 means 1. */
+                from?: number;
+                /** @description Most blocks of a page. */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Blocks in order; none beyond the last. A page of large blocks ends early. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/cbor-seq": string;
+                };
             };
             429: components["responses"]["Busy"];
             default: components["responses"]["Problem"];
@@ -4322,7 +4371,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `already-committed`, `already-pending`, `record-type-suspended`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `record-type-suspended`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;

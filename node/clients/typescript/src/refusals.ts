@@ -42,7 +42,7 @@ export class NothingCertified extends Refused {
   static override readonly kind = "nothing-certified";
 }
 
-/** The same work is being done already. Wait until it is done. */
+/** The same work is being done already, or a proposal that is to be withdrawn is submitted. Wait for its outcome. */
 export class Busy extends Refused {
   static override readonly kind = "busy";
 }
@@ -282,7 +282,7 @@ export class UnknownOrganisation extends Refused {
   static override readonly kind = "unknown-organisation";
 }
 
-/** A gateway is no node of this network. See `minidlt node list`. */
+/** A gateway is no active node of this network. See `minidlt node list`. */
 export class UnknownGateway extends Refused {
   static override readonly kind = "unknown-gateway";
 }
@@ -292,7 +292,7 @@ export class BadAddress extends Refused {
   static override readonly kind = "bad-address";
 }
 
-/** A node would have no role. Give it `peer`, `orderer` or both. */
+/** A user or node would have no role. Give it one. */
 export class NoRole extends Refused {
   static override readonly kind = "no-role";
 }
@@ -312,7 +312,7 @@ export class BadCa extends Refused {
   static override readonly kind = "bad-ca";
 }
 
-/** A key of this kind is not accepted here. The detail names the kinds. */
+/** The rules in force are too old for a key of this kind. Use another kind, or see `minidlt rules adopt`. */
 export class KeyKind extends Refused {
   static override readonly kind = "key-kind";
 }
@@ -422,7 +422,7 @@ export class AttachmentMissing extends Refused {
   static override readonly kind = "attachment-missing";
 }
 
-/** An attachment is larger, or there are more, than this node takes. Raise `limits.private.attachment_bytes`, or send less. */
+/** An attachment, or all of a record together, are larger than this node takes. Raise `limits.private.attachment_bytes`, or send less. */
 export class AttachmentTooLarge extends Refused {
   static override readonly kind = "attachment-too-large";
 }

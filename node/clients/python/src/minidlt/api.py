@@ -35,7 +35,7 @@ class ContractValue(TypedDict):
     """A key, and its value after a block: `text` or `base64`."""
 
     base64: NotRequired[str]
-    """The value, if it is not."""
+    """The value, if it is not UTF-8."""
     height: int
     key: str
     removed: NotRequired[Literal[True]]
@@ -222,7 +222,7 @@ class StateEntry(TypedDict):
     """A key as its contract names it, and one of `text`, `base64` and `removed`."""
 
     base64: NotRequired[str]
-    """The value, if it is not."""
+    """The value, if it is not UTF-8."""
     key: str
     removed: NotRequired[Literal[True]]
     """The key was removed, or would be."""
@@ -1371,13 +1371,15 @@ class Status(TypedDict):
     certificates: Certificates
     consensus: ConsensusStatus
     created: Time
+    """The time of its last block."""
     evidence: list[RecordedEvidence]
     """The equivocations of validators that the ledger has recorded: of each the first 16, the oldest first."""
     fork: Fork | None
     """Null while it has seen none."""
     head: Hash
+    """The hash of its last block."""
     height: int
-    """The height, hash and time of its last block."""
+    """The height of its last block."""
     indexes: Indexes
     mempool: MempoolStatus
     network: NetworkName
@@ -1552,7 +1554,7 @@ class HistoricChange(TypedDict):
 
     author: Identity
     base64: NotRequired[str]
-    """The value, if it is not."""
+    """The value, if it is not UTF-8."""
     created: Time
     """The time of its block."""
     endorsers: list[Identity]

@@ -61,9 +61,9 @@ class NothingCertified(Refused, kind="nothing-certified"):
 
 
 class Busy(Refused, kind="busy"):
-    """The same work is being done already.
+    """The same work is being done already, or a proposal that is to be withdrawn is submitted.
 
-    Wait until it is done.
+    Wait for its outcome.
     """
 
 
@@ -399,7 +399,7 @@ class UnknownOrganisation(Refused, kind="unknown-organisation"):
 
 
 class UnknownGateway(Refused, kind="unknown-gateway"):
-    """A gateway is no node of this network.
+    """A gateway is no active node of this network.
 
     See `minidlt node list`.
     """
@@ -413,9 +413,9 @@ class BadAddress(Refused, kind="bad-address"):
 
 
 class NoRole(Refused, kind="no-role"):
-    """A node would have no role.
+    """A user or node would have no role.
 
-    Give it `peer`, `orderer` or both.
+    Give it one.
     """
 
 
@@ -441,9 +441,9 @@ class BadCa(Refused, kind="bad-ca"):
 
 
 class KeyKind(Refused, kind="key-kind"):
-    """A key of this kind is not accepted here.
+    """The rules in force are too old for a key of this kind.
 
-    The detail names the kinds.
+    Use another kind, or see `minidlt rules adopt`.
     """
 
 
@@ -595,7 +595,7 @@ class AttachmentMissing(Refused, kind="attachment-missing"):
 
 
 class AttachmentTooLarge(Refused, kind="attachment-too-large"):
-    """An attachment is larger, or there are more, than this node takes.
+    """An attachment, or all of a record together, are larger than this node takes.
 
     Raise `limits.private.attachment_bytes`, or send less.
     """

@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, timedelta, timezone
 from hashlib import sha256
+from io import BytesIO
 from operator import index
 from pathlib import Path
 from types import TracebackType
@@ -410,6 +411,22 @@ class Ledger:
             committed = frame["created"] / 1000 if without_lost else None
             self._reader.complete(frame["content"], stream.source, committed=committed)
             yield Block.of(frame)
+
+    def certified_blocks(self, start: int = 1) -> Iterator[dict[str, Any]]:
+        """Yield the blocks as they were signed, from this height to the last one that the node has.
+
+        Each is a map of `block`, `certificate` and `results`; hashes, signatures and transactions are bytes. Nothing is
+        verified here: the caller has all that it needs for that.
+        """
+        while page := (self.connection.send("GET", "/v1/certified-blocks", params={"from": start})).content:
+            stream = BytesIO(page)
+            while stream.tell() < len(page):
+                try:
+                    item = cbor2.load(stream)
+                    start = item["block"]["header"]["height"] + 1
+                except (cbor2.CBORDecodeError, KeyError, TypeError) as error:
+                    raise LedgerError(f"the node sent something else than block {start}: ask another one") from error
+                yield item
 
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> Iterator[Event]:
         """Yield the events of a contract, each once, from this height on, and then new ones as they come."""

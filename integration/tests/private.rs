@@ -320,11 +320,6 @@ fn private_record_that_cannot_be_held_is_refused_by_name() {
     assert!(code == 2 && said.contains("only nodes of Org01, Org03 may have this private record"), "{said}");
     let (code, said) = submit(&["--private-to", "Org03"]);
     assert_eq!(code, 0, "{said}");
-    // Who forgets the flag the next time must not publish it.
-    for how in ["--wait", "--check", "--propose"] {
-        let (code, said) = minidlt(&cluster, "trader", &["submit", how, &record]);
-        assert!(code == 2 && said.contains("it was submitted as private before"), "{how}: {said}");
-    }
     assert_eq!([1, 3].map(|node| keys(&cluster, node)), [0, 0]);
 }
 

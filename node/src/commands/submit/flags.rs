@@ -10,7 +10,7 @@ use minidlt_client::{
     ClientError, HidingError,
     api::attachments::AttachmentFile,
     signer::{Private, Signer},
-    submission::{Checkpoint, Header, Hider, PRIVATE_TO, Source, Submission, Survey},
+    submission::{Checkpoint, Header, Hider, Source, Submission, Survey},
     time::parse_duration,
 };
 use minidlt_config::user::UserSettings;
@@ -121,7 +121,7 @@ impl Submit {
         let mut options = format!("{record_type} {} {}", self.records_per_transaction, self.hash.concat().join(","));
         if !self.private_to.is_empty() {
             let holders = self.holders(&user.identity).iter().map(ToString::to_string).collect::<Vec<_>>();
-            options.push_str(&format!("{PRIVATE_TO}{} for {:?}", holders.join(","), self.keep_for));
+            options.push_str(&format!(" private to {} for {:?}", holders.join(","), self.keep_for));
         }
         for AttachmentFile { attachment, .. } in attached {
             options.push_str(&format!(" with {} {}", attachment.sha256, attachment.name));

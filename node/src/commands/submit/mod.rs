@@ -18,9 +18,7 @@ use minidlt_client::{
     changes::write_new_draft,
     counted,
     proofs::receipts::ReceiptCounts,
-    submission::{
-        Checkpoint, Options, Outcome, Source, check_not_private, check_old_networks, input, settle, submit_all,
-    },
+    submission::{Checkpoint, Options, Outcome, Source, check_old_networks, input, settle, submit_all},
 };
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
@@ -62,9 +60,6 @@ impl Submit {
         // Errors in the input are reported before a node is asked. This also comes before signals are caught, because a
         // pipe may take long, and Ctrl-C must still end it.
         let input = input::open(&self.file, self.reading.format)?;
-        if self.private_to.is_empty() {
-            check_not_private(&self.file, &session.user.network)?;
-        }
         let attached = AttachmentFile::read_all(&self.attach)?;
         let Some((records, mut seen)) = self.look(input, &session, &attached).await? else { return Ok(()) };
         let excused = seen.as_mut().map(|seen| std::mem::take(&mut seen.excused)).unwrap_or_default();

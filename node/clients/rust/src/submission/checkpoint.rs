@@ -256,23 +256,6 @@ pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientEr
     Err(ClientError::Content { path: file.into(), what })
 }
 
-/// Refuses a file that was submitted as private, for a caller that would give it to all members: that cannot be undone.
-pub fn check_not_private(file: &Path, network: &Hash) -> Result<(), ClientError> {
-    let Some(journal) = path_for(file, network) else { return Ok(()) };
-    match File::open(&journal).and_then(|journal| Header::read(&journal)) {
-        Ok(Some((earlier, has_more))) if earlier.is_private() && (has_more || earlier.finished.is_some()) => {
-            let what = format!(
-                "it was submitted as private before, and now all members would see it; nothing was sent now. Give \
-                 --private-to again. To publish it for good, remove {}",
-                journal.display()
-            );
-            Err(ClientError::Content { path: file.into(), what })
-        }
-        // A journal that cannot be read is an error when it is opened for a submission.
-        _ => Ok(()),
-    }
-}
-
 /// Warns like [`Checkpoint::open`] if a file was submitted before, and changes nothing.
 pub fn warn_if_submitted(Submission { file, header, network, .. }: &Submission, notices: &Notices) {
     let journal = path_for(file, network).and_then(|path| File::open(path).ok());

@@ -41,9 +41,6 @@ const CHUNK: usize = 64 << 10;
 /// In place of a transaction: the one at the offset before it is withdrawn.
 const WITHDRAWN: &[u8] = &[0xf6];
 
-/// In the options of a header, before the holders of private records.
-pub const PRIVATE_TO: &str = " private to ";
-
 /// Identifies a submission: if it is the same as before, it is continued, or it was done already.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
@@ -182,11 +179,6 @@ impl Header {
             (words.next(), words.nth(1))
         });
         ours == theirs
-    }
-
-    /// Whether only some organisations hold the records.
-    pub fn is_private(&self) -> bool {
-        self.options.contains(PRIVATE_TO)
     }
 
     /// How many records go into each transaction.

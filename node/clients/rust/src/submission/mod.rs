@@ -25,9 +25,9 @@ mod tests;
 mod validation;
 
 pub use self::{
-    checkpoint::{Checkpoint, Submission, check_not_private, check_old_networks, warn_if_submitted},
+    checkpoint::{Checkpoint, Submission, check_old_networks, warn_if_submitted},
     hiding::Hider,
-    journal::{Backlog, Header, PRIVATE_TO, signed_before},
+    journal::{Backlog, Header, signed_before},
     pipeline::{Options, Outcome, submit_all},
     recovery::settle,
     source::Source,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds verifier.wasm and reader.wasm. One source gives the same bytes, whoever builds it and wherever.
+# Builds verifier.wasm and reader.wasm. One source gives the same bytes, whoever builds it on x86-64 Linux.
 #
 #   node/clients/wasm/build.sh            writes them beside this script
 #   node/clients/wasm/build.sh --check    fails if those beside this script are others
@@ -9,6 +9,11 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 cd "$here/../../.."
 # shellcheck source=node/setup.sh
 . node/setup.sh
+
+if [ "${1:-}" = --check ] && [ "$(uname -sm)" != "Linux x86_64" ]; then
+    say "NOT RUN: the modules are compared only on x86-64 Linux, where they are made"
+    exit 0
+fi
 
 # Each release of the compiler makes other code.
 release=1.95.0

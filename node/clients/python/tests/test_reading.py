@@ -2,9 +2,10 @@
 
 import unittest
 
+import cbor2
 from fake_node import GENESIS, VECTORS, FakeNode, problem, status, user
 
-from minidlt import BadProof, Expired, Ledger, refusals
+from minidlt import BadProof, Expired, Ledger, Unreachable, refusals
 from minidlt.proofs import Proof
 
 
@@ -20,6 +21,14 @@ class Reading(unittest.TestCase):
         self.assertEqual(Proof(receipt, GENESIS, proven.details["id"]).verify(), proven)
         with self.assertRaisesRegex(BadProof, "not about 0000"):
             self.open(lambda *_: (200, receipt.encode())).receipt("00" * 32).verify()
+
+    def test_certified_blocks_are_neither_repeated_nor_skipped(self):
+        def page(*heights):
+            return lambda *_: (200, b"".join(cbor2.dumps({"block": {"header": {"height": one}}}) for one in heights))
+
+        for wrong in page(1, 2), page(1, 3), lambda *_: (200, b"\xa1"):
+            with self.assertRaisesRegex(Unreachable, r"does not have block \d in its place"):
+                list(self.open(wrong).certified_blocks())
 
     def test_search_waits_for_the_index(self):
         found = {

@@ -423,7 +423,7 @@ export class Ledger {
 
   /**
    * Yields the blocks as they were signed, with their certificates and results, from a height to the last one that the
-   * node has. Nothing is verified here: the caller has all that it needs for that.
+   * node has. Only their heights are checked here: the caller has all that it needs to verify them.
    */
   certifiedBlocks(start = 1): AsyncGenerator<CertifiedBlock, void> {
     return certifiedBlocks(this.#connection, start);

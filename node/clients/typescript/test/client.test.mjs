@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
-import { ChainReplaced, Draft, Expired, Ledger, LedgerError, Unreachable, hide, refusals } from "minidlt";
+import { ChainReplaced, Draft, Expired, Ledger, LedgerError, Unreachable, encodeJson, hide, refusals } from "minidlt";
 
 import {
   block,
@@ -676,5 +676,15 @@ describe("a stream without frames", { timeout: 20_000 }, () => {
       const text = `${nodes[0].url} is connected with no other node, so it may not know the last blocks`;
       assert.deepEqual(texts, isWarned ? [text] : []);
     });
+  }
+});
+
+test("certified blocks are neither repeated nor skipped", async () => {
+  const page = (...heights) => Buffer.concat(heights.map((height) => encodeJson({ block: { header: { height } } })));
+  for (const body of [page(1, 2), page(1, 3)]) {
+    const blocks = open([await node(() => ({ body }))], { patienceMs: 100 }).certifiedBlocks();
+    await assert.rejects(async () => {
+      for await (const { block } of blocks) assert.ok(block.header.height < 3);
+    }, /does not have block \d in its place/);
   }
 });

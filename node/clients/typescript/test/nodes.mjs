@@ -50,7 +50,8 @@ export async function node(answer, organisation) {
     asked.push(question);
     const given = await answer(question, asked.length);
     if (given === undefined) return request.socket.destroy();
-    response.writeHead(given.status ?? 200, given.headers).end(JSON.stringify(given.body));
+    const bytes = Buffer.isBuffer(given.body) ? given.body : JSON.stringify(given.body);
+    response.writeHead(given.status ?? 200, given.headers).end(bytes);
   };
   const server = organisation ? createTlsServer(tlsOf(organisation), respond) : createServer(respond);
   servers.push(server);

@@ -52,7 +52,7 @@ impl NodeClient {
     }
 
     /// A page of blocks as they were signed, each with its certificate and results. It is empty beyond the node's last
-    /// block. Nothing is verified here: the caller has all that it needs for that.
+    /// block. Only their heights are checked here: the caller has all that it needs to verify them.
     pub async fn certified_blocks(&self, query: &CertifiedBlocksQuery) -> Result<Vec<CertifiedBlock>, ClientError> {
         let path = with_query("/v1/certified-blocks", query);
         let page = self.read(async |node| node.answer(node.http()?.get(node.address(&path)), Vec::new()).await).await?;
@@ -60,7 +60,12 @@ impl NodeClient {
         let (mut blocks, mut rest) = (Vec::new(), page.as_slice());
         while !rest.is_empty() {
             let (item, after) = rest.split_at(codec::first_item(rest).map_err(malformed)?);
-            blocks.push(codec::decode(item, item.len()).map_err(malformed)?);
+            let one: CertifiedBlock = codec::decode(item, item.len()).map_err(malformed)?;
+            let expected = query.from.max(1).saturating_add(blocks.len() as u64);
+            if one.block.header.height.get() != expected {
+                return Err(self.unexpected(&format!("block {} in the place of {expected}", one.block.header.height)));
+            }
+            blocks.push(one);
             rest = after;
         }
         Ok(blocks)

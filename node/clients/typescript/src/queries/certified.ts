@@ -21,13 +21,15 @@ export interface CertifiedBlock {
 }
 
 export async function* certifiedBlocks(connection: Connection, start: number): AsyncGenerator<CertifiedBlock, void> {
-  for (let from = start; ; ) {
-    const page = await connection.ask("GET", "/v1/certified-blocks", { query: { from } }, ({ body }) => {
-      const blocks = [...decodeSequence<CertifiedBlock>(body)];
-      return { blocks, last: blocks.at(-1)?.block.header.height };
+  for (let from = Math.max(start, 1); ;) {
+    const blocks = await connection.ask("GET", "/v1/certified-blocks", { query: { from } }, ({ body }) => {
+      const page = [...decodeSequence<CertifiedBlock>(body)];
+      const wrong = page.findIndex(({ block }, at) => block.header.height !== from + at);
+      if (wrong >= 0) throw new TypeError(`its answer does not have block ${from + wrong} in its place`);
+      return page;
     });
-    if (page.last === undefined) return;
-    yield* page.blocks;
-    from = page.last + 1;
+    if (blocks.length === 0) return;
+    yield* blocks;
+    from += blocks.length;
   }
 }

@@ -6,6 +6,7 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from hashlib import sha256
 from io import BytesIO
@@ -19,7 +20,7 @@ import cbor2
 from .. import api
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
-from ..errors import LedgerError
+from ..errors import LedgerError, Unanswered
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Found, PrivateRecord, Transaction, moment
@@ -31,6 +32,7 @@ from ..values import plain, text
 from .bulk import Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
+from .node import Node
 from .reader import Reader, Outcome
 from .stream import Stream, BlockFrame
 from .submission import Committed, Submission, SendingHook, check, fetch_receipt
@@ -415,18 +417,18 @@ class Ledger:
     def certified_blocks(self, start: int = 1) -> Iterator[dict[str, Any]]:
         """Yield the blocks as they were signed, from this height to the last one that the node has.
 
-        Each is a map of `block`, `certificate` and `results`; hashes, signatures and transactions are bytes. Nothing is
-        verified here: the caller has all that it needs for that.
+        Each is a map of `block`, `certificate` and `results`; hashes, signatures and transactions are bytes. Only their
+        heights are checked here: the caller has all that it needs to verify them.
         """
-        while page := (self.connection.send("GET", "/v1/certified-blocks", params={"from": start})).content:
-            stream = BytesIO(page)
-            while stream.tell() < len(page):
-                try:
-                    item = cbor2.load(stream)
-                    start = item["block"]["header"]["height"] + 1
-                except (cbor2.CBORDecodeError, KeyError, TypeError) as error:
-                    raise LedgerError(f"the node sent something else than block {start}: ask another one") from error
-                yield item
+        height = max(index(start), 1)
+
+        def page(node: Node) -> list[dict[str, Any]]:
+            return _certified((node.ask("GET", "/v1/certified-blocks", params={"from": height})).content, height)
+
+        while blocks := self.connection.first(page):
+            height += len(blocks)
+            for one in blocks:
+                yield one
 
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> Iterator[Event]:
         """Yield the events of a contract, each once, from this height on, and then new ones as they come."""
@@ -473,3 +475,18 @@ def _attachment(path: Path) -> Attachment:
 def _millis(time: datetime | None) -> str | None:
     # Without floats, which would miss a block by a millisecond.
     return None if time is None else str((time.astimezone(timezone.utc) - moment(0)) // timedelta(milliseconds=1))
+
+
+def _certified(page: bytes, first: int) -> list[dict[str, Any]]:
+    """Read the blocks of a page. An answer with other blocks than were asked for counts as none."""
+    stream = BytesIO(page)
+    blocks: list[dict[str, Any]] = []
+    with suppress(cbor2.CBORDecodeError, KeyError, TypeError):
+        while stream.tell() < len(page):
+            one = cbor2.load(stream)
+            if one["block"]["header"]["height"] != first + len(blocks):
+                break
+            blocks.append(one)
+        else:
+            return blocks
+    raise Unanswered(f"its answer does not have block {first + len(blocks)} in its place")

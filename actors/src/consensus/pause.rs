@@ -1,4 +1,4 @@
-//! The pause between a block and this node's next proposal. It is as long as the block took, but at most [`MOST`], and
+//! The pause between a block and this node's next proposal. It is as long as the block took, but at most [`MAX_PAUSE`], and
 //! at most a quarter of the time for which others wait for a proposal. Under steady load, this halves the number of
 //! blocks, and with it the work for headers and votes. After a block with few transactions there is no pause: it would gather
 //! few more, and delay each of them by a third.
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 /// Limit: the longest pause after a block. It is no longer than the block took, or than a quarter of the time to
 /// propose.
-pub const MOST: Duration = Duration::from_millis(20);
+pub const MAX_PAUSE: Duration = Duration::from_millis(20);
 /// A block with fewer transactions brings no pause.
 const MANY: usize = 8;
 
@@ -23,7 +23,7 @@ pub struct Pause {
 impl Pause {
     /// `patience` is how long others wait for a proposal.
     pub fn new(patience: Duration) -> Self {
-        Self { most: MOST.min(patience / 4), since: None, until: None }
+        Self { most: MAX_PAUSE.min(patience / 4), since: None, until: None }
     }
 
     /// A block of this height is here. Only the first one counts.
@@ -60,7 +60,7 @@ mod tests {
         assert_eq!(pause.left(after(16)), None);
         pause.proposed(after(20));
         pause.committed(after(900), MANY);
-        assert_eq!(pause.left(after(900)), Some(MOST));
+        assert_eq!(pause.left(after(900)), Some(MAX_PAUSE));
         pause.proposed(after(920));
         pause.committed(after(930), MANY - 1);
         assert_eq!(pause.left(after(930)), None, "few transactions wait for nobody");

@@ -30,7 +30,7 @@ use super::{
 
 /// Limit: most attachments of new records that are fetched at a time; from the nodes of one organisation, a quarter.
 /// Besides, half as many that this node has lost. Others are asked for again later.
-const MOST: usize = 8;
+const MAX_FETCHES: usize = 8;
 /// Limit: the time for all pieces that were asked for. Then another node is asked.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Limit: a node is asked again after this time without a piece, for a message may be lost.
@@ -129,7 +129,7 @@ impl Custody {
         }
         // Neither new records nor what this node has lost can take all places.
         let is_new = waiter.is_some();
-        let most = if is_new { MOST } else { MOST / 2 };
+        let most = if is_new { MAX_FETCHES } else { MAX_FETCHES / 2 };
         let counts = |fetch: &&Fetch| is_new || fetch.waiters.is_empty();
         let is_theirs = |fetch: &&Fetch| fetch.from.organisation == from.organisation;
         let all = self.fetching.all.values().filter(counts).count();

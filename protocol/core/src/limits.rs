@@ -38,8 +38,8 @@ pub const MAX_BLOCK_TRANSACTIONS: usize = 10_000;
 /// Most bytes that header, certificate and framing add to a block.
 pub const BLOCK_OVERHEAD_BYTES: usize = 1 << 20;
 /// Most transactions in a node's mempool; `limits.mempool` can lower it. One organisation may take three quarters of
-/// what the others leave free, and a user three quarters of what the rest of the organisation leaves of that. Beyond
-/// it: 429.
+/// what the others leave free, and a user three quarters of what the rest of the organisation leaves of that, but no
+/// more than `MEMPOOL_USER_SHARE` allows. Beyond it: 429.
 pub const MEMPOOL_TRANSACTIONS: usize = 100_000;
 /// Most bytes of transactions in a node's mempool, shared in the same way.
 pub const MEMPOOL_BYTES: usize = 256 << 20;

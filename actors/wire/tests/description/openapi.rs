@@ -13,11 +13,11 @@ use minidlt_wire::{
 
 pub const INTRODUCTION: &str = "\
     HTTP/1.1 over TLS 1.3, with the client certificate of an enrolled user or node; without one, the answer is \
-    401. The routes under `/v1/admin` need the role `admin`, by default in the node's own organisation. Errors are \
-    problem details (RFC 9457). A request with an unknown member or parameter is refused; an answer may get more \
-    members in later releases. HEAD is answered wherever GET is. Large JSON answers are compressed for callers \
-    that accept gzip. With `integers=text`, integers beyond 2^53 - 1 come as strings, because JavaScript would \
-    round them.";
+    401. The routes under `/v1/admin` need the role `admin`; a node's setting `administrators` may keep them to \
+    its own organisation. Errors are problem details (RFC 9457). A route that takes a body or parameters refuses \
+    unknown ones; an answer may get more members in later releases. HEAD is answered wherever GET is. Large JSON \
+    answers are compressed for callers that accept gzip. With `integers=text`, integers beyond 2^53 - 1 come as \
+    strings, because JavaScript would round them.";
 
 pub fn document() -> Value {
     let mut generator = schemas::settings().for_serialize().into_generator();

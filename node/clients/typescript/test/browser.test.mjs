@@ -31,10 +31,14 @@ describe("a ledger in a web page", { skip, timeout: 60_000 }, () => {
   });
 
   /** Opens a ledger there, which stays until the page ends. */
-  async function open(...nodes) {
+  async function openWith(options, ...nodes) {
     const user = { identity, genesis: "", pem, nodes: nodes.map(({ url }) => url) };
-    await page.evaluate(async (user) => (globalThis.ledger = (await import("/script.js")).open(user)), user);
+    await page.evaluate(
+      async (given) => (globalThis.ledger = (await import("/script.js")).open(...given)),
+      [user, options],
+    );
   }
+  const open = (...nodes) => openWith({}, ...nodes);
 
   /** Starts a node that the page may ask. */
   function nodeFor(answer) {
@@ -85,18 +89,12 @@ describe("a ledger in a web page", { skip, timeout: 60_000 }, () => {
   });
 
   test("ends a search with an error if private records are lost for good: nobody would see a warning", async () => {
-    await page.clock.install();
     const found = { transactions: [], partial: false, from: 1, to: 9, looked_at: 0, next: null, lacking: 1 };
-    const one = await nodeFor(() => ({ body: found }));
-    await open(one);
-    const asked = page.waitForResponse(`${one.url}/**`);
-    const search = assert.rejects(
+    await openWith({ patienceMs: 100 }, await nodeFor(() => ({ body: found })));
+    await assert.rejects(
       page.evaluate(() => globalThis.ledger.transactions().next()),
       /LedgerError: .* lacks some private records; not everything was searched/,
     );
-    await asked;
-    await page.clock.fastForward(60_000);
-    await search;
   });
 
   test("begins a stream anew if it is silent", async () => {

@@ -1,8 +1,6 @@
 //! The description of one route: its method and path, what it takes, and what it answers.
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
-use serde::Serialize;
-use serde_json::Value;
 
 use crate::ProblemKind;
 
@@ -112,17 +110,4 @@ impl Endpoint {
 /// Puts endpoints into the group of this name.
 pub(crate) fn tagged(tag: &'static str, endpoints: impl IntoIterator<Item = Endpoint>) -> Vec<Endpoint> {
     endpoints.into_iter().map(|endpoint| Endpoint { tag, ..endpoint }).collect()
-}
-
-/// The parameters of one of the `…Query` types, for a URL. They are not encoded yet.
-pub fn parameters(query: &impl Serialize) -> Vec<(String, String)> {
-    let Ok(Value::Object(fields)) = serde_json::to_value(query) else { return Vec::new() };
-    let texts = |value| match value {
-        Value::Null | Value::Bool(false) => Vec::new(),
-        Value::Array(values) => values,
-        value => vec![value],
-    };
-    let text = |value: Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let pairs = |(name, value): (String, Value)| texts(value).into_iter().map(move |one| (name.clone(), text(one)));
-    fields.into_iter().flat_map(pairs).collect()
 }

@@ -12,7 +12,7 @@ use minidlt_core::{
     types::{Hash, Identity, Timestamp},
 };
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use thiserror::Error;
 
 use crate::transaction::{
@@ -215,19 +215,6 @@ impl Draft {
         Ok(Self::of((&signed).into(), network)?)
     }
 
-    /// The form in which the API takes it.
-    pub fn to_json(&self) -> Value {
-        let endorsements = self.signed.endorsements.iter();
-        let endorsements: Vec<Value> = endorsements
-            .map(|one| json!({ "endorser": one.endorser, "signature": STANDARD.encode(one.signature.as_bytes()) }))
-            .collect();
-        json!({
-            "body": STANDARD.encode(&self.signed.body),
-            "signature": STANDARD.encode(self.signed.signature.as_bytes()),
-            "endorsements": endorsements,
-        })
-    }
-
     /// What an endorser signs.
     pub fn statement(&self) -> Statement<'_> {
         statement_of(&self.body.network, &self.signed.body)
@@ -277,6 +264,7 @@ fn signature(text: &str) -> Result<Signature, String> {
 #[cfg(test)]
 mod tests {
     use minidlt_core::{content::Content, crypto::SecretKey, private::Attachment};
+    use serde_json::json;
 
     use super::*;
     use crate::{

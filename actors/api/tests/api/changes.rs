@@ -13,7 +13,6 @@ use minidlt_config::generate_key_of;
 use minidlt_protocol::{
     codec,
     crypto::KeyKind,
-    draft::Draft,
     governance::{Change, ChangeOrganisation, SetPolicy},
     limits::MAX_POLICIES,
     registry::{
@@ -136,7 +135,7 @@ async fn impossible_change_is_told_before_it_has_endorsements() {
     let change = Operation::Change(Change::ChangeOrganisation(change).into());
     let body = Body { operation: change, ..node.network.body(ADMIN, 1) };
     let signed = SignedTransaction::sign(&body, &key_of(ADMIN));
-    let draft = Draft::of((&signed).into(), &node.network.genesis.id()).unwrap().to_json().to_string();
+    let draft = json!(minidlt_wire::SignedTransaction::from(&signed)).to_string();
     let answer = node.call(ADMIN, Method::POST, "/v1/transactions/explain", "application/json", draft).await.json();
     assert_eq!((&answer["met"], &answer["refusal"]["kind"]), (&json!(false), &json!("no-change")), "{answer}");
 }

@@ -76,7 +76,7 @@ impl PrivateRecords {
 
     /// Lets the holders of a transaction's private record fetch its attachments. Refuses it if something of it is not here.
     fn offer(
-        self: &Arc<Self>,
+        &self,
         transaction: &Transaction,
         full: &BTreeSet<ContentId>,
     ) -> Result<Result<(), Refusal>, ServiceError> {
@@ -103,7 +103,7 @@ impl PrivateRecords {
 
     /// Checks a new private record. Returns its content.
     fn check(
-        self: &Arc<Self>,
+        &self,
         transaction: &Transaction,
         content: Option<PrivateContent>,
         registry: &Registry,

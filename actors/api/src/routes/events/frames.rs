@@ -73,7 +73,7 @@ async fn frame_of(
     view: View,
     access: Option<Access>,
 ) -> Result<ByteString, Problem> {
-    // Subject contracts return and emit is not in the block, and can be much larger.
+    // What contracts return and emit is not in the block, and can be much larger.
     let calls = |one: &SharedTransaction| matches!(one.effect, Effect::Invoke(_) | Effect::Contract(_));
     let recent = state.api.ledger.recent(height).filter(|_| access.is_none());
     let is_small = recent.is_some_and(|block| {

@@ -60,8 +60,10 @@ impl RulesVersion {
     pub const FIRST: Self = Self(1);
     /// CAs are checked, and bounds in schemas are exact.
     pub const SECOND: Self = Self(2);
+    /// Records can have a key.
+    pub const THIRD: Self = Self(3);
     /// The newest version that this program knows.
-    pub const LATEST: Self = Self::SECOND;
+    pub const LATEST: Self = Self::THIRD;
 
     pub const fn new(version: u32) -> Self {
         Self(version)

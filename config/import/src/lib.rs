@@ -7,6 +7,7 @@
 pub mod exact;
 mod json;
 pub mod names;
+mod schema;
 mod table;
 pub mod text;
 
@@ -20,8 +21,14 @@ use encoding_rs::Encoding;
 use serde_json::Value;
 use thiserror::Error;
 
-pub use self::table::{Book, Decimal, Kind, Options, kinds_of_schema};
 use self::{names::typed, text::Utf8Reader};
+pub use self::{
+    schema::{Field, Fields, with_order},
+    table::{
+        Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset, Options, PLACE,
+        REVISION, ReadColumn,
+    },
+};
 
 /// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make its text long.
 pub const MAX_VALUE_BYTES: usize = 1 << 20;
@@ -126,6 +133,16 @@ pub enum Note {
         cell: String,
         decider: String,
     },
+    /// Headings that are not the names of their fields, and these.
+    Matched {
+        columns: Vec<(String, String)>,
+    },
+    /// Columns that the type has no fields for.
+    Unknown {
+        columns: Vec<String>,
+    },
+    /// The table is an export of the chain.
+    Export,
     HiddenRows {
         line: u64,
         more: usize,
@@ -181,6 +198,19 @@ impl fmt::Display for Note {
                      --decimal comma reads it as a whole number"
                 )
             }
+            Self::Matched { columns } => {
+                let matched = columns.iter().map(|(heading, field)| format!("{heading:?} is {field:?}"));
+                write!(f, "column {}; --map HEADING=FIELD says otherwise", matched.collect::<Vec<_>>().join(", "))
+            }
+            Self::Unknown { columns } => {
+                let headings: Vec<_> = columns.iter().map(|heading| format!("{heading:?}")).collect();
+                write!(
+                    f,
+                    "the type has no field for column {}; --map HEADING=FIELD names one, and --map HEADING= leaves a column out",
+                    headings.join(", ")
+                )
+            }
+            Self::Export => write!(f, "it is an export, so the columns from {} to {CONTENT} are left out", PLACE[0]),
             Self::HiddenRows { line, more: 0 } => {
                 write!(f, "line {line} is hidden, but is read like all others; delete it if it is not to be submitted")
             }
@@ -343,11 +373,49 @@ impl Layout {
         }
     }
 
-    /// The columns of a table in their order, and their types.
-    pub fn columns(&self) -> Vec<(String, Kind)> {
+    /// The columns of a table that are read, in their order.
+    pub fn columns(&self) -> Vec<ReadColumn> {
         match &self.plan {
             Plan::Json { .. } => Vec::new(),
             Plan::Table(plan) => plan.columns(),
+        }
+    }
+
+    /// The fields that a table has columns for, without [`REVISION`] and [`OWNER`]. `None` for JSON, which has whole records.
+    pub fn fields(&self) -> Option<Vec<String>> {
+        let mut fields: Vec<String> = Vec::new();
+        for name in self.columns().into_iter().filter_map(|column| column.path.into_iter().next()) {
+            if name != REVISION && name != OWNER && !fields.contains(&name) {
+                fields.push(name);
+            }
+        }
+        matches!(self.plan, Plan::Table(_)).then_some(fields)
+    }
+
+    /// A row, with what the `current` record has and the table has no column for.
+    pub fn merge(&self, current: &Value, mut row: Value) -> Value {
+        if let Plan::Table(plan) = &self.plan {
+            let columns = plan.columns();
+            complete(&mut row, current, &columns.iter().map(|column| column.path.as_slice()).collect::<Vec<_>>());
+        }
+        row
+    }
+}
+
+/// Adds the members of `current` that none of the paths leads to.
+fn complete(row: &mut Value, current: &Value, paths: &[&[String]]) {
+    for (name, value) in current.as_object().into_iter().flatten() {
+        let within: Vec<&[String]> =
+            paths.iter().filter_map(|path| path.strip_prefix(std::slice::from_ref(name))).collect();
+        if within.is_empty() {
+            row[name] = value.clone();
+        } else if within.iter().all(|rest| !rest.is_empty()) {
+            let mut object = row[name.as_str()].take();
+            complete(&mut object, value, &within);
+            match object {
+                Value::Null => drop(row.as_object_mut().and_then(|members| members.remove(name))),
+                object => row[name] = object,
+            }
         }
     }
 }

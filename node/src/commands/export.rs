@@ -4,13 +4,13 @@ use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     Progress as _,
-    api::status::lag,
+    api::{record_types::existing_type, status::lag},
     block_on,
     export::{Export, Format, State, What, blocks_between},
     time::parse_time,
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
-use minidlt_protocol::types::{Height, Timestamp};
+use minidlt_protocol::types::{Height, Name, Timestamp};
 use thiserror::Error;
 
 use crate::{
@@ -52,8 +52,11 @@ pub struct ExportCommand {
     /// End with the last block up to this time, written in the same way; 2026-12-22 ends when that day begins
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "to")]
     until: Option<Timestamp>,
+    /// Write only the records of this type
+    #[arg(long = "type", value_name = "NAME")]
+    record_type: Option<Name>,
     /// Write these fields of records as columns of CSV, by name or as a path with dots [default: one column, content,
-    /// with each record as JSON]
+    /// with each record as JSON; with --type, also the type's fields]
     #[arg(long, value_name = "FIELD,…", value_parser = trimmed)]
     columns: Vec<Names>,
     /// Leave out private records that the node cannot show, and name them; they may be lost for good
@@ -65,6 +68,8 @@ pub struct ExportCommand {
 enum NotExported {
     #[error("--columns: only records in CSV have columns of their own: give export records --format csv")]
     Columns,
+    #[error("--type: only records have a type: give export records")]
+    Type,
     #[error("interrupted by {0}; the same command goes on")]
     Interrupted(Signal),
 }
@@ -73,6 +78,9 @@ impl ExportCommand {
     pub fn run(self) -> Result<(), Failure> {
         if !self.columns.is_empty() && (self.what != What::Records || self.format == Format::Jsonl) {
             return Err(Failure::usage(NotExported::Columns));
+        }
+        if self.record_type.is_some() && self.what != What::Records {
+            return Err(Failure::usage(NotExported::Type));
         }
         self.format.misfit(&self.out).iter().for_each(say::warn);
         block_on(self.export())
@@ -88,6 +96,10 @@ impl ExportCommand {
             if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none()) {
                 say::warn(format_args!("{lack}: export the rest later, or give another --node"));
             }
+            let record_type = match &self.record_type {
+                Some(name) => Some((name.clone(), existing_type(&node, name).await?)),
+                None => None,
+            };
             let export = Export {
                 node,
                 network: session.user.network,
@@ -96,6 +108,7 @@ impl ExportCommand {
                 what: self.what,
                 format: self.format,
                 fields: self.columns.concat(),
+                record_type,
                 from: since.unwrap_or(Height::new(self.from)),
                 to: until.or(self.to.map(Height::new)),
                 until: self.until,

@@ -29,6 +29,7 @@ mod start;
 mod state_proof;
 mod status;
 mod submit;
+mod template;
 mod transactions;
 mod user;
 mod verify;

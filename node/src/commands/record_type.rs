@@ -14,6 +14,7 @@ use minidlt_protocol::{
 };
 use serde_json::json;
 
+use super::template::Template;
 use crate::{
     change::author::Author,
     entries::{EntryAction, Kind},
@@ -39,6 +40,7 @@ enum Action {
     Suspend(OfOne),
     /// Resume a suspended type
     Resume(OfOne),
+    Template(Template),
     #[command(flatten)]
     Entry(EntryAction),
 }
@@ -83,6 +85,7 @@ impl RecordTypeCommand {
             Action::Set(set) => set.run(),
             Action::Suspend(of) => of.stand(MemberStatus::Suspended),
             Action::Resume(of) => of.stand(MemberStatus::Active),
+            Action::Template(template) => template.run(),
             Action::Entry(action) => action.run(Kind::RecordType),
         }
     }

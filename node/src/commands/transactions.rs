@@ -4,7 +4,9 @@ use std::{io::Write as _, path::PathBuf, slice};
 
 use clap::builder::PossibleValuesParser;
 use minidlt_client::{
-    ClientError, NodeClient, block_on, counted,
+    ClientError, NodeClient,
+    api::record_types::{fields, record_type},
+    block_on, counted,
     export::{Format, SearchExport},
     time::{parse_time, rfc3339},
 };
@@ -82,7 +84,7 @@ pub struct Transactions {
     #[arg(long, default_value = "jsonl", requires = "out", value_parser = export::format())]
     format: Format,
     /// Write these fields of records as columns, by name or as a path with dots [default: one column, content, with each
-    /// record as JSON]
+    /// record as JSON; with --type, also the type's fields]
     #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = names::trimmed)]
     columns: Vec<names::Names>,
 }
@@ -131,8 +133,13 @@ impl Transactions {
         if let Some(other) = node.identity().map(|node| node.organisation).filter(|other| *other != own) {
             say::note(format_args!("{} is a node of {other}: it finds no private records of {own}", node.url()));
         }
+        let schema = match self.record_type.as_ref().filter(|_| self.format != Format::Jsonl && self.columns.is_empty())
+        {
+            Some(name) => record_type(&node, name).await?.map(|(found, _)| fields(&found)),
+            None => None,
+        };
         let mut file = match &self.out {
-            Some(out) => Some(SearchExport::begin(out, self.format, self.columns.concat())?),
+            Some(out) => Some(SearchExport::begin(out, self.format, self.columns.concat(), schema.as_ref())?),
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });

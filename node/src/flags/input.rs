@@ -1,7 +1,7 @@
 //! Reads a file of records, and checks all of it before anything is signed. Flags say how to read it, if the file does not
 //! show this clearly.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
 use minidlt_client::{
     ClientError,
@@ -11,8 +11,9 @@ use minidlt_client::{
         look_through,
     },
 };
-use minidlt_import::{Decimal, Format, Kind, Layout, Options, RecordError, Records, text};
+use minidlt_import::{DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError, Records, text};
 use minidlt_protocol::limits::MAX_TRANSACTION_BYTES;
+use serde_json::Value;
 
 use super::names::{Names, trimmed};
 use crate::say;
@@ -48,14 +49,25 @@ pub struct InputFlags {
     /// Read these columns of a table as numbers, also if they are written as 1,234.50 or 007
     #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
     number: Vec<Names>,
+    /// Read the column with this heading as this field; with nothing after the =, leave it out [default: with --type, the
+    /// field with that name or title]
+    #[arg(long, value_name = "HEADING=FIELD", value_parser = mapping)]
+    map: Vec<(String, String)>,
+    /// Read the dates for a type's date fields in this order of day, month and year: dmy, mdy or ymd; years of two digits
+    /// are then 1969 to 2068 [default: detected]
+    #[arg(long, value_name = "ORDER")]
+    dates: Option<DateOrder>,
+    /// Give this offset, such as +01:00 or Z, to times without one in a type's date-time and time fields
+    #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
+    utc_offset: Option<Offset>,
 }
 
 type Encoding = &'static text::Encoding;
 type Rows = (u64, Option<u64>);
 
 impl InputFlags {
-    /// The options, with the types that a schema gives to fields.
-    pub fn options(&self, schema: BTreeMap<String, Kind>) -> Result<Options, ClientError> {
+    /// The options, with the schema of the record type.
+    pub fn options(&self, schema: Option<&Value>) -> Result<Options, ClientError> {
         let (text, number) = (self.text.concat(), self.number.concat());
         if let Some(both) = text.iter().find(|name| number.contains(name)) {
             return Err(ClientError::Usage(format!("column {both:?} is named by --text and by --number; say which")));
@@ -69,7 +81,10 @@ impl InputFlags {
             names: self.names.concat(),
             sheet: self.sheet.clone(),
             kinds: of(&text, Kind::Text).into_iter().chain(of(&number, Kind::Number)).collect(),
-            schema,
+            map: self.map.clone(),
+            dates: self.dates,
+            offset: self.utc_offset.clone(),
+            schema: schema.map(Fields::of),
         })
     }
 }
@@ -122,6 +137,12 @@ fn separator(text: &str) -> Result<u8, String> {
     }
 }
 
+/// A heading may have a `=` of its own.
+fn mapping(text: &str) -> Result<(String, String), String> {
+    let (heading, field) = text.rsplit_once('=').ok_or("expected HEADING=FIELD, or HEADING= to leave a column out")?;
+    Ok((heading.trim().into(), field.trim().into()))
+}
+
 fn rows(text: &str) -> Result<Rows, String> {
     let expected = || "expected two lines such as 3-562, or 3- for all from there on".to_owned();
     let (first, last) = text.split_once('-').unwrap_or((text, ""));
@@ -140,6 +161,8 @@ mod tests {
         assert!(separator("\"").is_err() && separator("::").is_err() && separator("a").is_err());
         assert_eq!((rows("3-562"), rows("3-"), rows("3")), (Ok((3, Some(562))), Ok((3, None)), Ok((3, None))));
         assert!(rows("0-3").is_err() && rows("3-2").is_err() && rows("-3").is_err());
+        assert_eq!(mapping("kg (1=t) = weight"), Ok(("kg (1=t)".into(), "weight".into())));
+        assert!(mapping("Note=").is_ok() && mapping("Note").is_err());
         assert!(encoding("latin1").is_ok() && encoding("klingon").is_err());
     }
 }

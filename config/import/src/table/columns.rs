@@ -1,11 +1,10 @@
-//! The type of a column: the one that the user or a schema gives, otherwise the one that all its cells allow.
+//! What the cells of a column show, and the type that all of them allow.
 
-use std::collections::{BTreeMap, HashMap};
-
-use serde_json::Value;
+use std::collections::HashMap;
 
 use super::{
     Cell,
+    conversion::Kind,
     number::{self, Decimal, Digits},
     pattern::pattern,
 };
@@ -18,102 +17,6 @@ const MAX_SPELLINGS: usize = 1 << 20;
 const SUM_TOLERANCE: f64 = 1e-6;
 /// The first cells of a column, so many, tell whether the row above them is like them.
 const COMPARED_WITH_HEADING: u64 = 100;
-
-/// The type of a column.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    Text,
-    Number,
-    Boolean,
-}
-
-/// A column with a known type.
-#[derive(Debug, Clone)]
-pub struct Column {
-    pub name: String,
-    kind: Kind,
-    /// Whether the type was given. Then numbers may have thousands separators, signs and leading zeros.
-    said: bool,
-    decimal: Option<Decimal>,
-}
-
-impl Column {
-    pub fn kind(&self) -> Kind {
-        self.kind
-    }
-
-    /// Converts a cell. `None` if it is empty, except that an empty text stays a value.
-    pub fn value(&self, cell: &Cell) -> Result<Option<Value>, String> {
-        if self.kind != Kind::Text && cell.is_blank() {
-            return Ok(None);
-        }
-        let value = match (self.kind, cell) {
-            (Kind::Text, _) => Some(Value::String(cell.text())),
-            (Kind::Number, Cell::Number(number)) => Some(number.clone().into()),
-            (Kind::Number, Cell::Spelled(text) | Cell::Text(text)) => self.number(text),
-            (Kind::Boolean, Cell::Bool(is)) => Some((*is).into()),
-            (Kind::Boolean, Cell::Spelled(text) | Cell::Text(text)) => {
-                text.trim().to_ascii_lowercase().parse::<bool>().ok().map(Value::Bool)
-            }
-            (Kind::Number, Cell::Bool(_)) | (Kind::Boolean, Cell::Number(_)) => None,
-        };
-        value.map(Some).ok_or_else(|| self.refusal(&cell.text()))
-    }
-
-    fn refusal(&self, text: &str) -> String {
-        let expected = match self.kind {
-            Kind::Number if text.parse::<f64>().is_ok() => "a number that is kept exactly",
-            Kind::Number => "a number",
-            _ => "true or false",
-        };
-        let is_with = |sign| number::known(text, Some(sign)).is_some();
-        let hint = match self.kind == Kind::Number && (is_with(Decimal::Point) || is_with(Decimal::Comma)) {
-            true => "; --decimal says what stands before a fraction",
-            false => "",
-        };
-        format!("{text:?} in column {:?} is not {expected}{hint}", self.name)
-    }
-
-    fn number(&self, text: &str) -> Option<Value> {
-        let number = match self.said {
-            true => number::known(text, self.decimal),
-            false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
-        };
-        number.map(Value::Number)
-    }
-}
-
-/// The types that a JSON Schema gives to the fields of an object.
-pub fn kinds_of_schema(schema: &Value) -> BTreeMap<String, Kind> {
-    let Some(properties) = schema["properties"].as_object() else { return BTreeMap::new() };
-    properties.iter().filter_map(|(name, schema)| Some((name.clone(), kind_of(schema)?))).collect()
-}
-
-fn kind_of(schema: &Value) -> Option<Kind> {
-    let by_name = |name: &Value| match name.as_str()? {
-        "string" => Some(Kind::Text),
-        "number" | "integer" => Some(Kind::Number),
-        "boolean" => Some(Kind::Boolean),
-        _ => None,
-    };
-    let by_value = |value: &Value| match value {
-        Value::String(_) => Some(Kind::Text),
-        Value::Number(_) => Some(Kind::Number),
-        Value::Bool(_) => Some(Kind::Boolean),
-        _ => None,
-    };
-    match (&schema["type"], &schema["enum"], &schema["const"]) {
-        (Value::Array(names), ..) => the_same(names.iter().filter_map(by_name)),
-        (name @ Value::String(_), ..) => by_name(name),
-        (_, Value::Array(values), _) => the_same(values.iter().filter_map(by_value)),
-        (_, _, value) => by_value(value),
-    }
-}
-
-fn the_same(mut kinds: impl Iterator<Item = Kind>) -> Option<Kind> {
-    let first = kinds.next()?;
-    kinds.all(|kind| kind == first).then_some(first)
-}
 
 /// A cell that decided something, for a note or an error.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -336,7 +239,7 @@ impl Evidence {
     }
 
     /// The type of the column, and a note if the choice may be a surprise.
-    pub fn decide(&self, name: &str, said: Option<Kind>, decimal: Option<Decimal>) -> (Column, Option<Note>) {
+    pub fn decide(&self, name: &str, decimal: Option<Decimal>) -> (Kind, Option<Note>) {
         let reading = self.reading(decimal.unwrap_or(Decimal::Point));
         let other = reading.other.as_ref().map(|first| match &self.comma.other {
             // Each cell has a decimal comma. The one that is no plain number tells more than the first one.
@@ -351,39 +254,17 @@ impl Evidence {
             Some(_) if self.booleans == self.filled => Kind::Boolean,
             _ => Kind::Text,
         };
-        let column = Column { name: name.into(), kind: said.unwrap_or(found), said: said.is_some(), decimal };
         let surprises = reading.numbers > 0 || self.seeming == self.filled;
-        let note = decider
-            .filter(|_| said.is_none() && found == Kind::Text && surprises)
-            .map(|(seen, why)| Note::Text { column: name.into(), line: seen.line, cell: seen.text.clone(), why });
-        (column, note)
+        let note = decider.filter(|_| found == Kind::Text && surprises).map(|(seen, why)| Note::Text {
+            column: name.into(),
+            line: seen.line,
+            cell: seen.text.clone(),
+            why,
+        });
+        (found, note)
     }
 }
 
 fn amount_in(text: &str, decimal: Decimal) -> Option<f64> {
     number::known(text, Some(decimal))?.as_f64()
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn column_types_are_read_from_a_json_schema() {
-        let schema = json!({"properties": {
-            "cusip": {"type": "string"},
-            "qty": {"type": ["integer", "null"]},
-            "side": {"enum": ["buy", "sell"]},
-            "open": {"type": "boolean"},
-            "either": {"type": ["string", "number"]},
-            "list": {"type": "array"},
-            "any": {},
-        }});
-        let kinds = kinds_of_schema(&schema);
-        let expected = [("cusip", Kind::Text), ("open", Kind::Boolean), ("qty", Kind::Number), ("side", Kind::Text)];
-        assert_eq!(kinds.into_iter().collect::<Vec<_>>(), expected.map(|(name, kind)| (name.to_owned(), kind)));
-        assert!(kinds_of_schema(&json!(true)).is_empty());
-    }
 }

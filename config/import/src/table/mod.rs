@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! text  → encoding → quotation marks → cells ┐
-//!                                            ├→ rows → survey (heading, type of each column) → rows again → records
+//!                                            ├→ rows → survey (heading, field and type of each column) → rows again → records
 //! workbook → the sheet's cells ──────────────┘
 //! ```
 //!
@@ -10,7 +10,10 @@
 //! in memory.
 
 mod columns;
+mod conversion;
+mod date;
 mod heading;
+mod matching;
 mod number;
 mod pattern;
 mod quotes;
@@ -29,18 +32,20 @@ use std::{
 use serde_json::{Map, Number, Value};
 
 use self::{
-    columns::Column,
+    conversion::Column,
     quotes::QuoteError,
     separated::{Dialect, Rows},
     survey::survey,
     workbook::Sheet,
 };
 pub use self::{
-    columns::{Kind, kinds_of_schema},
+    conversion::{CellWriter, Kind},
+    date::{DateOrder, Day, Offset},
+    matching::{CONTENT, OWNER, PLACE, REVISION},
     number::Decimal,
-    workbook::Book,
+    workbook::{Book, FLOAT_FORMAT},
 };
-use crate::{Note, PartialRecord, Place, Record, RecordError, RefusedCell, SiftedRecords, text};
+use crate::{Note, PartialRecord, Place, Record, RecordError, RefusedCell, SiftedRecords, schema::Fields, text};
 
 /// What the user says about a table. The rest is found out.
 #[derive(Debug, Clone, Default)]
@@ -53,16 +58,24 @@ pub struct Options {
     /// The names of the columns, in place of a heading.
     pub names: Vec<String>,
     pub sheet: Option<String>,
-    /// The types of columns by name. Each of these columns must exist.
+    /// The types of columns by heading or field. Each of these columns must exist.
     pub kinds: BTreeMap<String, Kind>,
-    /// The types according to a schema. These columns may be missing.
-    pub schema: BTreeMap<String, Kind>,
+    /// Headings, each with its field. A column whose field is empty is left out.
+    pub map: Vec<(String, String)>,
+    pub dates: Option<DateOrder>,
+    /// That of times without one.
+    pub offset: Option<Offset>,
+    /// The fields of the record type. Their columns may be missing.
+    pub schema: Option<Fields>,
 }
 
-impl Options {
-    pub fn kind(&self, column: &str) -> Option<Kind> {
-        self.kinds.get(column).or_else(|| self.schema.get(column)).copied()
-    }
+/// A column of a table that is read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReadColumn {
+    pub heading: String,
+    /// The field, after the objects that it is within.
+    pub path: Vec<String>,
+    pub kind: Kind,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -175,10 +188,10 @@ pub fn look_at_sheet(
 }
 
 impl Plan {
-    /// The columns with a name, and their types.
-    pub fn columns(&self) -> Vec<(String, Kind)> {
-        let named = self.layout.columns.iter().filter(|column| !column.name.is_empty());
-        named.map(|column| (column.name.clone(), column.kind())).collect()
+    pub fn columns(&self) -> Vec<ReadColumn> {
+        let read = self.layout.columns.iter().filter(|column| column.is_read());
+        read.map(|one| ReadColumn { heading: one.heading.clone(), path: one.target.path.clone(), kind: one.kind })
+            .collect()
     }
 
     pub fn sifted(&self, source: impl Read + Send + 'static, file: &str) -> SiftedRecords {
@@ -207,24 +220,26 @@ impl Layout {
         if row.is_blank() {
             return None;
         }
-        if self.columns.iter().skip(row.cells.len()).any(|column| !column.name.is_empty()) {
+        if self.columns.iter().skip(row.cells.len()).any(Column::is_read) {
             return Some(Err(RecordError::at_line(
                 file,
                 row.line,
                 "it has lost cells since the file was looked through",
             )));
         }
-        let (mut members, mut refused) = (Map::new(), Vec::new());
-        for (column, cell) in self.columns.iter().zip(row.cells).filter(|(column, _)| !column.name.is_empty()) {
+        let (mut members, mut refused) = (Value::Object(Map::new()), Vec::new());
+        for (column, cell) in self.columns.iter().zip(row.cells).filter(|(column, _)| column.is_read()) {
             match column.value(&cell) {
-                Ok(Some(value)) => drop(members.insert(column.name.clone(), value)),
+                Ok(Some(value)) => {
+                    *column.target.path.iter().fold(&mut members, |object, name| &mut object[name]) = value
+                }
                 Ok(None) => {}
                 Err(reason) => {
-                    refused.push(RefusedCell { column: column.name.clone(), text: cell.text(), reason });
+                    refused.push(RefusedCell { column: column.target.name(), text: cell.text(), reason });
                 }
             }
         }
-        let record = Record { place: Place::Line(row.line), value: Value::Object(members) };
+        let record = Record { place: Place::Line(row.line), value: members };
         Some(Ok(PartialRecord { record, refused }))
     }
 }
@@ -237,3 +252,5 @@ pub fn line_of(reason: &std::io::Error) -> Option<(u64, String)> {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod typed_tests;

@@ -1,15 +1,22 @@
-//! The survey of a table: a first pass that finds the heading, rows that are no records, and the type of each column.
+//! The survey of a table: a first pass that finds the heading, rows that are no records, and how each column is read.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use super::{
     Cell, Layout, Options, Row,
-    columns::{Column, Evidence, Example, Kind, Spellings},
-    heading::{check_first_record, check_heading, is_name, is_second_heading, proposed_names},
+    columns::{Evidence, Example, Spellings},
+    conversion::{Column, Kind, items},
+    date::Dates,
+    heading::{check_first_record, check_heading, is_name, is_number, is_second_heading, proposed_names},
+    matching::Matching,
     number::Decimal,
     total,
 };
-use crate::{Faults, Note, Place, RecordError, names::typed};
+use crate::{
+    Faults, Note, Place, RecordError,
+    names::typed,
+    schema::{Field, Moment, Shape},
+};
 
 /// Most rows above the heading that can be titles, and most rows at the end that can be totals or notes.
 const LOOKED_AT_FOR_TITLES: usize = 16;
@@ -32,6 +39,9 @@ pub fn survey(
     let names = if has_heading { top.cells.iter().map(Cell::text).collect() } else { options.names.clone() };
     survey.names = names.iter().map(|name| name.trim().to_owned()).collect();
     survey.evidence = names.iter().map(|_| Evidence::default()).collect();
+    survey.dates = names.iter().map(|_| Dates::default()).collect();
+    let matching = Matching::new(&survey.names, &options.map, options.schema.as_ref());
+    survey.matching = matching.map_err(|what| survey.at_line(top.line, what))?;
     let below = first.front().filter(|_| has_heading && options.rows.is_none()).cloned();
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
@@ -65,7 +75,9 @@ struct Survey<'a> {
     separator: Option<u8>,
     notes: Vec<Note>,
     names: Vec<String>,
+    matching: Matching,
     evidence: Vec<Evidence>,
+    dates: Vec<Dates>,
     spellings: Spellings,
     /// The first cell in a column without a name.
     nameless: Option<Example>,
@@ -75,8 +87,20 @@ struct Survey<'a> {
 
 impl<'a> Survey<'a> {
     fn new(file: &'a str, options: &'a Options, separator: Option<u8>) -> Self {
-        let (notes, names, evidence, spellings) = Default::default();
-        Self { file, options, separator, notes, names, evidence, spellings, nameless: None, labelled: None }
+        let (notes, names, matching, evidence, dates, spellings) = Default::default();
+        Self {
+            file,
+            options,
+            separator,
+            notes,
+            names,
+            matching,
+            evidence,
+            dates,
+            spellings,
+            nameless: None,
+            labelled: None,
+        }
     }
 
     fn unclear(&self, what: String) -> RecordError {
@@ -140,7 +164,8 @@ impl<'a> Survey<'a> {
                 faults.add(Place::Line(row.line), what);
                 continue;
             }
-            let lacks = end.count > 1 && self.lacks(&row, end.count) && end.trailing.len() < LOOKED_AT_FOR_TITLES;
+            let lacks = end.count > 1 && !self.is_exported(&row) && self.lacks(&row, end.count);
+            let lacks = lacks && end.trailing.len() < LOOKED_AT_FOR_TITLES;
             end.trailing.push(row);
             if !lacks {
                 end.count += end.trailing.len() as u64;
@@ -157,7 +182,7 @@ impl<'a> Survey<'a> {
     /// `--names`, the first record. `below` is the row below a heading that was not given by `--rows`.
     fn check_rows(&mut self, top: &Row, below: Option<Row>, end: &End) -> Result<(), RecordError> {
         let footing = self.footing(end);
-        if self.options.rows.is_none() {
+        if self.options.rows.is_none() && self.matching.mark.is_none() {
             let checked = match self.options.names.is_empty() {
                 true => check_heading(top, &self.evidence),
                 false => check_first_record(top, &self.names, &self.evidence),
@@ -166,7 +191,9 @@ impl<'a> Survey<'a> {
             self.notes.extend(note);
         }
         self.check_names(top.line)?;
-        if let Some(Row { line, .. }) = below.filter(|row| is_second_heading(row, &self.evidence)) {
+        if let Some(Row { line, .. }) =
+            below.filter(|row| !self.is_exported(row) && is_second_heading(row, &self.evidence))
+        {
             let what = "looks like a second heading, such as a row of units; remove it, or say";
             let without = format!("--rows {}- {}", line + 1, proposed_names(&self.names, &self.evidence));
             return Err(self.at_line(line, format!("{what} {without} without it, --rows {}- with it", top.line)));
@@ -181,8 +208,8 @@ impl<'a> Survey<'a> {
 
     /// Surveys the rows at the end. Returns the total or note among them, if there is one, and notes what may be a total.
     fn footing(&mut self, end: &End) -> Option<u64> {
-        let likely =
-            end.last.as_ref().filter(|row| end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count));
+        let last = end.last.as_ref().filter(|row| !self.is_exported(row));
+        let likely = last.filter(|row| end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count));
         let mut footing = None;
         for row in &end.trailing {
             // A total also counts the last records, some of which may lack a value, too. So the last total counts.
@@ -219,7 +246,8 @@ impl<'a> Survey<'a> {
     /// Refuses columns that would be lost. `top` is the line of the first row.
     fn check_names(&self, top: u64) -> Result<(), RecordError> {
         let mut seen = BTreeSet::new();
-        let repeated = self.names.iter().find(|name| !name.is_empty() && !seen.insert(name.as_str()));
+        let read = self.names.iter().zip(&self.matching.targets).filter(|(_, target)| !target.path.is_empty());
+        let repeated = read.map(|(name, _)| name).find(|name| !seen.insert(name.as_str()));
         let (line, what) = match (repeated, &self.nameless) {
             (Some(name), _) => (top, format!("two columns have the name {name:?}, so one would be lost")),
             (None, Some(Example { line, text })) => (*line, format!("{text:?} stands in a column without a name")),
@@ -236,15 +264,33 @@ impl<'a> Survey<'a> {
     }
 
     fn see(&mut self, row: &Row) {
-        if total::has_label(row) {
+        if total::has_label(row) && !self.is_exported(row) {
             self.labelled = Some((row.clone(), total::has_sum(row, &self.evidence)));
         }
         for (at, ((evidence, name), cell)) in self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate() {
             evidence.see(cell, name, row.line, at, &mut self.spellings);
-            if name.is_empty() && !cell.is_blank() {
+            if name.is_empty() && !cell.is_blank() && !self.options.map.iter().any(|(heading, _)| heading.is_empty()) {
                 self.nameless.get_or_insert_with(|| Example { line: row.line, text: cell.text() });
             }
         }
+        for ((dates, target), cell) in self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells) {
+            let is_dated = |shape: &Shape| matches!(shape.moment, Some(Moment::Date | Moment::DateTime));
+            match &target.field {
+                Some(Field { shape, .. }) if is_dated(shape) => dates.see(cell.text().trim(), row.line),
+                Some(Field { item, .. }) if is_dated(item) => {
+                    items(&cell.text(), item).for_each(|item| dates.see(item, row.line));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Whether an export wrote the row. Then it is a record, whatever it looks like.
+    fn is_exported(&self, row: &Row) -> bool {
+        self.matching.mark.and_then(|at| row.cells.get(at)).is_some_and(|cell| {
+            // The first column may also have the label of a total.
+            !cell.is_blank() && (self.matching.mark != Some(0) || is_number(cell) || !total::has_label(row))
+        })
     }
 
     /// Whether a row has no value in a column where all rows above have one.
@@ -258,7 +304,8 @@ impl<'a> Survey<'a> {
     }
 
     fn decide(&mut self) -> Result<Vec<Column>, RecordError> {
-        if let Some(name) = self.options.kinds.keys().find(|name| !self.names.contains(name)) {
+        let is_column = |name| self.names.contains(name) || self.matching.targets.iter().any(|one| one.name() == *name);
+        if let Some(name) = self.options.kinds.keys().find(|name| !is_column(name)) {
             let whole = self.names.iter().find(|whole| whole.split(',').any(|part| part.trim() == name));
             let hint =
                 whole.map(|whole| format!("; a name with a comma is written {}", typed(&[whole]))).unwrap_or_default();
@@ -268,11 +315,35 @@ impl<'a> Survey<'a> {
         if may_have_commas(self.separator) && self.options.decimal.is_none() && decimal == Some(Decimal::Point) {
             self.notes.extend(self.doubtful_fractions());
         }
-        let decided = self.names.iter().zip(&self.evidence);
-        let decided = decided.map(|(name, evidence)| evidence.decide(name, self.options.kind(name), decimal));
-        let (columns, notes): (Vec<_>, Vec<_>) = decided.unzip();
-        self.notes.extend(notes.into_iter().flatten());
-        Ok(columns)
+        self.notes.extend(self.matching.notes(&self.names, &self.options.map, self.options.schema.as_ref()));
+        (0..self.names.len()).map(|at| self.column(at, decimal)).collect()
+    }
+
+    fn column(&mut self, at: usize, decimal: Option<Decimal>) -> Result<Column, RecordError> {
+        let (heading, mut target) = (self.names[at].clone(), self.matching.targets[at].clone());
+        let (said, is_exported) = (self.kind(at), self.matching.mark.is_some());
+        let (found, note) = self.evidence[at].decide(&heading, decimal);
+        self.notes.extend(note.filter(|_| said.is_none()));
+        if is_exported {
+            target.field.get_or_insert_default();
+        }
+        let calendar = self.dates[at].decide(self.options.dates, self.options.offset.clone());
+        let calendar = calendar
+            .map_err(|(line, cell, what)| self.at_line(line, format!("{cell:?} in column {heading:?} {what}")))?;
+        let (kind, is_said) = (said.unwrap_or(found), said.is_some());
+        Ok(Column { heading, target, kind, is_said, is_exported, decimal, calendar })
+    }
+
+    /// The type that the user or the schema gives to a column. One that is left out has no say about others.
+    fn kind(&self, at: usize) -> Option<Kind> {
+        let (target, is_exported) = (&self.matching.targets[at], self.matching.mark.is_some());
+        let said = self.options.kinds.get(&self.names[at]).or_else(|| self.options.kinds.get(&target.name()));
+        match (said, &target.field) {
+            _ if target.path.is_empty() => Some(Kind::Text),
+            (Some(said), _) => Some(*said),
+            (None, Some(field)) => Kind::of(&field.shape, is_exported),
+            (None, None) => is_exported.then_some(Kind::Json),
+        }
     }
 
     /// The decimal sign, which is the same in the whole table. Without a clear fraction, `1,234` can be 1.234 or 1234.
@@ -315,8 +386,8 @@ impl<'a> Survey<'a> {
 
     /// The columns that can hold numbers, and whether they are known to do so.
     fn free(&self) -> impl Iterator<Item = (&str, &Evidence, bool)> {
-        let columns = self.names.iter().zip(&self.evidence);
-        columns.filter_map(|(name, evidence)| match self.options.kind(name) {
+        let columns = self.names.iter().zip(&self.evidence).enumerate();
+        columns.filter_map(|(at, (name, evidence))| match self.kind(at) {
             None => Some((name.as_str(), evidence, false)),
             Some(Kind::Number) => Some((name.as_str(), evidence, true)),
             Some(_) => None,

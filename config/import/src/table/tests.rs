@@ -6,7 +6,7 @@ use super::*;
 use crate::Format;
 
 /// The records of a table, and the notes about it.
-fn read_with_notes(text: impl AsRef<[u8]>, options: &Options) -> Result<(Vec<Value>, Vec<String>), String> {
+pub fn read_with_notes(text: impl AsRef<[u8]>, options: &Options) -> Result<(Vec<Value>, Vec<String>), String> {
     let mut source = Cursor::new(text.as_ref().to_vec());
     let looked = crate::look(&mut source, "f.csv", Format::Table, options);
     let (looked, notes) = looked.map_err(|error| error.to_string())?;
@@ -24,6 +24,11 @@ fn read(text: &str) -> Vec<Value> {
 
 fn refused(text: &str) -> String {
     read_with_notes(text, &Options::default()).map(|(records, _)| panic!("{text}: {records:?}")).unwrap_err()
+}
+
+/// The options for a type with these fields.
+pub fn of_type(properties: Value) -> Options {
+    Options { schema: Some(Fields::of(&json!({"properties": properties}))), ..Options::default() }
 }
 
 fn kinds(of: &[(&str, Kind)]) -> BTreeMap<String, Kind> {
@@ -123,9 +128,9 @@ fn column_types_can_be_given_by_name_or_schema() {
     let said = [("c", Kind::Text), ("n", Kind::Number), ("open", Kind::Boolean)];
     let expected =
         vec![json!({"c": "594918104", "n": 7, "open": true}), json!({"c": "037833100", "n": 1234.5, "open": false})];
-    for options in
-        [Options { kinds: kinds(&said), ..Options::default() }, Options { schema: kinds(&said), ..Options::default() }]
-    {
+    let schema =
+        of_type(json!({"c": {"enum": ["a"]}, "n": {"type": ["integer", "null"]}, "open": {"type": "boolean"}}));
+    for options in [Options { kinds: kinds(&said), ..Options::default() }, schema] {
         assert_eq!(read_with_notes(text, &options), Ok((expected.clone(), Vec::new())));
     }
     let unknown = Options { kinds: kinds(&[("cusip", Kind::Text)]), ..Options::default() };
@@ -147,7 +152,7 @@ fn decimal_comma_is_used_only_if_unambiguous() {
     assert_eq!(value(decimal(Decimal::Comma)), json!(1.234));
     assert_eq!(value(decimal(Decimal::Point)), json!("1,234"));
     // Columns that are known to hold numbers decide it, too.
-    let numbers = Options { schema: kinds(&[("q", Kind::Number), ("p", Kind::Number)]), ..Options::default() };
+    let numbers = of_type(json!({"q": {"type": "number"}, "p": {"type": "number"}}));
     assert_eq!(
         read_with_notes("t;q;p\nA;9.200;41,20\n", &numbers).unwrap().0,
         [json!({"t": "A", "q": 9200, "p": 41.2})]

@@ -8,7 +8,7 @@ use minidlt_client::{
     counted,
     submission::{Requirements, Survey, input::Input, signed_before, warn_if_submitted},
 };
-use minidlt_import::{Records, kinds_of_schema};
+use minidlt_import::Records;
 use minidlt_protocol::{
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
     private::Attachment,
@@ -51,8 +51,9 @@ impl Submit {
         };
         let schema = self.schema(session).await?;
         let content = schema.as_ref().and_then(|schema| schema.content().to_json().ok());
-        let kinds = content.map(|schema| kinds_of_schema(&schema)).unwrap_or_default();
-        let looked = look(&opened, &self.reading.options(kinds)?)?;
+        let mut options = self.reading.options(content.as_ref())?;
+        options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
+        let looked = look(&opened, &options)?;
         let is_small = self.records_per_transaction == 1 && self.private_to.is_empty();
         let bytes = if is_small { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         let attachments: Vec<Attachment> = attached.iter().map(|one| one.attachment.clone()).collect();

@@ -7,6 +7,9 @@ use calamine::{NumberFormat, Style, StyleRange};
 
 use super::{Position, time::Epoch};
 
+/// The format by which exports tell `27.0` from `27`.
+pub const FLOAT_FORMAT: &str = "0.0################";
+
 /// What a format makes of a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FormatKind {
@@ -41,6 +44,10 @@ impl Formats {
 
     pub fn shown(&self, at: Position, number: f64) -> FormatKind {
         self.of(at).map_or(FormatKind::Number, |format| format.shown(number))
+    }
+
+    pub fn is_float(&self, at: Position) -> bool {
+        self.of(at).is_some_and(|format| format.code == FLOAT_FORMAT)
     }
 
     /// An identifier with its leading zeros. The spreadsheet stores it as a number with a format such as `00000`.

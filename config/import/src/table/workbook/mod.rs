@@ -16,8 +16,8 @@ use std::{
 
 use calamine::{Data, Ods, Range, Reader, SheetVisible, Xlsx};
 
-pub use self::sheet::Sheet;
 use self::{archive::Archive, format::Formats, markup::Markup, time::Epoch};
+pub use self::{format::FLOAT_FORMAT, sheet::Sheet};
 use crate::RecordError;
 
 /// Largest workbook. It is held in memory, so larger ones should be saved as CSV.

@@ -83,7 +83,7 @@ impl Sheet {
 
         let is_hidden = |column: &u32| self.markup.hidden_columns.iter().any(|hidden| hidden.contains(column));
         let hidden = self.columns.clone().zip(&layout.columns).filter(|(at, _)| is_hidden(at));
-        let named = hidden.map(|(_, column)| column.name.clone()).filter(|name| !name.is_empty());
+        let named = hidden.filter(|(_, column)| column.is_read()).map(|(_, column)| column.heading.clone());
         let columns: Vec<Note> = named.map(|column| Note::HiddenColumn { column }).collect();
 
         // A program that converts a workbook may keep the placeholders, and drop the request to compute them.
@@ -127,7 +127,8 @@ impl Sheet {
         match self.shown(number, at) {
             FormatKind::Number => {
                 // Workbooks store all numbers as floats.
-                let Some(exact) = exact::whole(number).or_else(|| Number::from_f64(number)) else {
+                let whole = exact::whole(number).filter(|_| !self.formats.is_float(at));
+                let Some(exact) = whole.or_else(|| Number::from_f64(number)) else {
                     return Ok(Cell::Text(number.to_string()));
                 };
                 let identifier = exact.as_u64().and_then(|whole| self.formats.identifier(at, whole));

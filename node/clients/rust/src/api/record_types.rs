@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use minidlt_import::Fields;
 use minidlt_protocol::{record_type::RecordType, registry::EntryKey, types::Name};
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -32,4 +33,15 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
         }
         sleep(PAUSE).await;
     }
+}
+
+/// The type with this name, which must exist.
+pub async fn existing_type(node: &NodeClient, name: &Name) -> Result<RecordType, ClientError> {
+    let missing = || ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) };
+    Ok(record_type(node, name).await?.ok_or_else(missing)?.0)
+}
+
+/// The fields of a type, for the columns of tables.
+pub fn fields(of: &RecordType) -> Fields {
+    Fields::of(&of.schema.content().to_json().unwrap_or_default())
 }

@@ -5,7 +5,10 @@
 
 use std::{path::Path, time::Duration};
 
-use minidlt_protocol::types::{Hash, Height, Name, Timestamp};
+use minidlt_protocol::{
+    record_type::RecordType,
+    types::{Hash, Height, Name, Timestamp},
+};
 use minidlt_wire::ProblemKind;
 use serde_json::Value;
 
@@ -17,7 +20,7 @@ use super::{
     workbook,
 };
 use crate::{
-    api::{blocks::RawBlock, ownership::Stranger},
+    api::{blocks::RawBlock, ownership::Stranger, record_types::fields},
     error::ClientError,
     notices::Progress,
     transport::node::NodeClient,
@@ -39,6 +42,8 @@ pub struct Export<'a> {
     pub what: What,
     pub format: Format,
     pub fields: Vec<String>,
+    /// The only type of records to export. It gives the columns, unless there are `fields`.
+    pub record_type: Option<(Name, RecordType)>,
     pub from: Height,
     /// The last block to export; the head if `None`.
     pub to: Option<Height>,
@@ -59,7 +64,17 @@ impl Export<'_> {
             self.check_range(to)?;
         }
         let (what, format, fields) = (self.what, self.format, self.fields.clone());
-        Ok(Selection { network: self.network, what, format, fields, from: self.from, to, until: self.until })
+        let record_type = self.record_type.as_ref().map(|(name, found)| (name.clone(), found.revision));
+        Ok(Selection {
+            network: self.network,
+            what,
+            format,
+            fields,
+            from: self.from,
+            to,
+            until: self.until,
+            record_type,
+        })
     }
 
     /// Writes the file, or continues with it. Also returns the fields that no record has. The future may be dropped at
@@ -71,13 +86,18 @@ impl Export<'_> {
         };
         let (from, to) = (part.state.asked.from, part.state.asked.to);
         let total = to.get() - from.get() + 1;
-        let mut waited = false;
+        let (table, mut waited) = (self.table(), false);
         while part.state.next <= to {
             let blocks = self.page(part.state.next, to, &mut waited).await?;
-            self.write(&mut part, blocks, to)?;
+            self.write(&mut part, &table, blocks, to)?;
             progress.update(part.state.next.get() - from.get(), total, &format!("{} rows", part.state.rows));
         }
-        part.finish()
+        part.finish(&table.sheet_columns())
+    }
+
+    fn table(&self) -> Table {
+        let schema = self.record_type.as_ref().map(|(_, found)| fields(found));
+        Table::new(self.what, self.format, self.fields.clone(), schema.as_ref())
     }
 
     fn check_range(&self, to: Height) -> Result<(), ExportError> {
@@ -147,17 +167,17 @@ impl Export<'_> {
         Ok((blocks, stranger))
     }
 
-    fn write(&self, part: &mut Part, blocks: Vec<RawBlock>, to: Height) -> Result<(), ExportError> {
-        let table = Table::new(self.what, self.format, self.fields.clone());
+    fn write(&self, part: &mut Part, table: &Table, blocks: Vec<RawBlock>, to: Height) -> Result<(), ExportError> {
         let (mut text, mut rows, mut private) = (Vec::new(), 0, 0);
         let (mut next, mut last) = (part.state.next, part.state.last);
         if part.state.bytes == 0 {
-            put_heading(&mut text, &table)?;
+            put_heading(&mut text, table)?;
         }
         for block in blocks.into_iter().take_while(|block| block.height <= to) {
             check(&block, next, last)?;
             (next, last) = (block.height.next(), Some(block.hash));
-            let things = things(self.what, block);
+            let mut things = things(self.what, block);
+            things.retain(|thing| self.record_type.as_ref().is_none_or(|(name, _)| thing["type"] == name.as_str()));
             rows += things.len() as u64;
             let is_private = |thing: &&Value| match self.what {
                 What::Records => thing["holders"].is_array(),
@@ -169,7 +189,7 @@ impl Export<'_> {
                 }
             };
             private += things.iter().filter(is_private).count() as u64;
-            put_rows(&mut text, &table, things)?;
+            put_rows(&mut text, table, &things)?;
         }
         if self.format == Format::Xlsx {
             workbook::check_rows(part.state.rows + rows)?;

@@ -19,7 +19,7 @@ use std::{
 };
 
 use minidlt_config::sync_parent;
-use minidlt_protocol::types::{Hash, Height, Timestamp};
+use minidlt_protocol::types::{Hash, Height, Name, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -27,7 +27,7 @@ use super::{
     error::{ExportError, FileError},
     paths::{beside, part, state_path},
     rows::{Format, What},
-    workbook,
+    workbook::{self, Column},
 };
 use crate::{
     error::ClientError,
@@ -69,6 +69,9 @@ pub struct Selection {
     /// The time that `to` comes from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
+    /// The only type of records that is exported, with the revision that gives the columns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record_type: Option<(Name, u64)>,
 }
 
 impl State {
@@ -168,7 +171,7 @@ impl Part {
     }
 
     /// Checks that the file is complete, and gives it its final name. Also returns the fields that no record has.
-    pub fn finish(self) -> Result<(State, Vec<String>), ExportError> {
+    pub fn finish(self, columns: &[Column]) -> Result<(State, Vec<String>), ExportError> {
         let path = part(&self.out);
         self.keep()?;
         let empty = check_whole(&path, &self.state)?;
@@ -180,7 +183,7 @@ impl Part {
                 if self.state.private > 0 {
                     only_for_owner(&workbook);
                 }
-                workbook::write(BufReader::new(rows), workbook)
+                workbook::write(BufReader::new(rows), workbook, columns)
             });
             made.map_err(failed(&complete, "be written"))?;
         }
@@ -307,6 +310,7 @@ mod tests {
             from: Height::new(1),
             to: Height::new(to),
             until: None,
+            record_type: None,
         }
     }
 
@@ -333,7 +337,7 @@ mod tests {
         drop(again);
         let other = open(&out, 4).err().unwrap().to_string();
         assert!(other.contains("is of other blocks, fields or format"), "{other}");
-        open(&out, 3).unwrap().finish().unwrap();
+        open(&out, 3).unwrap().finish(&[]).unwrap();
         assert_eq!(fs::read_to_string(&out).unwrap(), "{\"a\":1}\n{\"a\":2}\n{\"a\":3}\n");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
         assert!(open(&out, 3).err().unwrap().to_string().contains("there is a file already"));
@@ -347,7 +351,7 @@ mod tests {
         let begun = Part::open(&directory.path().join("records.csv"), |_| Ok(asked.clone()));
         let Ok(Start::Part(mut part)) = begun else { panic!("it is new") };
         part.add(b"id,price,Price,note\na,1,,\nb,,,x\n", 2, Height::new(2), Hash::ZERO).unwrap();
-        assert_eq!(part.finish().unwrap().1, ["Price"]);
+        assert_eq!(part.finish(&[]).unwrap().1, ["Price"]);
     }
 
     #[test]
@@ -357,7 +361,7 @@ mod tests {
         let opened = Part::open(&out, |_| {
             let Start::Part(mut under_way) = Part::open(&out, |_| Ok(asked(1)))? else { panic!("it was not begun") };
             under_way.add(b"1\n", 1, Height::new(2), Hash::ZERO)?;
-            under_way.finish()?;
+            under_way.finish(&[])?;
             Ok(asked(1))
         });
         let said = opened.err().unwrap().to_string();
@@ -389,11 +393,11 @@ mod tests {
         let mut under_way = open(&out, 1).unwrap();
         under_way.add(b"1\n", 1, Height::new(2), Hash::ZERO).unwrap();
         fs::write(&out, "another's").unwrap();
-        assert!(under_way.finish().err().unwrap().to_string().contains("a file came there meanwhile"));
+        assert!(under_way.finish(&[]).err().unwrap().to_string().contains("a file came there meanwhile"));
         assert!(open(&out, 1).err().unwrap().to_string().contains("there is a file already"));
         assert_eq!(fs::read_to_string(&out).unwrap(), "another's");
         fs::remove_file(&out).unwrap();
-        open(&out, 1).unwrap().finish().unwrap();
+        open(&out, 1).unwrap().finish(&[]).unwrap();
         assert_eq!(fs::read_to_string(&out).unwrap(), "1\n", "nothing of it was lost");
     }
 
@@ -404,7 +408,7 @@ mod tests {
         let mut under_way = open(&out, 1).unwrap();
         under_way.add(b"1\n2\n", 2, Height::new(2), Hash::ZERO).unwrap();
         fs::write(part(&out), "1,2\n").unwrap();
-        let said = under_way.finish().err().unwrap().to_string();
+        let said = under_way.finish(&[]).err().unwrap().to_string();
         assert!(said.contains("holds 1 of 2 rows"), "{said}");
         fs::write(part(&out), "1").unwrap();
         assert!(open(&out, 1).err().unwrap().to_string().contains("it tells of 4 bytes, and there are 1"));

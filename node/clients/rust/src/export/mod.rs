@@ -1,4 +1,4 @@
-//! Exports to files, as JSON lines, CSV or a workbook: a chain, or what a search has found.
+//! Exports to files, as JSON lines, CSV or a workbook: a chain, what a search has found, or records of a type.
 
 mod chain;
 mod error;
@@ -9,6 +9,7 @@ mod period;
 mod rows;
 mod search;
 mod table;
+mod table_file;
 mod workbook;
 
 pub use self::{
@@ -18,4 +19,5 @@ pub use self::{
     period::blocks_between,
     rows::{Format, What},
     search::SearchExport,
+    table_file::TableFile,
 };

@@ -2,6 +2,7 @@
 
 use std::{fmt, path::Path};
 
+use minidlt_import::{CONTENT, PLACE};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -52,8 +53,6 @@ impl Format {
     }
 }
 
-/// The columns of a record before its fields.
-const OF_RECORD: [&str; 8] = ["height", "position", "index", "created", "id", "author", "type", "result"];
 const OF_TRANSACTION: [&str; 8] =
     ["height", "position", "created", "id", "author", "operation", "result", "transaction"];
 const OF_BLOCK: [&str; 10] = [
@@ -69,23 +68,27 @@ const OF_BLOCK: [&str; 10] = [
     "transactions",
 ];
 
-/// The columns of CSV. For records, they end with the given fields or, if there are none, with one column for the whole
-/// record as JSON. A field that has the name of a column before it is called `content.NAME`.
-pub fn columns(what: What, fields: &[String]) -> Vec<String> {
-    let fixed: &[&str] = match what {
+fn fixed(what: What) -> &'static [&'static str] {
+    match what {
         What::Blocks => &OF_BLOCK,
         What::Transactions => &OF_TRANSACTION,
-        What::Records => &OF_RECORD,
-    };
-    let named = |field: &String| match fixed.contains(&field.as_str()) {
-        true => format!("content.{field}"),
-        false => field.clone(),
-    };
+        What::Records => &PLACE,
+    }
+}
+
+/// The columns of CSV. For records, they end with the given fields or, if there are none, with one column for the whole
+/// record as JSON.
+pub fn columns(what: What, fields: &[String]) -> Vec<String> {
     let fields = match what {
-        What::Records if fields.is_empty() => vec!["content".to_owned()],
-        _ => fields.iter().map(named).collect(),
+        What::Records if fields.is_empty() => vec![CONTENT.to_owned()],
+        _ => fields.iter().map(|field| named(what, field)).collect(),
     };
-    fixed.iter().map(|name| (*name).to_owned()).chain(fields).collect()
+    fixed(what).iter().map(|name| (*name).to_owned()).chain(fields).collect()
+}
+
+/// The heading of a field. One that has the name of a column before it is called `content.NAME`.
+pub fn named(what: What, field: &str) -> String {
+    if fixed(what).contains(&field) { format!("{CONTENT}.{field}") } else { field.into() }
 }
 
 /// The block itself, its transactions or its records, each with all that the API says about it.
@@ -249,7 +252,7 @@ mod tests {
     fn exported_field_with_the_name_of_another_column_gets_its_own() {
         let fields = ["price", "type", "id", "operation"].map(str::to_owned);
         let named = columns(What::Records, &fields);
-        assert_eq!(named[..8], OF_RECORD);
+        assert_eq!(named[..8], PLACE);
         assert_eq!(named[8..], ["price", "content.type", "content.id", "operation"]);
     }
 

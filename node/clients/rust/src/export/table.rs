@@ -1,29 +1,91 @@
 //! Turns rows into the text of a format.
 
+use minidlt_import::{CONTENT, CellWriter, Fields, Kind};
 use serde_json::Value;
 
 use super::{
     formulas::defuse,
-    rows::{Format, What, columns, text_of, values},
-    workbook,
-    workbook::TooLarge,
+    rows::{Format, What, columns, named, text_of, values},
+    workbook::{self, Column, Style, TooLarge},
 };
 
 /// Without this before them, some spreadsheets misread all letters beyond ASCII.
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
+/// The column with the time of a block. A field of a record with this name has another one.
+const TIME: &str = "created";
 
 /// What the rows of a file have.
 pub struct Table {
-    what: What,
+    /// `None` if each row is a record, without its place in the chain.
+    what: Option<What>,
     pub format: Format,
+    /// The fields that are written as they are.
     fields: Vec<String>,
+    /// The columns up to these fields.
     columns: Vec<String>,
+    /// The fields that follow. They are written so that they can be loaded again.
+    typed: Vec<TypedColumn>,
+}
+
+struct TypedColumn {
+    name: String,
+    writer: CellWriter,
+    choices: Vec<Value>,
 }
 
 impl Table {
-    pub fn new(what: What, format: Format, fields: Vec<String>) -> Self {
-        Self { what, format, columns: columns(what, &fields), fields }
+    /// Blocks, transactions or records. If `fields` names none, records have those of their `schema`.
+    pub fn new(what: What, format: Format, fields: Vec<String>, schema: Option<&Fields>) -> Self {
+        let typed = schema.filter(|_| fields.is_empty()).map(|schema| typed(schema, schema.names()));
+        Self { what: Some(what), format, columns: columns(what, &fields), fields, typed: typed.unwrap_or_default() }
     }
+
+    /// Objects, with a column for each of these members.
+    pub fn of_members(format: Format, schema: &Fields, names: Vec<String>) -> Self {
+        Self { what: None, format, fields: Vec::new(), columns: Vec::new(), typed: typed(schema, names) }
+    }
+
+    /// How a workbook shows the columns.
+    pub fn sheet_columns(&self) -> Vec<Column> {
+        let style = |name: &String| if name == TIME { Style::Time } else { Style::General };
+        let own = self.columns.iter().map(|name| Column { style: style(name), choices: Vec::new() });
+        let typed = self.typed.iter().map(|TypedColumn { writer, choices, .. }| {
+            let style = match writer.kind() {
+                Kind::Text if writer.has_dates() => Style::Date,
+                Kind::Text | Kind::Json => Style::Text,
+                Kind::Number | Kind::Boolean => Style::General,
+            };
+            Column { style, choices: choices.iter().filter(|one| !one.is_null()).cloned().map(text_of).collect() }
+        });
+        own.chain(typed).collect()
+    }
+
+    fn heading(&self) -> Vec<Value> {
+        let typed = self.typed.iter().map(|TypedColumn { name, .. }| match self.what {
+            Some(_) if name == CONTENT => format!("{CONTENT}.{name}"),
+            Some(what) => named(what, name),
+            None => name.clone(),
+        });
+        self.columns.iter().cloned().chain(typed).map(Value::from).collect()
+    }
+
+    fn row(&self, thing: &Value) -> Vec<Value> {
+        let (mut row, record) = match self.what {
+            Some(what) => (values(what, thing, &self.columns, &self.fields), &thing[CONTENT]),
+            None => (Vec::new(), thing),
+        };
+        let is_safe = |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
+        row.extend(self.typed.iter().map(|column| column.writer.cell(record.get(&column.name), is_safe)));
+        row
+    }
+}
+
+fn typed(schema: &Fields, names: Vec<String>) -> Vec<TypedColumn> {
+    let column = |name: String| {
+        let field = schema.get(&name);
+        TypedColumn { name, choices: field.shape.choices.clone(), writer: CellWriter::new(field) }
+    };
+    names.into_iter().map(column).collect()
 }
 
 /// Adds the first row, except to JSON lines, which have none.
@@ -33,20 +95,19 @@ pub fn put_heading(text: &mut Vec<u8>, table: &Table) -> Result<(), TooLarge> {
     }
     match table.format {
         Format::Jsonl => Ok(()),
-        _ => put(text, table.format, [table.columns.iter().map(|column| column.clone().into()).collect()]),
+        _ => put(text, table.format, [table.heading()]),
     }
 }
 
-pub fn put_rows(text: &mut Vec<u8>, table: &Table, things: Vec<Value>) -> Result<(), TooLarge> {
-    let Table { what, format, fields, columns } = table;
-    if *format == Format::Jsonl {
+pub fn put_rows(text: &mut Vec<u8>, table: &Table, things: &[Value]) -> Result<(), TooLarge> {
+    if table.format == Format::Jsonl {
         for thing in things {
             text.extend_from_slice(thing.to_string().as_bytes());
             text.push(b'\n');
         }
         return Ok(());
     }
-    put(text, *format, things.iter().map(|thing| values(*what, thing, columns, fields)))
+    put(text, table.format, things.iter().map(|thing| table.row(thing)))
 }
 
 /// Adds rows of cells. Writing to memory cannot fail, but a workbook does not take every text.

@@ -9,9 +9,12 @@ use std::{
     io::{self, BufRead, BufWriter, Seek, Write},
 };
 
+use minidlt_import::{Day, FLOAT_FORMAT, exact};
 use serde_json::Value;
 use thiserror::Error;
 use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
+
+use super::formulas::defuse;
 
 /// Most rows of a sheet, the heading included.
 const MAX_ROWS: u64 = 1 << 20;
@@ -19,8 +22,10 @@ const MAX_ROWS: u64 = 1 << 20;
 const MAX_TEXT: usize = 32_767;
 /// Integers with more digits would be rounded, so they become text. They are often identifiers.
 const MAX_DIGITS: usize = 15;
-/// The column with the time of a block. A field of a record with this name has another one.
-const TIME: &str = "created";
+/// The longest list of a drop-down, in units of UTF-16.
+const MAX_CHOICES_TEXT: usize = 255;
+/// The columns of a sheet.
+const MAX_COLUMNS: usize = 1 << 14;
 /// Midnight of 1970-01-01, in days of a spreadsheet.
 const EPOCH_DAYS: f64 = 25_569.0;
 const DAY_MILLIS: f64 = 86_400_000.0;
@@ -39,6 +44,26 @@ pub enum TooLarge {
     Rows,
     #[error("a cell of a workbook has at most {MAX_TEXT} characters, and there is a longer text; give --format csv")]
     Text,
+}
+
+/// The number format of a cell, by its place in [`styles`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Style {
+    General,
+    /// For milliseconds since 1970.
+    Time,
+    /// What people type stays text, too.
+    Text,
+    /// For texts such as `2024-01-31`.
+    Date,
+    /// For numbers such as `27.0`.
+    Float,
+}
+
+pub struct Column {
+    pub style: Style,
+    /// What a drop-down offers.
+    pub choices: Vec<String>,
 }
 
 pub fn check_rows(rows: u64) -> Result<(), TooLarge> {
@@ -72,10 +97,10 @@ fn is_exact(number: &str) -> bool {
 }
 
 /// Writes the workbook. The first row is the heading.
-pub fn write(mut rows: impl BufRead + Seek, to: File) -> io::Result<()> {
+pub fn write(mut rows: impl BufRead + Seek, to: File, columns: &[Column]) -> io::Result<()> {
     // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known before it is written.
     let mut size = Size(0);
-    write_sheet(&mut rows, &mut size)?;
+    write_sheet(&mut rows, &mut size, columns)?;
     rows.rewind()?;
     let mut zip = ZipWriter::new(to);
     let options = SimpleFileOptions::default();
@@ -90,7 +115,7 @@ pub fn write(mut rows: impl BufRead + Seek, to: File) -> io::Result<()> {
         write!(zip, "{HEAD}{content}")?;
     }
     zip.start_file("xl/worksheets/sheet1.xml", options.large_file(size.0 >= ZIP64_BYTES_THR))?;
-    write_sheet(rows, BufWriter::new(&mut zip))?;
+    write_sheet(rows, BufWriter::new(&mut zip), columns)?;
     zip.finish()?.sync_all()
 }
 
@@ -108,38 +133,70 @@ impl Write for Size {
     }
 }
 
-fn write_sheet(rows: impl BufRead, mut sheet: impl Write) -> io::Result<()> {
+fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) -> io::Result<()> {
     // The heading stays in view, and columns are wide enough for a time.
     write!(
         sheet,
-        r#"{HEAD}<worksheet xmlns="{MAIN}"><sheetViews><sheetView workbookViewId="0"><pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews><cols><col min="1" max="16384" width="19" customWidth="1"/></cols><sheetData>"#
+        r#"{HEAD}<worksheet xmlns="{MAIN}"><sheetViews><sheetView workbookViewId="0"><pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews><cols>"#
     )?;
-    let mut time = None;
-    for line in rows.lines() {
+    for (number, column) in (1..=MAX_COLUMNS).zip(columns) {
+        let style = column.style as u8;
+        write!(sheet, r#"<col min="{number}" max="{number}" width="19" customWidth="1" style="{style}"/>"#)?;
+    }
+    sheet.write_all(b"</cols><sheetData>")?;
+    for (at, line) in rows.lines().enumerate() {
         let row: Vec<Value> = serde_json::from_str(&line?)?;
         sheet.write_all(b"<row>")?;
-        for (at, value) in row.iter().enumerate() {
-            write_cell(&mut sheet, value, time == Some(at))?;
+        for (value, column) in row.iter().zip(columns) {
+            write_cell(&mut sheet, value, if at == 0 { Style::General } else { column.style })?;
         }
         sheet.write_all(b"</row>")?;
-        time = time.or_else(|| row.iter().position(|name| name == TIME));
     }
-    sheet.write_all(b"</sheetData></worksheet>")?;
+    write!(sheet, "</sheetData>{}</worksheet>", drop_downs(columns))?;
     sheet.flush()
 }
 
-fn write_cell(sheet: &mut impl Write, value: &Value, is_time: bool) -> io::Result<()> {
+/// The lists of columns that have choices, if a workbook can hold them.
+fn drop_downs(columns: &[Column]) -> String {
+    let drop_down = |(at, Column { choices, .. }): (usize, &Column)| {
+        let (list, name) = (choices.join(","), column_name(at));
+        let fits = (1..=MAX_CHOICES_TEXT).contains(&list.encode_utf16().count())
+            // A choice is entered as if it were typed, also as a formula.
+            && choices.iter().all(|one| !one.contains([',', '"']) && defuse(one) == *one);
+        fits.then(|| {
+            format!(
+                r#"<dataValidation type="list" allowBlank="1" showErrorMessage="1" sqref="{name}2:{name}{MAX_ROWS}"><formula1>"{}"</formula1></dataValidation>"#,
+                escaped(&list)
+            )
+        })
+    };
+    let lists: String = columns.iter().enumerate().filter_map(drop_down).collect();
+    if lists.is_empty() { lists } else { format!("<dataValidations>{lists}</dataValidations>") }
+}
+
+/// `A` for 0, `AA` for 26.
+fn column_name(at: usize) -> String {
+    let before = (at / 26).checked_sub(1).map(column_name).unwrap_or_default();
+    before.chars().chain(('A'..='Z').nth(at % 26)).collect()
+}
+
+fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result<()> {
+    let is_whole_float = value.is_f64() && value.as_f64().and_then(exact::whole).is_some();
+    let s = if is_whole_float { Style::Float } else { style } as u8;
+    if let Some(days) = value.as_str().filter(|_| style == Style::Date).and_then(Day::serial) {
+        return write!(sheet, r#"<c s="{s}"><v>{days}</v></c>"#);
+    }
     match value {
-        Value::Number(millis) if is_time => {
+        Value::Number(millis) if style == Style::Time => {
             let days = EPOCH_DAYS + millis.as_f64().unwrap_or_default() / DAY_MILLIS;
-            write!(sheet, r#"<c s="1"><v>{days}</v></c>"#)
+            write!(sheet, r#"<c s="{s}"><v>{days}</v></c>"#)
         }
-        Value::Number(number) => write!(sheet, "<c><v>{number}</v></c>"),
+        Value::Number(number) => write!(sheet, r#"<c s="{s}"><v>{number}</v></c>"#),
         Value::Bool(is) => write!(sheet, r#"<c t="b"><v>{}</v></c>"#, u8::from(*is)),
         Value::String(text) => {
-            write!(sheet, r#"<c t="inlineStr"><is><t xml:space="preserve">{}</t></is></c>"#, escaped(text))
+            write!(sheet, r#"<c s="{s}" t="inlineStr"><is><t xml:space="preserve">{}</t></is></c>"#, escaped(text))
         }
-        _ => sheet.write_all(b"<c/>"),
+        _ => write!(sheet, r#"<c s="{s}"/>"#),
     }
 }
 
@@ -192,10 +249,10 @@ fn workbook() -> String {
     )
 }
 
-/// Two styles of cells: the usual one, and times.
+/// One for each [`Style`].
 fn styles() -> String {
     format!(
-        r#"<styleSheet xmlns="{MAIN}"><numFmts count="1"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/></numFmts><fonts count="1"><font><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="2"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
+        r#"<styleSheet xmlns="{MAIN}"><numFmts count="3"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/></numFmts><fonts count="1"><font><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="5"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
     )
 }
 
@@ -243,7 +300,8 @@ mod tests {
         }
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.xlsx");
-        write(Cursor::new(&rows), File::create(&path).unwrap()).unwrap();
+        let column = |at| Column { style: if at == 0 { Style::Time } else { Style::General }, choices: Vec::new() };
+        write(Cursor::new(&rows), File::create(&path).unwrap(), &(0..10).map(column).collect::<Vec<_>>()).unwrap();
         let bytes = std::fs::read(&path).unwrap();
         let mut zip = zip::ZipArchive::new(Cursor::new(&bytes)).unwrap();
         for index in 0..zip.len() {
@@ -260,6 +318,7 @@ mod tests {
         });
         assert_eq!(records, [expected]);
         assert!(put_row(&mut rows, vec!["x".repeat(MAX_TEXT + 1).into()]).is_err());
+        assert_eq!([0, 25, 26, 702].map(column_name), ["A", "Z", "AA", "AAA"]);
         assert!(check_rows(MAX_ROWS - 1).is_ok() && check_rows(MAX_ROWS).is_err());
     }
 }

@@ -1,8 +1,8 @@
 //! How a person says that a file is to be read, as with the flags of `minidlt submit`.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
-use minidlt_import::{Format, Kind, Options, text};
+use minidlt_import::{Fields, Format, Kind, Options, text};
 use serde::Deserialize;
 
 /// What the page says. The rest is found out.
@@ -21,11 +21,17 @@ pub struct ReadOptions {
     text: Vec<String>,
     /// Columns that are numbers.
     number: Vec<String>,
+    /// Headings, each with its field. A column whose field is empty is left out.
+    map: Vec<(String, String)>,
+    /// `dmy`, `mdy` or `ymd`.
+    dates: Option<String>,
+    /// That of times without one, such as `+01:00`.
+    offset: Option<String>,
 }
 
 impl ReadOptions {
-    /// The options, with the types that a schema gives to fields.
-    pub fn options(self, schema: BTreeMap<String, Kind>) -> Result<Options, String> {
+    /// The options, with the fields of the record type.
+    pub fn options(self, schema: Option<Fields>) -> Result<Options, String> {
         let of = |names: Vec<String>, kind| names.into_iter().map(move |name| (name, kind));
         let encoding = self.encoding.map(|name| text::encoding(&name).ok_or(format!("no encoding is named {name:?}")));
         let separator =
@@ -38,6 +44,9 @@ impl ReadOptions {
             names: self.names,
             sheet: self.sheet,
             kinds: of(self.text, Kind::Text).chain(of(self.number, Kind::Number)).collect(),
+            map: self.map,
+            dates: self.dates.map(|order| order.parse()).transpose()?,
+            offset: self.offset.map(|offset| offset.parse()).transpose()?,
             schema,
         })
     }

@@ -8,7 +8,8 @@ use minidlt_core::{
     private::Attachment,
 };
 use minidlt_import::{
-    Faults, Kind, PartialRecord, Place, RecordError, RefusedCell, SiftedRecords, exact, kinds_of_schema, look,
+    Faults, Fields, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError, RefusedCell, SiftedRecords,
+    exact, look,
 };
 use minidlt_rules::record_type::{Fit, Schema};
 use serde::{Deserialize, Serialize};
@@ -28,7 +29,7 @@ pub enum Question {
         private: Option<Vec<Attachment>>,
     },
     /// Look through the kept file. What are its columns, and what should the person know?
-    Open { name: String, reading: ReadOptions },
+    Open { name: String, reading: Box<ReadOptions> },
     /// What are the next records of the file, at most so many?
     Next { count: usize },
     /// Is this text, JSON, a record as wanted?
@@ -69,13 +70,15 @@ struct Requirements {
 pub struct Reader {
     file: Option<Arc<[u8]>>,
     records: Option<SiftedRecords>,
+    /// Whether the open file is a table with a type, whose rows may tell their revision and owner.
+    is_typed: bool,
     wanted: Requirements,
 }
 
 impl Reader {
     #[expect(clippy::new_without_default, reason = "a static needs a constant function")]
     pub const fn new() -> Self {
-        Self { file: None, records: None, wanted: Requirements { schema: None, private: None } }
+        Self { file: None, records: None, is_typed: false, wanted: Requirements { schema: None, private: None } }
     }
 
     pub fn keep(&mut self, file: Vec<u8>) {
@@ -90,7 +93,7 @@ impl Reader {
                 self.wanted = Requirements { schema, private };
                 Ok(Value::Null)
             }
-            Question::Open { name, reading } => self.open(&name, reading),
+            Question::Open { name, reading } => self.open(&name, *reading),
             Question::Next { count } => self.next(count),
             Question::Check { text } => {
                 let value = exact::parse(text.as_bytes()).map_err(|error| error.to_string())?;
@@ -102,10 +105,11 @@ impl Reader {
     fn open(&mut self, name: &str, reading: ReadOptions) -> Result<Value, Refusal> {
         let file = self.file.clone().ok_or_else(|| "there is no file".to_owned())?;
         let schema = self.wanted.schema.as_ref().and_then(|schema| schema.content().to_json().ok());
-        let options = reading.options(schema.as_ref().map(kinds_of_schema).unwrap_or_default())?;
+        let options = reading.options(schema.as_ref().map(Fields::of))?;
         let (looked, notes) = look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;
+        self.is_typed = options.schema.is_some() && looked.fields().is_some();
         self.records = Some(looked.sifted(Cursor::new(file)));
-        let columns = looked.columns().into_iter().map(|(name, kind)| json!({ "name": name, "kind": named(kind) }));
+        let columns = looked.columns().into_iter().map(|ReadColumn { heading, path, kind }| json!({ "name": path.join("."), "heading": heading, "kind": named(kind) }));
         let notes = notes.iter().map(ToString::to_string);
         Ok(json!({ "columns": columns.collect::<Vec<_>>(), "notes": notes.collect::<Vec<_>>() }))
     }
@@ -116,8 +120,11 @@ impl Reader {
         let mut answer = Vec::new();
         for sifted in records.take(count) {
             answer.push(match sifted {
-                Ok(PartialRecord { record, refused }) => {
+                Ok(PartialRecord { mut record, refused }) => {
+                    let mut members = record.value.as_object_mut().filter(|_| self.is_typed);
+                    let own = [REVISION, OWNER].map(|name| Some((name, members.as_mut()?.remove(name)?)));
                     let mut checked = self.wanted.checked(record.value, refused);
+                    own.into_iter().flatten().for_each(|(name, value)| checked[name] = value);
                     checked["place"] = record.place.to_string().into();
                     checked
                 }
@@ -138,6 +145,7 @@ fn named(kind: Kind) -> &'static str {
         Kind::Text => "text",
         Kind::Number => "number",
         Kind::Boolean => "boolean",
+        Kind::Json => "json",
     }
 }
 

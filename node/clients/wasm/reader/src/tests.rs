@@ -22,13 +22,25 @@ fn opened(name: &str, file: &str, schema: Value) -> (Reader, Value) {
 fn bad_rows_stand_among_the_good_ones() {
     let schema = json!({"properties": {"price": {"type": "number", "exclusiveMinimum": 0}}});
     let (mut reader, answer) = opened("trades.csv", "ISIN,price\nA,27.0\nB,-1\nC,much\n", schema);
-    assert_eq!(answer["columns"][1], json!({"name": "price", "kind": "number"}));
+    assert_eq!(answer["columns"][1], json!({"name": "price", "heading": "price", "kind": "number"}));
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
     assert_eq!(rows[0], json!({"place": "line 2", "value": {"ISIN": "A", "price": 27}, "cells": [], "fault": null}));
     assert_eq!(rows[1]["fault"], "at /price: must be > 0 but got -1");
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
     assert_eq!((rows.as_array().unwrap().len(), &rows[0]["cells"]), (1, &json!([["price", "much"]])));
     assert_eq!(rows[0]["value"], json!({"ISIN": "C"}));
+}
+
+#[test]
+fn tables_meet_their_type_as_in_submit() {
+    let schema = json!({"properties": {"kg": {"title": "Weight", "type": "number"}, "lots": {"type": "array"}}});
+    let (mut reader, answer) = opened("lots.csv", "WEIGHT,Chargen,x,_revision\n5,\"L-1, L-2\",y,3\n", schema);
+    assert!(answer["notes"][0].as_str().unwrap().contains(r#""WEIGHT" is "kg""#), "{answer}");
+    let reading = json!({"map": [["Chargen", "lots"], ["x", ""]], "dates": "dmy", "offset": "Z"});
+    let answer = ask(&mut reader, json!({"open": {"name": "lots.csv", "reading": reading}}));
+    assert_eq!(answer["columns"][1], json!({"name": "lots", "heading": "Chargen", "kind": "json"}));
+    let row = &ask(&mut reader, json!({"next": {"count": 2}}))[0];
+    assert_eq!((&row["value"], &row["_revision"]), (&json!({"kg": 5, "lots": ["L-1", "L-2"]}), &json!(3)));
 }
 
 #[test]

@@ -69,6 +69,7 @@ fn export_as(format: Format, chain: Chain, to: Option<u64>, out: &Path) -> Resul
             from: Height::new(1),
             to: to.map(Height::new),
             until: None,
+            record_type: None,
             without_lost: false,
             out,
         };
@@ -96,6 +97,7 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
             from: Height::new(1),
             to: Height::new(9),
             until: None,
+            record_type: None,
         })
     });
     let Ok(Start::Part(mut part)) = begun else { panic!("it is new") };

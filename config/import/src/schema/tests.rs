@@ -1,0 +1,45 @@
+use serde_json::json;
+
+use super::*;
+
+fn ordered(text: &str) -> Value {
+    with_order(serde_json::from_str(text).unwrap(), &mut serde_json::Deserializer::from_str(text)).unwrap()
+}
+
+#[test]
+fn fields_keep_their_authors_order() {
+    let schema = ordered(
+        r##"{"allOf": [{"$ref": "#/$defs/a%20base"}, {"$ref": "#"}], "properties": {"to": {}, "kg": {}, "id": {}},
+            "required": ["note"], "$defs": {"a base": {"properties": {"number": {}, "id": {}}}}}"##,
+    );
+    assert_eq!(Fields::of(&schema).names(), ["number", "id", "to", "kg", "note"]);
+    assert_eq!(ordered(r#"{"properties": {"a": {}, "b": {}}}"#).get(ORDER), None);
+    assert_eq!(ordered("true"), json!(true));
+    let own = ordered(r#"{"properties": {"c": {}, "b": {}, "a": {}}, "x-order": ["b", "gone"]}"#);
+    assert_eq!(Fields::of(&own).names(), ["b", "a", "c"]);
+}
+
+#[test]
+fn shapes_follow_references_and_alternatives() {
+    let day = json!({"$anchor": "day", "$id": "https://example.org/day.json", "type": "string", "format": "date"});
+    let shape = |field: Value| Fields::of(&json!({"properties": {"f": field}, "$defs": {"day": day}})).get("f").shape;
+    for reference in ["#/$defs/day", "#day", "day.json"] {
+        let found = shape(json!({"anyOf": [{"$ref": reference}, {"type": "null"}]}));
+        assert_eq!((found.types, found.moment, found.takes_null), (vec![Type::Text], Some(Moment::Date), true));
+    }
+    assert_eq!(shape(json!({"type": ["string", "integer"], "allOf": [{"enum": [1, true]}]})).types, [Type::Number]);
+    assert_eq!(shape(json!({"$ref": "#/nowhere"})).types.len(), 5);
+    for (field, takes) in [
+        (json!({}), true),
+        (json!({"type": "string", "pattern": "^[A-Z]*$", "minLength": 0}), true),
+        (json!({"enum": ["", "a"]}), true),
+        (json!({"anyOf": [{"$ref": "#day"}, {"const": ""}]}), true),
+        (json!({"pattern": "^L-"}), false),
+        (json!({"minLength": 1}), false),
+        (json!({"enum": ["a"]}), false),
+        (json!({"$ref": "#day"}), false),
+        (json!({"type": ["number", "boolean"]}), false),
+    ] {
+        assert_eq!(shape(field.clone()).takes_empty_text, takes, "{field}");
+    }
+}

@@ -1,0 +1,222 @@
+//! Turns the cells of a column into values, and the values of a field into cells that give them back.
+//!
+//! A cell cannot tell a missing text from an empty one, or `null` from `"null"`. So in an export of a type an empty cell
+//! is a missing field, and whatever would not come back from plain text is written as JSON.
+
+use serde_json::Value;
+
+use super::{
+    Cell,
+    date::Calendar,
+    matching::{REVISION, Target, own_field},
+    number::{self, Decimal},
+};
+use crate::{
+    exact,
+    schema::{Field, Moment, Shape, Type},
+};
+
+/// The type of a column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    Text,
+    Number,
+    Boolean,
+    /// Lists and objects, or whatever JSON a cell has.
+    Json,
+}
+
+impl Kind {
+    /// The kind for the values of a field. `None` if the cells decide, as they do without a schema.
+    pub(super) fn of(shape: &Shape, is_exported: bool) -> Option<Self> {
+        let plain = |one: &Type| match one {
+            Type::Text => Some(Self::Text),
+            Type::Number => Some(Self::Number),
+            Type::Boolean => Some(Self::Boolean),
+            _ => None,
+        };
+        match shape.types.iter().filter_map(plain).collect::<Vec<_>>()[..] {
+            _ if is_exported && shape.types.len() > 1 => Some(Self::Json),
+            [] => Some(Self::Json),
+            [only] => Some(only),
+            [.., Self::Text] if shape.moment.is_some() => Some(Self::Text),
+            _ => None,
+        }
+    }
+}
+
+/// A column with a known type.
+#[derive(Debug, Clone)]
+pub struct Column {
+    pub heading: String,
+    pub target: Target,
+    pub kind: Kind,
+    /// Whether the type was given. Then numbers may have thousands separators, signs and leading zeros.
+    pub is_said: bool,
+    pub is_exported: bool,
+    pub decimal: Option<Decimal>,
+    pub calendar: Calendar,
+}
+
+impl Column {
+    pub fn is_read(&self) -> bool {
+        !self.target.path.is_empty()
+    }
+
+    /// Converts a cell. `None` if the record lacks the field.
+    pub fn value(&self, cell: &Cell) -> Result<Option<Value>, String> {
+        let (field, text) = (self.target.field.as_ref(), cell.text());
+        let is_text = self.kind == Kind::Text && field.is_none_or(|field| field.shape.moment.is_none());
+        if text.is_empty() || (cell.is_blank() && !is_text) {
+            return Ok((is_text && self.has_empty_texts()).then(|| text.into()));
+        }
+        // Without its own columns an export is not recognised, but `""` still means no more than it did.
+        let may_be_quoted = self.is_exported || (field.is_some() && text == "\"\"");
+        if may_be_quoted && let Some(quoted) = quoted(&text) {
+            return Ok(Some(quoted));
+        }
+        if text == "null" && field.is_some_and(|field| field.shape.takes_null) && (self.is_exported || !is_text) {
+            return Ok(Some(Value::Null));
+        }
+        let value = match field {
+            Some(field) if self.kind == Kind::Json && field.shape.types == [Type::List] => self.list(cell, &field.item),
+            _ => self.single(cell, self.kind, field.map(|field| &field.shape)),
+        };
+        match value? {
+            value if self.target.path == [REVISION] && field.is_some() && !value.is_u64() => {
+                Err(self.refusal(&text, "the number of a revision"))
+            }
+            value => Ok(Some(value)),
+        }
+    }
+
+    /// Whether an empty cell is the empty text.
+    fn has_empty_texts(&self) -> bool {
+        let is_wanted = |field: &Field| field.shape.takes_empty_text && (field.is_required || !self.is_exported);
+        // An empty cell makes no object.
+        self.target.path.len() == 1 && self.target.field.as_ref().is_none_or(is_wanted)
+    }
+
+    fn single(&self, cell: &Cell, kind: Kind, shape: Option<&Shape>) -> Result<Value, String> {
+        let text = cell.text();
+        let value = match (kind, cell, shape.and_then(|shape| shape.moment)) {
+            (Kind::Text, _, Some(moment)) => self.calendar.read(text.trim(), moment).map(Value::from),
+            (Kind::Text, ..) => return Ok(text.into()),
+            (Kind::Number, Cell::Number(number), _) => Ok(number.clone().into()),
+            (Kind::Number, ..) => self.number(&text),
+            (Kind::Boolean, ..) => text.trim().to_ascii_lowercase().parse().map(Value::Bool).or(Err("true or false")),
+            (Kind::Json, ..) => match exact::parse(text.as_bytes()) {
+                Ok(value) => Ok(value),
+                Err(_) if shape.is_none_or(|shape| shape.types.contains(&Type::Text)) => return Ok(text.into()),
+                Err(error) => return Err(format!("{text:?} in column {:?}: {error}", self.heading)),
+            },
+        };
+        value.map_err(|expected| self.refusal(&text, expected))
+    }
+
+    fn refusal(&self, text: &str, expected: &str) -> String {
+        format!("{text:?} in column {:?} is not {expected}", self.heading)
+    }
+
+    fn number(&self, text: &str) -> Result<Value, &'static str> {
+        let number = match self.is_said {
+            true => number::known(text, self.decimal),
+            false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
+        };
+        number.map(Value::Number).ok_or_else(|| match (text.parse::<f64>().is_ok(), is_number(text)) {
+            (true, true) => "a number that is kept exactly; --decimal says what stands before a fraction",
+            (true, false) => "a number that is kept exactly",
+            (false, true) => "a number; --decimal says what stands before a fraction",
+            (false, false) => "a number",
+        })
+    }
+
+    fn list(&self, cell: &Cell, item: &Shape) -> Result<Value, String> {
+        let (text, kind) = (cell.text(), Kind::of(item, false).unwrap_or(Kind::Json));
+        let text = text.trim();
+        if text.starts_with('[') {
+            return exact::parse(text.as_bytes())
+                .map_err(|error| format!("{text:?} in column {:?}: {error}", self.heading));
+        }
+        let is_one = kind == Kind::Number && text.contains(',') && is_number(text);
+        let items = match (cell, self.decimal) {
+            (Cell::Number(_), _) => vec![cell.clone()],
+            (_, Some(Decimal::Comma)) if is_one => vec![cell.clone()],
+            (_, decimal) if is_one && (decimal.is_none() || number::known(text, decimal).is_some()) => {
+                return Err(self.refusal(text, "clearly one number or several; write 1; 5 or [1.5], or say --decimal"));
+            }
+            _ => items(text, item).map(|item| Cell::Spelled(item.into())).collect(),
+        };
+        items.iter().map(|cell| self.single(cell, kind, Some(item))).collect()
+    }
+}
+
+fn is_number(text: &str) -> bool {
+    [Decimal::Point, Decimal::Comma].into_iter().any(|sign| number::known(text, Some(sign)).is_some())
+}
+
+/// A text that is written as JSON.
+fn quoted(text: &str) -> Option<Value> {
+    text.starts_with('"').then(|| serde_json::from_str(text).ok()).flatten()
+}
+
+/// The items of a list. Only the strongest separator counts, so that items may have the weaker ones.
+pub fn items<'a>(text: &'a str, item: &Shape) -> impl Iterator<Item = &'a str> + use<'a> {
+    // Numbers may have a decimal comma, and a single object has commas of its own.
+    let commas: &[&str] = match item.types[..] {
+        [Type::Number] => &[", ", ","],
+        [Type::Object] => &[],
+        _ => &[","],
+    };
+    let separator = ["\n", ";"].iter().chain(commas).find(|separator| text.contains(**separator)).unwrap_or(&"\n");
+    text.split(*separator).map(str::trim).filter(|item| !item.is_empty())
+}
+
+/// Writes the values of a field into an export.
+pub struct CellWriter(Column);
+
+impl CellWriter {
+    pub fn new(field: Field) -> Self {
+        let field = own_field(&field.name).unwrap_or(field);
+        let (heading, kind) = (field.name.clone(), Kind::of(&field.shape, true).unwrap_or(Kind::Json));
+        let target = Target { path: vec![heading.clone()], field: Some(field) };
+        let calendar = Calendar::default();
+        Self(Column { heading, target, kind, is_said: true, is_exported: true, decimal: None, calendar })
+    }
+
+    pub fn kind(&self) -> Kind {
+        self.0.kind
+    }
+
+    pub fn has_dates(&self) -> bool {
+        let is_date = |field: &Field| field.shape.moment == Some(Moment::Date);
+        self.0.kind == Kind::Text && self.0.target.field.as_ref().is_some_and(is_date)
+    }
+
+    /// The cell for a value: a number, a boolean, a text, or `null` for an empty one. A text that `is_safe` refuses is
+    /// written in a way that no spreadsheet runs.
+    pub fn cell(&self, value: Option<&Value>, is_safe: impl Fn(&str) -> bool) -> Value {
+        let Some(value) = value else { return Value::Null };
+        let text_of = |value: &Value| value.as_str().map_or_else(|| value.to_string(), Into::into);
+        let plain = match value {
+            Value::Number(_) | Value::Bool(_) => return value.clone(),
+            Value::Array(items) if !items.iter().any(|item| item.is_array() || item.is_object()) => {
+                items.iter().map(text_of).collect::<Vec<_>>().join(", ")
+            }
+            _ => text_of(value),
+        };
+        // What the reader of CSV would change or refuse, before the column sees it.
+        let is_kept = plain == plain.trim()
+            && !plain.starts_with("=\"")
+            && !plain.contains(|letter: char| letter.is_control() && letter != '\n');
+        if is_kept
+            && is_safe(&plain)
+            && self.0.value(&Cell::Text(plain.clone())).is_ok_and(|read| read.as_ref() == Some(value))
+        {
+            return plain.into();
+        }
+        let json = value.to_string();
+        // Only behind a semicolon can a formula begin in JSON.
+        if is_safe(&json) { json } else { json.replace(';', r"\u003b") }.into()
+    }
+}

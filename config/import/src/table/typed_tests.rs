@@ -1,0 +1,167 @@
+//! Tables with a record type.
+
+use std::io::Cursor;
+
+use serde_json::json;
+
+use super::{
+    tests::{of_type, read_with_notes},
+    *,
+};
+use crate::Format;
+
+fn read(text: &str, options: &Options) -> Result<Value, String> {
+    read_with_notes(text, options).map(|(records, _)| records.into())
+}
+
+fn mapped(options: &Options, map: &[(&str, &str)]) -> Options {
+    Options {
+        map: map.iter().map(|(heading, field)| ((*heading).into(), (*field).into())).collect(),
+        ..options.clone()
+    }
+}
+
+/// The values of a field whose column has these cells.
+fn column(field: Value, cells: &[&str], options: Options) -> Result<Value, String> {
+    let rows: String = cells.iter().map(|cell| format!("x,\"{}\"\n", cell.replace('"', "\"\""))).collect();
+    let options = Options { schema: of_type(json!({"f": field})).schema, ..options };
+    let (records, _) = read_with_notes(format!("a,f\n{rows}"), &options)?;
+    Ok(records.iter().map(|record| record["f"].clone()).collect())
+}
+
+#[test]
+fn headings_match_fields_by_name_or_title() {
+    let lot = of_type(json!({"number": {"type": "string", "title": "Lot no."}, "kg": {"type": "number"}}));
+    let (records, notes) = read_with_notes("\" LOT\nno. \",Kg,Remark\n007,5,x\n", &lot).unwrap();
+    assert_eq!(records, [json!({"number": "007", "kg": 5, "Remark": "x"})]);
+    assert!(
+        notes[0].contains(r#"is "number", "Kg" is "kg""#) && notes[1].contains(r#"for column "Remark""#),
+        "{notes:?}"
+    );
+    assert_eq!(read("KG,kg\n1,2\n", &lot), Ok(json!([{"KG": 1, "kg": 2}])));
+    let said = read("KG,Kg\n1,2\n", &lot).unwrap_err();
+    assert!(said.contains(r#""KG" and "Kg" are both for the field "kg""#) && said.contains("--map 'Kg='"), "{said}");
+
+    let two = of_type(json!({"name": {}, "label": {"title": "Name"}}));
+    assert!(read("NAME,b\nx,y\n", &two).unwrap_err().contains(r#""NAME" fits the fields "label" and "name""#));
+    assert_eq!(read("NAME,name\nx,y\n", &two), Ok(json!([{"label": "x", "name": "y"}])));
+    assert_eq!(read("NAME,b\nx,y\n", &mapped(&two, &[("name", "label"), ("b", "")])), Ok(json!([{"label": "x"}])));
+}
+
+#[test]
+fn columns_are_mapped_without_a_type() {
+    let with = |map| read_with_notes("a;b;c;c\n1;1,234;x;y\n", &mapped(&Options::default(), map));
+    assert_eq!(with(&[("a", "b"), ("b", ""), ("c", "")]), Ok((vec![json!({"b": 1})], Vec::new())));
+    assert!(with(&[("d", "a")]).unwrap_err().ends_with(r#"no column "d"; its columns are a,b,c,c"#));
+    assert!(with(&[("a", "b")]).unwrap_err().contains("both for the field"));
+    assert!(with(&[("a", "x"), ("A", "y")]).unwrap_err().contains("twice"));
+}
+
+#[test]
+fn dates_are_read_if_their_column_allows_one_reading() {
+    let dates = |cells: &[&str], dates| {
+        column(json!({"type": "string", "format": "date"}), cells, Options { dates, ..Options::default() })
+    };
+    for cells in [
+        ["31.01.2024", "1.2.2024"],
+        ["1/31/2024", "2/1/2024"],
+        ["31/01/2024 00:00", "01/02/2024"],
+        ["2024-01-31T00:00:00", "2024/2/1"],
+        ["31-Jan-2024", "February 1, 2024"],
+        ["20240131", "2024-02-01"],
+    ] {
+        assert_eq!(dates(&cells, None), Ok(json!(["2024-01-31", "2024-02-01"])), "{cells:?}");
+    }
+    assert_eq!(dates(&["2/2/2024", ""], None), Ok(json!(["2024-02-02", null])));
+    assert_eq!(dates(&["1/2/2024", "1/2/69"], Some(DateOrder::Mdy)), Ok(json!(["2024-01-02", "1969-01-02"])));
+    for (cells, said) in [
+        (["2/2/2024", "1/2/2024"], r#"line 3: "1/2/2024" in column "f" can be read in two ways; say --dates dmy"#),
+        (["31.01.2024", "1/2/2024"], "two ways"),
+        (["31/1/2024", "1/31/2024"], r#"has the day first, but "1/31/2024" in line 3 the month"#),
+        (["31.01.24", "2024-01-31"], "a year of two digits; say --dates"),
+        (["2024-02-29", "2023-02-29"], r#"line 3: "2023-02-29" in column "f" is not a date"#),
+        (["2024-01-31", "45322"], "is not a date"),
+        (["2024-01-31", "2024-01-31 09:30"], "its time would be lost"),
+    ] {
+        let refused = dates(&cells, None).unwrap_err();
+        assert!(refused.contains(said), "{refused}");
+    }
+    assert!(dates(&["1/31/2024"], Some(DateOrder::Dmy)).unwrap_err().contains("in the order of --dates"));
+    assert_eq!(["2024-01-31", "1900-01-31", "2024-1-31"].map(Day::serial), [Some(45_322), None, None]);
+}
+
+#[test]
+fn times_need_their_offset() {
+    let times = |format: &str, cells: &[&str], offset: Option<&str>| {
+        let options = Options { offset: offset.map(|offset| offset.parse().unwrap()), ..Options::default() };
+        column(json!({"type": "string", "format": format}), cells, options)
+    };
+    let cells = ["2024-01-31t09:30:00.50z", "31.01.2024 9:30 +0100", "1/31/2024 12:05 AM", "2024-01-31"];
+    let expected = [
+        "2024-01-31t09:30:00.50z",
+        "2024-01-31T09:30:00+01:00",
+        "2024-01-31T00:05:00-05:00",
+        "2024-01-31T00:00:00-05:00",
+    ];
+    assert_eq!(times("date-time", &cells, Some("-5")), Ok(json!(expected)));
+    let said = times("date-time", &cells, None).unwrap_err();
+    assert!(said.contains("line 4") && said.contains("--utc-offset"), "{said}");
+    assert_eq!(times("time", &["9:30 pm", "09:30:01+02:00"], Some("Z")), Ok(json!(["21:30:00Z", "09:30:01+02:00"])));
+    assert!(times("time", &["25:00:00"], Some("Z")).is_err());
+}
+
+#[test]
+fn lists_come_from_cells() {
+    let list = |item: Value, cells: &[&str]| column(json!({"type": "array", "items": item}), cells, Options::default());
+    for cell in ["L-1, 007", "L-1,007", "L-1; 007;", "L-1\r\n007", r#"["L-1", "007"]"#] {
+        assert_eq!(list(json!({"type": "string"}), &[cell]), Ok(json!([["L-1", "007"]])), "{cell}");
+    }
+    assert_eq!(list(json!({}), &["Ott, Jo; 5", "", "[]"]), Ok(json!([["Ott, Jo", 5], null, []])));
+    let numbers = |cells| list(json!({"type": "number"}), cells);
+    assert_eq!(numbers(&["1,2,3", "1,5; 2", "1,5, 2,5", "7"]), Ok(json!([[1, 2, 3], [1.5, 2], [1.5, 2.5], [7]])));
+    assert!(numbers(&["1,5"]).unwrap_err().contains("one number or several"));
+    assert!(numbers(&["1, x"]).unwrap_err().ends_with(r#""x" in column "f" is not a number"#));
+    assert!(numbers(&["[1, 2"]).unwrap_err().contains("not JSON"));
+    let days = list(json!({"type": "string", "format": "date"}), &["1.2.2024, 31.1.2024"]);
+    assert_eq!(days, Ok(json!([["2024-02-01", "2024-01-31"]])));
+}
+
+#[test]
+fn empty_cell_is_text_only_where_the_schema_takes_that() {
+    let options =
+        of_type(json!({"a": {}, "note": {"type": "string"}, "side": {"enum": ["buy"]}, "id": {"minLength": 1}}));
+    assert_eq!(read("a,note,side,id\nx,,,\n", &options), Ok(json!([{"a": "x", "note": ""}])));
+}
+
+#[test]
+fn objects_come_from_json_or_dotted_headings_and_keep_what_the_table_lacks() {
+    let to = json!({"type": "object", "properties": {"zip": {"type": "string"}, "city": {"title": "Town"}}});
+    let options = of_type(json!({"no": {}, "to": to, "kg": {"type": "number"}}));
+    assert_eq!(
+        read("no,to\nA,\"{\"\"zip\"\": \"\"01\"\"}\"\n", &options),
+        Ok(json!([{"no": "A", "to": {"zip": "01"}}]))
+    );
+    assert!(read("to,to.zip\n{},1\n", &options).unwrap_err().contains(r#"both for the field "to""#));
+    let text = "no,To.zip,to.town,kg\nA,01067,Dresden,\nB,,,5\n";
+    let rows = read(text, &options).unwrap();
+    assert_eq!(rows, json!([{"no": "A", "to": {"zip": "01067", "city": "Dresden"}}, {"no": "B", "kg": 5}]));
+
+    let (layout, _) = crate::look(&mut Cursor::new(text), "f", Format::Table, &options).unwrap();
+    assert_eq!(layout.fields().unwrap(), ["no", "to", "kg"]);
+    let current = json!({"no": "A", "to": {"zip": "1", "street": "s"}, "kg": 1, "state": "packed"});
+    let merged = json!({"no": "A", "to": {"zip": "01067", "city": "Dresden", "street": "s"}, "state": "packed"});
+    assert_eq!(layout.merge(&current, rows[0].clone()), merged);
+    assert_eq!(layout.merge(&json!({"to": {"zip": "1"}}), rows[1].clone()), rows[1]);
+}
+
+#[test]
+fn exported_rows_have_their_revision_and_are_no_totals() {
+    let options = of_type(json!({"who": {"type": "string"}, "kg": {"type": "number"}, "note": {"type": "string"}}));
+    let text = "who,kg,note,_revision,_owner\nA,1,x,1,Org01\nB,2,y,2,007\nTotal,3,,1,\n";
+    let (records, notes) = read_with_notes(text, &options).unwrap();
+    assert_eq!(records[1], json!({"who": "B", "kg": 2, "note": "y", "_revision": 2, "_owner": "007"}));
+    assert_eq!((&records[2], notes.len()), (&json!({"who": "Total", "kg": 3, "_revision": 1}), 0));
+    assert_eq!(read(&format!("{text}C,7,z,,\n"), &options).unwrap()[3], json!({"who": "C", "kg": 7, "note": "z"}));
+    assert!(read(&format!("{text}Sum,6,,,\n"), &options).unwrap_err().contains("line 5: looks like a total"));
+    assert!(read(&format!("{text}C,7,z,1.5,\n"), &options).unwrap_err().contains("not the number of a revision"));
+}

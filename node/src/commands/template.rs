@@ -1,0 +1,49 @@
+//! `minidlt record-type template`: an empty table for the records of a type.
+
+use std::{ffi::OsStr, io::Write as _, path::PathBuf};
+
+use minidlt_client::{
+    ClientError,
+    api::record_types::{existing_type, fields},
+    block_on, counted,
+    export::{Format, TableFile},
+};
+use minidlt_protocol::types::Name;
+
+use crate::{failure::Failure, flags::connect::ConnectNode, say};
+
+/// Write an empty table with a column for each field of a type, to fill in and submit
+#[derive(Debug, clap::Args)]
+pub struct Template {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// Write it for this type
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// Write to this file, which must not exist; its name ends in .xlsx or .csv
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+}
+
+impl Template {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self { connect, name, out } = self;
+        let format = match out.extension().and_then(OsStr::to_str).map(str::to_ascii_lowercase).as_deref() {
+            Some("xlsx") => Format::Xlsx,
+            Some("csv") => Format::Spreadsheet,
+            _ => return Err(ClientError::Usage("--out: give a name that ends in .xlsx or .csv".into()).into()),
+        };
+        block_on(async {
+            let fields = fields(&existing_type(&connect.session()?.into_node().await?, &name).await?);
+            let columns = fields.names();
+            if columns.is_empty() {
+                let what = format!("the schema of record type {name} names no fields; give it \"properties\"");
+                return Err(Failure::failed(ClientError::Usage(what)));
+            }
+            let count = counted(columns.len(), "column");
+            TableFile::begin(&out, format, fields, columns)?.finish()?;
+            let out = out.display();
+            Ok(writeln!(say::out(), "{count} in {out}; fill it in, then: minidlt submit {out} --type {name} --wait")?)
+        })
+    }
+}

@@ -243,6 +243,15 @@ long_python_versions() {
     for python in $pythons; do TEST_PYTHON="$python" tests --test everyday clients::python_client; done
 }
 
+# Others' schemas are not in the repository: integration/tests/long/schemas.rs says where they are looked for.
+long_schemas() {
+    if [ -n "${TEST_SCHEMA_SUITE:-}" ] && [ -n "${TEST_EPCIS:-}" ]; then
+        tests --test schemas -- --nocapture
+    else
+        say "NOT RUN: set TEST_SCHEMA_SUITE and TEST_EPCIS, as integration/README.md says"
+    fi
+}
+
 # As many seeds as two cores can do in half an hour. integration/faults.sh takes more.
 long_simulation() { TEST_SIMULATED_SEEDS="${TEST_SIMULATED_SEEDS:-6000}" integration/faults.sh simulation; }
 

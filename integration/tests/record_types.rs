@@ -59,9 +59,9 @@ fn record_type_enforces_schema_and_consent_of_both_parties() {
     let policy = json!({"all": [side("/seller"), side("/buyer")]}).to_string();
 
     // An invalid schema is refused before anybody signs it. A change without enough consent is refused, too.
-    let odd = file(&cluster, "odd.json", &json!({"properties": {"day": {"format": "date"}}}));
+    let odd = file(&cluster, "odd.json", &json!({"properties": {"day": {"fromat": "date", "$ref": "day.json"}}}));
     let said = refused(&cluster, "admin", &["record-type", "set", "odd", "--schema", &odd]);
-    assert!(said.contains("policy 'policies' is not met") || said.contains("the keyword \"format\""), "{said}");
+    assert!(said.contains("at /properties/day/$ref: ") && said.contains("at /properties/day/fromat: "), "{said}");
     let alone = ["record-type", "set", "trade", "--schema", &path, "--policy", &policy];
     let said = refused(&cluster, "admin", &alone);
     assert!(said.contains("policy 'policies' is not met; missing: "), "{said}");

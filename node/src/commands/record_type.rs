@@ -23,8 +23,8 @@ use crate::{
     say,
 };
 
-/// An encoded schema has at most 16 KiB. As text, it may also have much white space.
-const MAX_SCHEMA_TEXT_BYTES: usize = 256 << 10;
+/// An encoded schema has at most 32 KiB. As text, it may also have much white space.
+const MAX_SCHEMA_TEXT_BYTES: usize = 512 << 10;
 
 /// Set, suspend and list types of records
 #[derive(Debug, clap::Args)]
@@ -55,7 +55,7 @@ struct Set {
     /// Set the type with this name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Require this schema of its records: a file of JSON Schema (2020-12; without $ref and the like)
+    /// Require this schema of its records: a file of JSON Schema (2020-12 or draft-07)
     #[arg(long, value_name = "FILE", required_unless_present = "keep")]
     schema: Option<PathBuf>,
     /// Require the signatures of this policy for each record: JSON, or a file with it [default: only its author's]

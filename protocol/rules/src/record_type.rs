@@ -9,8 +9,9 @@ use crate::registry::{MemberStatus, Registry};
 pub use crate::{
     registry::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     schema::{
-        DRAFT, MAX_AUTOMATON_BYTES, MAX_CHECKS, MAX_CHECKS_PER_RECORD, MAX_PATTERN_BYTES, MAX_PATTERN_READS,
-        MAX_PATTERNS, MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS, Schema, SchemaError, SchemaMismatch, check_form,
+        DRAFT, MAX_AUTOMATON_BYTES, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SCHEMA_BYTES, MAX_BASIC_SUBSCHEMAS, MAX_CHECKS,
+        MAX_CHECKS_PER_RECORD, MAX_NESTED_SCHEMAS, MAX_PATTERN_BYTES, MAX_PATTERN_READS, MAX_PATTERNS,
+        MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS, Schema, SchemaError, SchemaMismatch, check_form,
     },
 };
 use minidlt_core::{

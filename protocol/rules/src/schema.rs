@@ -1,48 +1,55 @@
 //! Compiled schemas, and checking records against them.
 //!
-//! The engine is the crate `boon`. All nodes must get the same answer, so its version is pinned, and
-//! [`keywords`] excludes everything that would be fetched, refer to itself, or depend on the order of a hash
-//! map. The engine's explanation of a misfit may differ between versions, because it is only for people and never in a
-//! block. `boon` is smaller than `jsonschema`, and its regular expressions do not backtrack.
+//! | a schema is | if | taken | checked by |
+//! |---|---|---|---|
+//! | [`basic`] | version 2 of the rules takes it | always | the crate `boon` |
+//! | [`extended`] | otherwise | from version 3 on | our own code |
+//!
+//! Only its bytes decide which of the two a schema is. So a type keeps its meaning and its cost when the rules change,
+//! and the registry can be read without knowing their version.
 
-mod exact;
-mod keywords;
-mod misfit;
+mod basic;
+mod cost;
+mod extended;
+mod mismatch;
+mod pattern;
 
 use std::{fmt, sync::Arc};
 
-use boon::{CompileError, Compiler, Draft, SchemaIndex, Schemas, UrlLoader, ValidationError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 use thiserror::Error;
 
-use self::exact::Exact;
-pub use self::keywords::{
-    DRAFT, InexactBound, MAX_AUTOMATON_BYTES, MAX_PATTERN_BYTES, MAX_PATTERNS, MAX_SUBSCHEMAS, ValidationCost,
+use self::{basic::Basic, extended::Extended};
+pub use self::{
+    basic::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS},
+    cost::{MAX_CHECKS, MAX_CHECKS_PER_RECORD, MAX_PATTERN_READS, ValidationCost},
+    extended::{MAX_NESTED_SCHEMAS, MAX_PATTERN_BYTES, MAX_SUBSCHEMAS},
+    mismatch::SchemaMismatch,
+    pattern::{MAX_AUTOMATON_BYTES, MAX_PATTERNS},
 };
 use minidlt_core::{
-    codec::{self, Profile, clip},
+    codec::{self, Profile},
     content::Content,
+    limits::MAX_TRANSACTION_BYTES,
+    types::RulesVersion,
 };
 
-/// Limit: largest schema, in bytes as encoded.
-pub const MAX_SCHEMA_BYTES: usize = 16 << 10;
-/// Limit: most looks at one record: [`ValidationCost::checks`] times the number of values in the record.
-pub const MAX_CHECKS_PER_RECORD: u64 = 1 << 18;
-/// Limit: most looks at all records of a transaction.
-pub const MAX_CHECKS: u64 = 1 << 20;
-/// Limit: most bytes that patterns read: [`ValidationCost::patterns`] times the size of all records of a transaction.
-pub const MAX_PATTERN_READS: u64 = 4 << 20;
+/// Limit: largest schema, in bytes as encoded. The other half of its transaction is left for policies and endorsements.
+pub const MAX_SCHEMA_BYTES: usize = 32 << 10;
+/// Limit: largest schema before version 3 of the rules.
+pub const MAX_BASIC_SCHEMA_BYTES: usize = 16 << 10;
+/// The version of JSON Schema of a schema that names none.
+pub const DRAFT: &str = "https://json-schema.org/draft/2020-12/schema";
 
-/// The URL under which the engine gets the schema. Nothing is fetched from it.
-const LOCATION: &str = "urn:minidlt:schema";
+const _: () = assert!(2 * MAX_SCHEMA_BYTES <= MAX_TRANSACTION_BYTES);
 
 /// Why a schema is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SchemaError {
-    #[error("{size} bytes, at most {MAX_SCHEMA_BYTES} are possible")]
-    TooLarge { size: usize },
+    #[error("{size} bytes, at most {limit} are possible")]
+    TooLarge { size: usize, limit: usize },
     #[error("not JSON in CBOR: {0}")]
     Form(String),
     #[error("'$schema' is {0:?}; schemas are of {DRAFT}")]
@@ -51,7 +58,7 @@ pub enum SchemaError {
     Keyword { keyword: String, at: String },
     #[error("the pattern {pattern:?} at {at}: {reason}")]
     Pattern { pattern: String, at: String, reason: String },
-    #[error("more than {MAX_SUBSCHEMAS} schemas within it")]
+    #[error("more than {MAX_BASIC_SUBSCHEMAS} schemas within it")]
     TooMany,
     #[error("more than {MAX_PATTERNS} patterns within it")]
     TooManyPatterns,
@@ -59,17 +66,11 @@ pub enum SchemaError {
     Bound(#[from] InexactBound),
     #[error("{0}")]
     Invalid(String),
-}
-
-/// Why a record does not fit.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum SchemaMismatch {
-    #[error("at {at}: {reason}")]
-    Value { at: String, reason: String },
-    #[error("checking it takes more than {limit} looks; make the records smaller, or fewer in a transaction")]
-    Checks { limit: u64 },
-    #[error("its patterns read more than {MAX_PATTERN_READS} bytes; make the records smaller, or fewer")]
-    PatternReads,
+    #[error(
+        "it needs version 3 of the rules, which members adopt with `minidlt rules adopt 3`. In version {in_force}, which \
+         is in force: {reason}"
+    )]
+    Rules { in_force: RulesVersion, reason: Box<SchemaError> },
 }
 
 /// A compiled JSON Schema. Two are equal if their encoded bytes are.
@@ -80,10 +81,12 @@ pub struct Schema(Arc<CompiledSchema>);
 struct CompiledSchema {
     content: Content,
     engine: Engine,
-    load: ValidationCost,
-    inexact: Option<InexactBound>,
-    /// Only for a schema with an inexact bound.
-    exact: Option<Exact>,
+}
+
+enum Engine {
+    Basic(Box<Basic>),
+    /// With the reason why it is not basic.
+    Extended(Extended, SchemaError),
 }
 
 impl PartialEq for Schema {
@@ -114,32 +117,58 @@ impl<'de> Deserialize<'de> for Schema {
 
 /// Makes the quick checks of a schema: its size, and that it is JSON.
 pub fn check_form(content: &Content) -> Result<(), SchemaError> {
-    let size = content.as_bytes().len();
-    if size > MAX_SCHEMA_BYTES {
-        return Err(SchemaError::TooLarge { size });
-    }
+    check_size(content, MAX_SCHEMA_BYTES)?;
     codec::scan(content.as_bytes(), Profile::Json).map(|_| ()).map_err(|error| SchemaError::Form(error.to_string()))
 }
 
+fn check_size(content: &Content, limit: usize) -> Result<(), SchemaError> {
+    let size = content.as_bytes().len();
+    if size > limit { Err(SchemaError::TooLarge { size, limit }) } else { Ok(()) }
+}
+
+fn decode(content: &Content, limit: usize) -> Result<Value, SchemaError> {
+    check_size(content, limit)?;
+    content.to_json().map_err(|error| SchemaError::Form(error.to_string()))
+}
+
 impl Schema {
+    /// Compiles a schema that any version of the rules takes. [`Self::check_rules`] tells whether a certain one does.
     pub fn compile(content: &Content) -> Result<Self, SchemaError> {
-        check_form(content)?;
-        let json = content.to_json().map_err(|error| SchemaError::Form(error.to_string()))?;
-        let (load, inexact) = keywords::walk(&json)?;
-        let large = inexact.is_some().then(|| json.clone());
-        let engine = Engine::compile(json)?;
-        let exact = large.map(Exact::compile).transpose()?;
-        Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine, load, inexact, exact })))
+        Self::compile_by(content, RulesVersion::LATEST)
+    }
+
+    /// Compiles a schema as this version of the rules does, and refuses it in that version's words.
+    pub fn compile_by(content: &Content, rules: RulesVersion) -> Result<Self, SchemaError> {
+        let engine = match decode(content, MAX_BASIC_SCHEMA_BYTES).and_then(Basic::compile) {
+            Ok(basic) => Engine::Basic(basic.into()),
+            Err(reason) if rules < RulesVersion::THIRD => return Err(reason),
+            Err(reason) => Engine::Extended(Extended::compile(&decode(content, MAX_SCHEMA_BYTES)?)?, reason),
+        };
+        Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine })))
+    }
+
+    /// Checks that this version of the rules takes it.
+    pub fn check_rules(&self, in_force: RulesVersion) -> Result<(), SchemaError> {
+        match &self.0.engine {
+            Engine::Extended(_, reason) if in_force < RulesVersion::THIRD => {
+                Err(SchemaError::Rules { in_force, reason: reason.clone().into() })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Checks that the engine can apply all bounds exactly. This is no rule of blocks, because older types may fail it.
     pub fn check_bounds(&self) -> Result<(), SchemaError> {
-        self.0.inexact.clone().map_or(Ok(()), |inexact| Err(inexact.into()))
+        let Engine::Basic(basic) = &self.0.engine else { return Ok(()) };
+        basic.inexact.clone().map_or(Ok(()), |inexact| Err(inexact.into()))
     }
 
     /// The highest cost of checking one value.
-    pub(crate) fn load(&self) -> ValidationCost {
-        self.0.load
+    pub fn load(&self) -> ValidationCost {
+        match &self.0.engine {
+            Engine::Basic(basic) => basic.cost,
+            Engine::Extended(extended, _) => extended.cost,
+        }
     }
 
     pub fn content(&self) -> &Content {
@@ -147,91 +176,43 @@ impl Schema {
     }
 
     /// Checks the records of one transaction. Returns the index of the first one that does not fit, and the reason.
-    /// Bounds from 2^53 to 2^64 are not exact. This must stay so, because old blocks were checked like this.
+    /// In a basic schema, bounds from 2^53 to 2^64 are not exact. This must stay so, because old blocks were checked like
+    /// this.
     pub fn check(&self, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
-        self.check_with(None, records)
+        self.check_with(false, records)
     }
 
     /// The same as [`Self::check`], but with all bounds exact.
     pub fn check_exactly(&self, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
-        self.check_with(self.0.exact.as_ref(), records)
+        self.check_with(true, records)
     }
 
-    fn check_with(&self, exact: Option<&Exact>, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
-        let ValidationCost { checks, patterns } = self.0.load;
+    fn check_with(&self, exactly: bool, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
+        let ValidationCost { checks, patterns } = self.load();
+        // `boon` keeps all misfits of a record in memory.
+        let per_record = if matches!(self.0.engine, Engine::Basic(_)) { MAX_CHECKS_PER_RECORD } else { MAX_CHECKS };
         let (mut validation_cost, mut reads) = (0u64, 0u64);
         for (at, record) in records.iter().enumerate() {
             let unreadable =
                 |error: codec::CodecError| SchemaMismatch::Value { at: "/".into(), reason: error.to_string() };
             let value = record.to_json().map_err(|error| (at, unreadable(error)))?;
-            let takes = checks.saturating_mul(keywords::values(&value));
+            let takes = checks.saturating_mul(cost::values(&value));
             validation_cost = validation_cost.saturating_add(takes);
             reads = reads.saturating_add(patterns.saturating_mul(record.as_bytes().len() as u64));
-            let over = [(takes, MAX_CHECKS_PER_RECORD), (validation_cost, MAX_CHECKS)]
-                .into_iter()
-                .find(|(had, limit)| had > limit);
+            let over =
+                [(takes, per_record), (validation_cost, MAX_CHECKS)].into_iter().find(|(had, limit)| had > limit);
             if let Some((_, limit)) = over {
                 return Err((at, SchemaMismatch::Checks { limit }));
             }
             if reads > MAX_PATTERN_READS {
                 return Err((at, SchemaMismatch::PatternReads));
             }
-            let fits = match exact {
-                Some(exact) => exact.check(record, value, &self.0.content),
-                None => self.0.engine.check(&value, reason, &self.0.content),
+            let fits = match &self.0.engine {
+                Engine::Basic(basic) => basic.check(record, value, &self.0.content, exactly),
+                Engine::Extended(extended, _) => extended.check(value),
             };
             fits.map_err(|misfit| (at, misfit))?;
         }
         Ok(())
     }
-}
-
-/// A schema as the engine compiled it.
-struct Engine {
-    schemas: Schemas,
-    index: SchemaIndex,
-}
-
-impl Engine {
-    fn compile(json: Value) -> Result<Self, SchemaError> {
-        let mut compiler = Compiler::new();
-        compiler.set_default_draft(Draft::V2020_12);
-        compiler.use_loader(Box::new(Nowhere));
-        compiler.add_resource(LOCATION, json).map_err(|error| invalid(&error))?;
-        let mut schemas = Schemas::new();
-        let index = compiler.compile(LOCATION, &mut schemas).map_err(|error| invalid(&error))?;
-        Ok(Self { schemas, index })
-    }
-
-    /// `reason` says in words what is wrong at one place. `schema` is the schema as its author wrote it.
-    fn check(
-        &self,
-        value: &Value,
-        reason: impl Fn(&ValidationError<'_, '_>) -> String,
-        schema: &Content,
-    ) -> Result<(), SchemaMismatch> {
-        let misfit = |error| misfit::all(&error, reason, &schema.to_json().unwrap_or_default());
-        self.schemas.validate(value, self.index).map_err(misfit)
-    }
-}
-
-/// Refuses to load anything: a schema may not refer to others.
-struct Nowhere;
-
-impl UrlLoader for Nowhere {
-    fn load(&self, url: &str) -> Result<Value, Box<dyn std::error::Error>> {
-        Err(format!("{url} is not loaded: a schema is whole in itself").into())
-    }
-}
-
-fn invalid(error: &CompileError) -> SchemaError {
-    SchemaError::Invalid(match error {
-        // The result of a change may hold this text, and all nodes must come to the same: it stays as it is.
-        CompileError::ValidationError { src, .. } => misfit::first(src, reason).to_string(),
-        other => clip(&format!("{other:#}")),
-    })
-}
-
-fn reason(error: &ValidationError<'_, '_>) -> String {
-    error.kind.to_string()
 }

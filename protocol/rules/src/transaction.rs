@@ -276,7 +276,7 @@ impl Transaction {
     fn verified(mut self, keys: Vec<PublicKey>, registry: &Registry) -> Result<Verified<Self>, Refusal> {
         self.keys = keys;
         self.accused = self.accused_key(registry)?;
-        self.fits = self.check_records(registry)?.or(self.check_schema()?);
+        self.fits = self.check_records(registry)?.or(self.check_schema(registry)?);
         self.fits_by = registry.rules;
         self.module = self.module()?;
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
@@ -364,7 +364,7 @@ impl Transaction {
         self.check_keys(registry)?;
         self.check_endorsements(registry)?;
         self.check_records(registry)?;
-        self.check_schema()?;
+        self.check_schema(registry)?;
         self.module()?;
         Ok(())
     }
@@ -402,15 +402,12 @@ impl Transaction {
 
     /// Compiles the schema that the transaction sets, if any. A block with a bad schema is invalid. It is not committed
     /// as failed, because the engine's message, which would be in the result, may differ between nodes.
-    fn check_schema(&self) -> Result<Option<Schema>, Refusal> {
-        match &self.effect {
-            Effect::Change(change) => match &**change {
-                Change::SetRecordType(_) if self.fits.is_some() => Ok(self.fits.clone()),
-                Change::SetRecordType(set) => Ok(Some(Schema::compile(&set.schema).map_err(ChangeRefused::from)?)),
-                _ => Ok(None),
-            },
-            _ => Ok(None),
-        }
+    fn check_schema(&self, registry: &Registry) -> Result<Option<Schema>, Refusal> {
+        let Effect::Change(change) = &self.effect else { return Ok(None) };
+        let Change::SetRecordType(set) = &**change else { return Ok(None) };
+        let schema = self.fits.clone().map_or_else(|| Schema::compile(&set.schema), Ok).map_err(ChangeRefused::from)?;
+        schema.check_rules(registry.rules).map_err(ChangeRefused::from)?;
+        Ok(Some(schema))
     }
 
     /// The records. Empty for other operations.
@@ -488,7 +485,7 @@ impl Transaction {
     /// Checks that the bounds in a new schema are applied exactly, which the first version of the rules does not do for
     /// large ones. An existing type may keep its schema.
     fn check_bounds(&self, change: &Change, registry: &Registry) -> Result<(), Refusal> {
-        let (Change::SetRecordType(set), Some(schema)) = (change, self.check_schema()?) else { return Ok(()) };
+        let (Change::SetRecordType(set), Some(schema)) = (change, self.check_schema(registry)?) else { return Ok(()) };
         match registry.record_types.get(&set.name) {
             _ if !registry.rules.is_first() => Ok(()),
             Some(before) if before.schema == schema => Ok(()),

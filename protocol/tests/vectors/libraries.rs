@@ -31,6 +31,7 @@ pub fn add(vectors: &mut Vectors) {
     }
     numbers(vectors);
     patterns(vectors);
+    extended_schemas(vectors);
 }
 
 const FAILURES: [(&str, &str); 5] = [
@@ -205,5 +206,56 @@ fn patterns(vectors: &mut Vectors) {
                 .collect()
         });
         vectors.text(&format!("pattern {pattern}"), matched);
+    }
+}
+
+/// What the schemas of version 3 of the rules take, and what that costs: for each, the looks at one value and the
+/// patterns that read it, then the values that fit.
+fn extended_schemas(vectors: &mut Vectors) {
+    let format = |name: &str, values: &[&str]| (json!({ "format": name }), json!(values));
+    let back = json!({"items": {"$ref": "#"}});
+    for (schema, values) in [
+        format("date", &["2024-02-29", "2100-02-29", "0000-01-01", "2026-13-45", "2026-1-01", "2026-01-0\u{0663}", ""]),
+        format(
+            "time",
+            &["23:59:60Z", "00:59:60+01:00", "22:59:60Z", "08:30:00.5z", "08:30:00.Z", "08:30:00", "08:30:00+24:00"],
+        ),
+        format("date-time", &["2026-12-31t08:30:00-00:00", "2026-12-31 08:30:00Z", "2026-12-31T08:30Z"]),
+        format(
+            "email",
+            &["a@b", "\"a\\\" b\"@c.d", "a@[IPv6:::1]", "a@[1.2.3.04]", "a..b@c", "a@b-.c", "a@b.", "é@b", "a@é"],
+        ),
+        format("uuid", &["123E4567-e89b-f2d3-f456-426614174000", "123e4567e89b12d3a456426614174000"]),
+        format(
+            "uri",
+            &["a:", "a://u@[::1.2.3.4]:/%41?b#c", "a://[v1.x]", "a://[1::2::3]", "a:%4", "a:#b#", "//a", "a://é"],
+        ),
+        format("ipv4", &["anything"]),
+        (json!({"multipleOf": 0.01}), json!([19.99, 19.999, 0.1 + 0.2, -0.0, 1e308, 5e-324, u64::MAX])),
+        (json!({"multipleOf": 3}), json!([9_007_199_254_740_993_u64, 9_007_199_254_740_992_u64, 3e40, 1e40])),
+        (
+            json!({"multipleOf": 1, "const": 9.223_372_036_854_776e18}),
+            json!([1_u64 << 63, 9_223_372_036_854_776_000_u64]),
+        ),
+        (
+            json!({"uniqueItems": true}),
+            json!([[0.0, -0.0], [1, 1.0], [1, true], ["é", "e\u{301}"], [{"a": [1]}, {"a": [1.0]}]]),
+        ),
+        (json!({"pattern": r"^(?!ab)(?=a)\w\s?"}), json!(["ab", "ac", "b", "a\u{A0}"])),
+        (
+            json!({"$defs": {"a": {"enum": [1, 2, [3, 4]]}}, "required": ["a"], "items": {"$ref": "#/$defs/a"}}),
+            json!([[1], [3]]),
+        ),
+        (json!({"type": "array", "maxLength": 1, "allOf": [back, back]}), json!([[[[]]], [[[1]]]])),
+        (
+            json!({"anyOf": [{"patternProperties": {"^a": true}}], "unevaluatedProperties": false}),
+            json!([{"a": 1}, {"b": 1}]),
+        ),
+    ] {
+        let compiled = Schema::compile(&Content::from_json(&schema)).expect("it is a schema");
+        let fits = |value: &&serde_json::Value| compiled.check(&[Content::from_json(value)]).is_ok();
+        let fitting: Vec<_> = values.as_array().expect("a list").iter().filter(fits).collect();
+        let cost = compiled.load();
+        vectors.text(&format!("schema {schema}"), format!("{} {} {}", cost.checks, cost.patterns, json!(fitting)));
     }
 }

@@ -212,7 +212,7 @@ fn set_record_type(set: &SetRecordType, registry: &Registry) -> Result<Entry, Ch
     // Compiling is slow, so an unchanged schema is not compiled again. Clones share the compiled one.
     let schema = match before.filter(|before| *before.schema.content() == set.schema) {
         Some(before) => before.schema.clone(),
-        None => Schema::compile(&set.schema)?,
+        None => Schema::compile_by(&set.schema, registry.rules)?,
     };
     let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());
     let same = |before: &RecordType| (&before.schema, &before.policy, before.standing) == (&schema, &policy, standing);

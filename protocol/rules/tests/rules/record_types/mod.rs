@@ -1,6 +1,7 @@
 //! Record types: whose consent a record needs, and that a block with a record that does not fit is invalid.
 
 mod costs;
+mod extended;
 mod large_numbers;
 mod schemas;
 
@@ -15,6 +16,7 @@ use minidlt_protocol::{
     registry::{Entry, EntryKey, MemberStatus, Policy, Registry, Role},
     state::{self, ExecutionResult},
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    types::RulesVersion,
     vote::ConsensusMode,
 };
 use serde_json::{Value, json};
@@ -47,8 +49,9 @@ fn trade(seller: &str, buyer: &str) -> Value {
     json!({"ISIN": "US0378331005", "price": 27.18, "seller": seller, "buyer": buyer})
 }
 
+/// Compiles a basic schema.
 fn schema(json: &Value) -> Result<Schema, String> {
-    Schema::compile(&Content::from_json(json)).map_err(|error| error.to_string())
+    Schema::compile_by(&Content::from_json(json), RulesVersion::SECOND).map_err(|error| error.to_string())
 }
 
 /// Why a value does not fit a schema. `None` if it fits.
@@ -233,7 +236,7 @@ fn invalid_schema_is_refused_on_arrival_and_in_blocks() {
     let bad = run.sign(change(set(None, &json!({"type": "strng"}), None)), &ADMINS[..3]);
     let refused = admit(&run, &bad).unwrap_err();
     assert_eq!(refused.kind(), "bad-schema");
-    let said = "the change is not possible: the schema: at /type: anyOf failed: value must be one of ";
+    let said = "the change is not possible: the schema: at /type: must be one or a list of ";
     assert!(refused.to_string().starts_with(said), "{refused}");
     let standing = parsed(&run, &bad).check_rules(&run.ledger.registry).unwrap_err();
     assert_eq!(standing, refused, "a rule of blocks");
@@ -241,7 +244,7 @@ fn invalid_schema_is_refused_on_arrival_and_in_blocks() {
     assert_eq!(binary.schema, Content::from_json(&json!(1)), "in JSON it reads as the value itself");
     let huge = run.sign(change(set(None, &json!("x".repeat(MAX_SCHEMA_BYTES)), None)), &ADMINS[..3]);
     let refused = Transaction::parse(TransactionBytes::from(&huge), &run.network.id).unwrap_err();
-    assert!(refused.to_string().contains("its schema: 16387 bytes"), "{refused}");
+    assert!(refused.to_string().contains("its schema: 32771 bytes"), "{refused}");
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! Which schemas are accepted, and which values do not fit a schema.
+//! Which schemas all versions of the rules accept, and which values do not fit a schema.
 
 use minidlt_protocol::{
     record_type::{
-        MAX_CHECKS, MAX_CHECKS_PER_RECORD, MAX_PATTERN_BYTES, MAX_PATTERNS, MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS, Schema,
-        SchemaMismatch,
+        MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SCHEMA_BYTES, MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_CHECKS_PER_RECORD,
+        MAX_PATTERNS, Schema, SchemaMismatch,
     },
     transaction::Content,
 };
@@ -173,7 +173,7 @@ fn schemas_that_are_refused() {
     {
         assert!(schema(&json!({ "pattern": usual })).is_ok(), "{usual}: {}", pattern(usual));
     }
-    assert!(pattern(&"a".repeat(MAX_PATTERN_BYTES + 1)).contains("longer than"));
+    assert!(pattern(&"a".repeat(MAX_BASIC_PATTERN_BYTES + 1)).contains("longer than"));
     let name = schema(&json!({"patternProperties": {"(": true}})).unwrap_err();
     assert!(name.contains("at /patternProperties"), "{name}");
 
@@ -194,12 +194,12 @@ fn schemas_that_are_refused() {
         assert!(error.contains(says), "{bad}: {error}");
     }
     let many = |count: usize| schema(&json!({"allOf": vec![json!({}); count]}));
-    assert!(many(MAX_SUBSCHEMAS - 1).is_ok());
-    assert_eq!(many(MAX_SUBSCHEMAS).unwrap_err(), "more than 500 schemas within it");
+    assert!(many(MAX_BASIC_SUBSCHEMAS - 1).is_ok());
+    assert_eq!(many(MAX_BASIC_SUBSCHEMAS).unwrap_err(), "more than 500 schemas within it");
     let patterns = |count: usize| schema(&json!({"allOf": vec![json!({"pattern": "a"}); count]}));
     assert!(patterns(MAX_PATTERNS).is_ok());
     assert_eq!(patterns(MAX_PATTERNS + 1).unwrap_err(), "more than 64 patterns within it");
-    let large = schema(&json!({"description": "x".repeat(MAX_SCHEMA_BYTES)})).unwrap_err();
+    let large = schema(&json!({"description": "x".repeat(MAX_BASIC_SCHEMA_BYTES)})).unwrap_err();
     assert!(large.contains("at most 16384 are possible"), "{large}");
 }
 

@@ -1,45 +1,23 @@
-//! The accepted schemas: a fixed list of keywords, and the cost of a schema.
-//!
-//! These keywords of JSON Schema 2020-12 are missing. A schema with one of them, or with a misspelt one, is refused.
-//!
-//! | missing | reason |
-//! |---|---|
-//! | `$ref`, `$dynamicRef`, `$id`, `$anchor`, `$defs`, … | nothing is fetched, and no schema refers to itself |
-//! | `unevaluatedItems`, `unevaluatedProperties` | their cost is more than proportional to the value |
-//! | `format`, `contentEncoding`, `contentMediaType`, `contentSchema` | libraries differ; use `pattern` |
-//! | `multipleOf` | in binary floating point, 19.99 is not a multiple of 0.01 |
-//! | `uniqueItems` | the library compares hashes, which differ for 0.0 and -0.0 and have a random key in each process |
+//! The keywords of basic schemas, and their cost. A schema with any other keyword, or with a misspelt one, is not basic.
 //!
 //! Without references, each part of a schema is applied to each value at most once, so its cost is known in advance.
-//!
-//! Patterns are those of the crate `regex`, which does not backtrack. Whatever depends on the version of Unicode is
-//! refused: `\p{…}`, `\b`, `\<`, `\>` and flags. `\d` and `\w` are ASCII, as in ECMA-262.
-//!
-//! The engine builds the deterministic automaton of a pattern while it reads text. If the automaton does not fit its
-//! cache, matching becomes a hundred times slower. So a pattern is accepted only if its complete automaton is small.
 
 use std::ops::RangeInclusive;
 
-use regex_automata::{
-    dfa::{dense, regex},
-    nfa::thompson,
-};
-use serde_json::{Map, Number, Value};
+use serde_json::{Number, Value};
 use thiserror::Error;
 
-use super::SchemaError;
+use crate::schema::{
+    DRAFT, SchemaError,
+    cost::{ValidationCost, values},
+    pattern::{self, MAX_PATTERNS},
+};
 use minidlt_core::codec::clip;
 
-/// Limit: most schemas in a schema, itself included.
-pub const MAX_SUBSCHEMAS: usize = 500;
-/// Limit: longest pattern, in bytes.
-pub const MAX_PATTERN_BYTES: usize = 256;
-/// Limit: largest automaton of a pattern, in bytes, for each direction of matching.
-pub const MAX_AUTOMATON_BYTES: usize = 256 << 10;
-/// Limit: most patterns in a schema.
-pub const MAX_PATTERNS: usize = 64;
-/// The only accepted version of JSON Schema.
-pub const DRAFT: &str = "https://json-schema.org/draft/2020-12/schema";
+/// Limit: most schemas in a schema, itself included, before version 3 of the rules.
+pub const MAX_BASIC_SUBSCHEMAS: usize = 500;
+/// Limit: longest pattern, in bytes, before version 3 of the rules.
+pub const MAX_BASIC_PATTERN_BYTES: usize = 256;
 
 /// Keywords for people, which check nothing.
 const ANNOTATIONS: &[&str] =
@@ -92,27 +70,6 @@ pub struct InexactBound {
     at: String,
 }
 
-/// The highest cost of checking one value: how many looks it takes, and how many patterns read it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ValidationCost {
-    pub checks: u64,
-    pub patterns: u64,
-}
-
-impl ValidationCost {
-    fn and(self, other: Self) -> Self {
-        Self {
-            checks: self.checks.saturating_add(other.checks),
-            patterns: self.patterns.saturating_add(other.patterns),
-        }
-    }
-
-    /// The cost if only one of the two applies to a value.
-    fn or(self, other: Self) -> Self {
-        Self { checks: self.checks.max(other.checks), patterns: self.patterns.max(other.patterns) }
-    }
-}
-
 /// Walks through a schema. Refuses unknown keywords, and returns the cost and the first bound that is not exact. The
 /// library checks whether the value of a keyword has the right form.
 pub fn walk(schema: &Value) -> Result<(ValidationCost, Option<InexactBound>), SchemaError> {
@@ -129,7 +86,7 @@ struct Walk {
 impl Walk {
     fn schema(&mut self, schema: &Value, at: &str) -> Result<ValidationCost, SchemaError> {
         self.subschemas += 1;
-        if self.subschemas > MAX_SUBSCHEMAS {
+        if self.subschemas > MAX_BASIC_SUBSCHEMAS {
             return Err(SchemaError::TooMany);
         }
         let mut load = ValidationCost { checks: 1, patterns: 0 };
@@ -209,16 +166,6 @@ fn parts(value: &Value) -> Vec<(String, &Value)> {
     }
 }
 
-/// The number of values inside a value, itself included.
-pub fn values(value: &Value) -> u64 {
-    let within = |members: &Map<String, Value>| members.values().map(values).sum::<u64>();
-    1 + match value {
-        Value::Object(members) => within(members),
-        Value::Array(items) => items.iter().map(values).sum(),
-        _ => 0,
-    }
-}
-
 /// Calls `change` for each number inside a value.
 pub fn numbers(value: &mut Value, change: &mut impl FnMut(&mut Number)) {
     match value {
@@ -251,54 +198,10 @@ pub fn compared_numbers(schema: &mut Value, change: &mut impl FnMut(&mut Number)
 
 fn check_pattern(pattern: &str, at: &str) -> Result<(), SchemaError> {
     let refused = |reason: &str| SchemaError::Pattern { pattern: clip(pattern), at: place(at), reason: clip(reason) };
-    if pattern.len() > MAX_PATTERN_BYTES {
+    if pattern.len() > MAX_BASIC_PATTERN_BYTES {
         return Err(refused("it is longer than 256 bytes"));
     }
-    let ascii = in_ascii(pattern).map_err(refused)?;
-    let (limit, steps) = (Some(MAX_AUTOMATON_BYTES), Some(2 * MAX_AUTOMATON_BYTES));
-    let bounded = dense::Config::new().dfa_size_limit(limit).determinize_size_limit(steps);
-    // This limit applies first: without it, a large repetition would be expanded in memory.
-    let written_out = thompson::Config::new().nfa_size_limit(limit);
-    match regex::Builder::new().dense(bounded).thompson(written_out).build(&ascii) {
-        Ok(_) => Ok(()),
-        Err(error) if error.is_size_limit_exceeded() => {
-            Err(refused("its automaton is too large: repeat less, begin it with ^, or use maxLength"))
-        }
-        Err(error) => Err(refused(&whole(&error))),
-    }
-}
-
-/// The innermost cause of an error, which says the most.
-fn whole(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), whole)
-}
-
-/// Replaces the classes of ECMA-262 by explicit ones. Refuses what depends on the version of Unicode.
-fn in_ascii(pattern: &str) -> Result<String, &'static str> {
-    let mut ascii = String::with_capacity(pattern.len());
-    let mut rest = pattern.chars();
-    while let Some(character) = rest.next() {
-        match character {
-            '(' if rest.as_str().starts_with('?') && !rest.as_str().starts_with("?:") => {
-                return Err("of the groups that begin with '(?' only '(?:' is taken");
-            }
-            '\\' => match rest.next() {
-                Some('p' | 'P' | 'b' | 'B' | '<' | '>') => {
-                    return Err(r"\p, \P, \b, \B, \< and \> depend on the version of Unicode");
-                }
-                Some('d') => ascii.push_str("[0-9]"),
-                Some('D') => ascii.push_str("[^0-9]"),
-                Some('w') => ascii.push_str("[A-Za-z0-9_]"),
-                Some('W') => ascii.push_str("[^A-Za-z0-9_]"),
-                Some('s') => ascii.push_str(r"[ \t\n\r\x0b\x0c\u00a0\ufeff\u2003\u2029]"),
-                Some('S') => ascii.push_str(r"[^ \t\n\r\x0b\x0c\u00a0\ufeff\u2003\u2029]"),
-                Some(other) => ascii.extend(['\\', other]),
-                None => ascii.push('\\'),
-            },
-            _ => ascii.push(character),
-        }
-    }
-    Ok(ascii)
+    pattern::translate(pattern).map(|_| ()).map_err(|reason| refused(&reason))
 }
 
 /// A location in a schema, for error messages.

@@ -22,9 +22,10 @@ use boon::{ErrorKind, ValidationError};
 use serde_json::{Number, Value};
 
 use super::{
-    Engine, SchemaError, SchemaMismatch,
+    Engine,
     keywords::{self, INEXACT},
 };
+use crate::schema::{SchemaError, SchemaMismatch};
 use minidlt_core::content::Content;
 
 /// All stand-ins are at least this. From 2^53 to 2^54, each even integer has its own float.

@@ -4,13 +4,11 @@
 use boon::{ErrorKind, InstanceToken, ValidationError};
 use serde_json::Value;
 
-use super::SchemaMismatch;
+use crate::schema::{
+    SchemaMismatch,
+    mismatch::{MAX_NAMED, told},
+};
 use minidlt_core::codec::clip;
-
-/// Most misfits of a record that are named. The others are counted.
-const MAX_NAMED: usize = 10;
-/// No more are named once the text has this size.
-const MAX_TEXT_BYTES: usize = 1_000;
 
 /// All misfits of a record, in the order of the schema. `reason` says in words what is wrong at one place, `schema` what
 /// should be there.
@@ -25,17 +23,7 @@ pub fn all(
         let (at, reason) = words(one, &reason);
         (at, reason + &about(one, schema).map(|text| format!(" ({})", clip(&text))).unwrap_or_default())
     };
-    let (at, mut reason) = found.first().map_or_else(|| of(error), |first| of(first));
-    let mut named = 1;
-    while let Some(next) = found.get(named).filter(|_| named < MAX_NAMED && reason.len() < MAX_TEXT_BYTES) {
-        let (at, next) = of(next);
-        reason += &format!("; at {at}: {next}");
-        named += 1;
-    }
-    if found.len() > named {
-        reason += &format!("; and {} more", found.len() - named);
-    }
-    SchemaMismatch::Value { at, reason }
+    SchemaMismatch::of(found.iter().take(MAX_NAMED).map(|one| of(one)), found.len())
 }
 
 /// The first misfit.
@@ -92,10 +80,4 @@ fn about(error: &ValidationError<'_, '_>, schema: &Value) -> Option<String> {
         want.iter().filter_map(|name| Some(format!("{name}: {}", told(place.get("properties")?.get(name)?)?)));
     let missing = missing.collect::<Vec<_>>().join("; ");
     (!missing.is_empty()).then_some(missing)
-}
-
-fn told(schema: &Value) -> Option<String> {
-    let texts = ["title", "description"].into_iter().filter_map(|word| schema.get(word)?.as_str());
-    let text = texts.filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": ");
-    (!text.is_empty()).then_some(text)
 }

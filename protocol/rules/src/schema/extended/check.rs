@@ -1,0 +1,212 @@
+//! Applies the parts of a schema to a record, each part to each value at most once.
+
+use std::collections::BTreeMap;
+
+use super::{
+    assertion::Assertion,
+    datum::Datum,
+    fault::{Alternatives, Cause, Faults},
+    part::{Applicator, Members, Part, PartId},
+};
+
+/// What is wrong with a record. Empty if it fits.
+pub fn faults<'a>(parts: &'a [Part], has_unevaluated: bool, record: &'a Datum) -> Faults<'a> {
+    Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() }.part(0, record).faults
+}
+
+/// The check of one record. Its maps name values by their address, and are never iterated over.
+struct Check<'a> {
+    parts: &'a [Part],
+    has_unevaluated: bool,
+    /// What shared parts found.
+    known: BTreeMap<(usize, PartId), Outcome<'a>>,
+    /// For each list that was sorted, two equal items.
+    repeats: BTreeMap<usize, Option<(usize, usize)>>,
+}
+
+/// What a part found in a value.
+#[derive(Clone, Default)]
+struct Outcome<'a> {
+    faults: Faults<'a>,
+    /// A bit for each member or item that was evaluated. Empty if the schema never asks.
+    evaluated: Vec<u64>,
+}
+
+impl Outcome<'_> {
+    fn fits(&self) -> bool {
+        self.faults.is_empty()
+    }
+
+    /// Adds what another part found in the same value.
+    fn merge(&mut self, other: Self) {
+        self.faults.append(other.faults);
+        self.evaluated.resize(self.evaluated.len().max(other.evaluated.len()), 0);
+        self.evaluated.iter_mut().zip(other.evaluated).for_each(|(own, other)| *own |= other);
+    }
+
+    fn has_evaluated(&self, position: usize) -> bool {
+        self.evaluated.get(position / 64).is_some_and(|bits| bits >> (position % 64) & 1 == 1)
+    }
+}
+
+impl<'a> Check<'a> {
+    /// Recursion is safe: see [`super::cost::MAX_NESTED_SCHEMAS`].
+    fn part(&mut self, id: PartId, value: &'a Datum) -> Outcome<'a> {
+        let (part, key) = (&self.parts[id], (value.address(), id));
+        if let Some(known) = part.is_shared.then(|| self.known.get(&key)).flatten() {
+            return known.clone();
+        }
+        let mut outcome = Outcome::default();
+        if self.assert(part, value, &mut outcome.faults) {
+            for applicator in &part.applicators {
+                self.apply(applicator, value, &mut outcome);
+            }
+        }
+        if let Some(told) = &part.told {
+            outcome.faults.tell(value, told);
+        }
+        if part.is_shared {
+            self.known.insert(key, Outcome { faults: outcome.faults.first(), evaluated: outcome.evaluated.clone() });
+        }
+        outcome
+    }
+
+    /// Returns whether the value has the right type.
+    fn assert(&mut self, part: &'a Part, value: &'a Datum, faults: &mut Faults<'a>) -> bool {
+        for assertion in part.assertions.iter().filter(|assertion| !assertion.holds(value)) {
+            faults.add(value, Cause::Assertion(part, assertion));
+            if matches!(assertion, Assertion::Type(_)) {
+                return false;
+            }
+        }
+        if part.has_unique_items
+            && value.items().len() > 1
+            && let Some((first, second)) = self.repeats.entry(value.address()).or_insert_with(|| repeat(value.items()))
+        {
+            faults.add(value, Cause::Repeated(*first, *second));
+        }
+        true
+    }
+
+    fn apply(&mut self, applicator: &'a Applicator, value: &'a Datum, outcome: &mut Outcome<'a>) {
+        match applicator {
+            Applicator::Reference(part) => self.in_place(*part, value, outcome),
+            Applicator::Dependent(name, part) if value.has(name) => self.in_place(*part, value, outcome),
+            Applicator::AllOf(parts) => parts.iter().for_each(|part| self.in_place(*part, value, outcome)),
+            Applicator::AnyOf(parts) => self.choose(parts, false, value, outcome),
+            Applicator::OneOf(parts) => self.choose(parts, true, value, outcome),
+            Applicator::Not(part) if self.part(*part, value).fits() => outcome.faults.add(value, Cause::Not),
+            Applicator::If { condition, then, otherwise } => {
+                let found = self.part(*condition, value);
+                let next = if found.fits() { then } else { otherwise };
+                if found.fits() {
+                    outcome.merge(found);
+                }
+                next.iter().for_each(|part| self.in_place(*part, value, outcome));
+            }
+            Applicator::Members(members) => self.members(members, value, outcome),
+            Applicator::Names(part) => {
+                value.members().iter().for_each(|(name, _)| outcome.faults.append(self.part(*part, name).faults));
+            }
+            Applicator::Items { first, others } => {
+                for (position, (item, part)) in
+                    value.items().iter().zip(first.iter().chain(others.iter().cycle())).enumerate()
+                {
+                    self.below(*part, position, item, outcome);
+                }
+            }
+            Applicator::Contains(part, range) if matches!(value, Datum::List(_)) => {
+                let count = self.count(*part, value.items(), outcome);
+                if !range.contains(count) {
+                    outcome.faults.add(value, Cause::Contains(range, count));
+                }
+            }
+            Applicator::UnevaluatedMembers(part) => {
+                self.unevaluated(*part, value.members().iter().map(|(_, member)| member), outcome);
+            }
+            Applicator::UnevaluatedItems(part) => self.unevaluated(*part, value.items().iter(), outcome),
+            Applicator::Dependent(..) | Applicator::Not(_) | Applicator::Contains(..) => {}
+        }
+    }
+
+    fn in_place(&mut self, part: PartId, value: &'a Datum, outcome: &mut Outcome<'a>) {
+        outcome.merge(self.part(part, value));
+    }
+
+    /// Applies a part to the member or item at this position.
+    fn below(&mut self, part: PartId, position: usize, value: &'a Datum, outcome: &mut Outcome<'a>) {
+        outcome.faults.append(self.part(part, value).faults);
+        self.mark(position, outcome);
+    }
+
+    fn mark(&self, position: usize, outcome: &mut Outcome<'a>) {
+        if self.has_unevaluated {
+            outcome.evaluated.resize(outcome.evaluated.len().max(position / 64 + 1), 0);
+            outcome.evaluated[position / 64] |= 1 << (position % 64);
+        }
+    }
+
+    /// `anyOf`, or `oneOf` if only one may fit.
+    fn choose(&mut self, parts: &[PartId], only_one: bool, value: &'a Datum, outcome: &mut Outcome<'a>) {
+        let (mut chosen, mut failed) = (None, Alternatives::default());
+        for (position, part) in parts.iter().enumerate() {
+            let found = self.part(*part, value);
+            match chosen {
+                _ if !found.fits() => failed.add(value, &found.faults),
+                Some(first) if only_one => return outcome.faults.add(value, Cause::Ambiguous(first, position)),
+                _ if !only_one && !self.has_unevaluated => return,
+                _ => {
+                    chosen = Some(position);
+                    outcome.merge(found);
+                }
+            }
+        }
+        if chosen.is_none() {
+            outcome.faults.add(value, failed.cause(if only_one { "oneOf" } else { "anyOf" }));
+        }
+    }
+
+    fn members(&mut self, Members { named, matched, others }: &Members, value: &'a Datum, outcome: &mut Outcome<'a>) {
+        for (position, (name, member)) in value.members().iter().enumerate() {
+            let by_pattern = matched.iter().filter(|(pattern, _)| pattern.matches(name.text())).map(|(_, part)| part);
+            let mut rest = *others;
+            for part in named.get(name.text()).into_iter().chain(by_pattern) {
+                self.below(*part, position, member, outcome);
+                rest = None;
+            }
+            if let Some(part) = rest {
+                self.below(part, position, member, outcome);
+            }
+        }
+    }
+
+    /// How many items fit a part.
+    fn count(&mut self, part: PartId, items: &'a [Datum], outcome: &mut Outcome<'a>) -> usize {
+        let mut count = 0;
+        for (position, item) in items.iter().enumerate() {
+            if self.part(part, item).fits() {
+                self.mark(position, outcome);
+                count += 1;
+            }
+        }
+        count
+    }
+
+    fn unevaluated(&mut self, part: PartId, values: impl Iterator<Item = &'a Datum>, outcome: &mut Outcome<'a>) {
+        // After a fault, members would be called unknown only because their schema failed.
+        if outcome.fits() {
+            for (position, value) in values.enumerate() {
+                if !outcome.has_evaluated(position) {
+                    self.below(part, position, value, outcome);
+                }
+            }
+        }
+    }
+}
+
+/// The positions of two equal items.
+fn repeat(items: &[Datum]) -> Option<(usize, usize)> {
+    let mut order: Vec<usize> = (0..items.len()).collect();
+    order.sort_by_key(|position| &items[*position]);
+    order.windows(2).map(|pair| (pair[0], pair[1])).find(|(first, second)| items[*first] == items[*second])
+}

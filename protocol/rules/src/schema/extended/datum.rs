@@ -1,0 +1,110 @@
+//! A JSON value as JSON Schema sees it: 1 equals 1.0, and members have no order. All values have an order, so lists of
+//! them can be searched and sorted without hashes.
+
+use std::{fmt, ptr};
+
+use serde_json::Value;
+
+use super::decimal::Decimal;
+use minidlt_core::codec::clip;
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Datum {
+    Null,
+    Boolean(bool),
+    Number(Decimal),
+    Text(String),
+    List(Vec<Datum>),
+    /// Sorted by name. Names are data, too, because `propertyNames` checks them.
+    Object(Vec<(Datum, Datum)>),
+}
+
+impl From<Value> for Datum {
+    fn from(value: Value) -> Self {
+        match value {
+            Value::Null => Self::Null,
+            Value::Bool(boolean) => Self::Boolean(boolean),
+            Value::Number(number) => Self::Number(Decimal::from(&number)),
+            Value::String(text) => Self::Text(text),
+            Value::Array(items) => Self::List(items.into_iter().map(Self::from).collect()),
+            Value::Object(members) => {
+                let mut members: Vec<_> =
+                    members.into_iter().map(|(name, one)| (Self::Text(name), one.into())).collect();
+                members.sort_unstable();
+                Self::Object(members)
+            }
+        }
+    }
+}
+
+impl Datum {
+    /// The name of its type in a schema.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Null => "null",
+            Self::Boolean(_) => "boolean",
+            Self::Number(_) => "number",
+            Self::Text(_) => "string",
+            Self::List(_) => "array",
+            Self::Object(_) => "object",
+        }
+    }
+
+    /// Empty unless it is text.
+    pub fn text(&self) -> &str {
+        if let Self::Text(text) = self { text } else { "" }
+    }
+
+    /// Empty unless it is a list.
+    pub fn items(&self) -> &[Self] {
+        if let Self::List(items) = self { items } else { &[] }
+    }
+
+    /// Empty unless it is an object.
+    pub fn members(&self) -> &[(Self, Self)] {
+        if let Self::Object(members) = self { members } else { &[] }
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.members().binary_search_by(|(one, _)| one.text().cmp(name)).is_ok()
+    }
+
+    /// Tells it from all other values of its record, also from equal ones.
+    pub fn address(&self) -> usize {
+        ptr::from_ref(self).addr()
+    }
+
+    /// The JSON pointer to a value or a name inside it, and whether it is a name.
+    pub fn find(&self, wanted: &Self) -> Option<(String, bool)> {
+        if ptr::eq(self, wanted) {
+            return Some((String::new(), false));
+        }
+        let below = |step: &str, (rest, is_name): (String, bool)| (pointer("", step) + &rest, is_name);
+        let mut items = self.items().iter().enumerate();
+        items.find_map(|(at, item)| item.find(wanted).map(|found| below(&at.to_string(), found))).or_else(|| {
+            self.members().iter().find_map(|(name, member)| {
+                let found = if ptr::eq(name, wanted) { Some((String::new(), true)) } else { member.find(wanted) };
+                found.map(|found| below(name.text(), found))
+            })
+        })
+    }
+}
+
+/// A JSON pointer with one more step.
+pub fn pointer(start: &str, step: &str) -> String {
+    format!("{start}/{}", step.replace('~', "~0").replace('/', "~1"))
+}
+
+/// Short, for messages.
+impl fmt::Display for Datum {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Null => f.write_str("null"),
+            Self::Boolean(boolean) => boolean.fmt(f),
+            Self::Number(number) => number.fmt(f),
+            Self::Text(text) => write!(f, "'{}'", clip(text)),
+            Self::List(_) => f.write_str("[…]"),
+            Self::Object(_) => f.write_str("{…}"),
+        }
+    }
+}

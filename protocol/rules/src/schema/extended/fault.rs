@@ -1,0 +1,164 @@
+//! What a check found wrong. It becomes words only at the end, since most faults are those of an alternative or a
+//! condition, and are dropped.
+
+use std::{iter::successors, ptr, rc::Rc};
+
+use super::{
+    assertion::{Assertion, Range},
+    datum::Datum,
+    part::Part,
+};
+use crate::schema::{SchemaMismatch, mismatch::MAX_NAMED};
+use minidlt_core::codec::clip;
+
+/// Most alternatives of `anyOf` and `oneOf` of which a message says why they fail.
+const MAX_ALTERNATIVES: usize = 3;
+
+#[derive(Clone)]
+pub struct Fault<'a> {
+    value: &'a Datum,
+    cause: Cause<'a>,
+    /// What the schema tells people about the value.
+    told: Option<&'a str>,
+}
+
+#[derive(Clone)]
+pub enum Cause<'a> {
+    Assertion(&'a Part, &'a Assertion),
+    /// No alternative of this keyword fits.
+    Choice(&'static str, Rc<[Fault<'a>]>),
+    /// These two alternatives of `oneOf` fit.
+    Ambiguous(usize, usize),
+    Not,
+    /// So many items fit `contains`.
+    Contains(&'a Range, usize),
+    /// These two items are equal.
+    Repeated(usize, usize),
+}
+
+/// The first faults, and the number of the others.
+#[derive(Clone, Default)]
+pub struct Faults<'a> {
+    named: Vec<Fault<'a>>,
+    more: usize,
+}
+
+impl<'a> Faults<'a> {
+    pub fn is_empty(&self) -> bool {
+        self.named.is_empty()
+    }
+
+    pub fn add(&mut self, value: &'a Datum, cause: Cause<'a>) {
+        if self.named.len() < MAX_NAMED { self.named.push(Fault { value, cause, told: None }) } else { self.more += 1 }
+    }
+
+    pub fn append(&mut self, other: Self) {
+        if self.is_empty() {
+            *self = other;
+            return;
+        }
+        let room = MAX_NAMED - self.named.len();
+        self.more += other.more + other.named.len().saturating_sub(room);
+        self.named.extend(other.named.into_iter().take(room));
+    }
+
+    /// Only the first, which takes little memory.
+    pub fn first(&self) -> Self {
+        Self { named: self.named.iter().take(1).cloned().collect(), more: 0 }
+    }
+
+    /// Gives the faults of a value the words of a part. Outer parts come later, and know the field better.
+    pub fn tell(&mut self, value: &Datum, told: &'a str) {
+        self.named.iter_mut().filter(|fault| ptr::eq(fault.value, value)).for_each(|fault| fault.told = Some(told));
+    }
+
+    pub fn explain(&self, parts: &[Part], record: &Datum) -> SchemaMismatch {
+        let mut misfits: Vec<(String, String)> = Vec::new();
+        for fault in &self.named {
+            let misfit = fault.words(parts, record);
+            if !misfits.contains(&misfit) {
+                misfits.push(misfit);
+            }
+        }
+        let count = misfits.len() + self.more;
+        SchemaMismatch::of(misfits.into_iter(), count)
+    }
+}
+
+/// Why the alternatives of a choice fail: those that came closest.
+#[derive(Default)]
+pub struct Alternatives<'a> {
+    faults: Vec<Fault<'a>>,
+    closeness: u8,
+}
+
+impl<'a> Alternatives<'a> {
+    pub fn add(&mut self, value: &Datum, faults: &Faults<'a>) {
+        // Another type, or another constant in a member, shows that the record means another alternative.
+        let closeness = |fault: &Fault<'_>| match (&fault.cause, ptr::eq(fault.value, value)) {
+            (Cause::Assertion(_, Assertion::Type(_)), true) => 0,
+            (Cause::Assertion(_, Assertion::Among { options, .. }), false) if options.len() == 1 => 1,
+            _ => 2,
+        };
+        let Some(fault) = faults.named.iter().min_by_key(|fault| closeness(fault)) else { return };
+        if closeness(fault) > self.closeness {
+            *self = Self { faults: Vec::new(), closeness: closeness(fault) };
+        }
+        if closeness(fault) == self.closeness {
+            let inner = if let Cause::Choice(_, inner) = &fault.cause { inner } else { std::slice::from_ref(fault) };
+            self.faults.extend(inner.iter().take(MAX_ALTERNATIVES - self.faults.len()).cloned());
+        }
+    }
+
+    pub fn cause(self, keyword: &'static str) -> Cause<'a> {
+        Cause::Choice(keyword, self.faults.into())
+    }
+}
+
+impl Fault<'_> {
+    /// Its place, and what is wrong there.
+    fn words(&self, parts: &[Part], record: &Datum) -> (String, String) {
+        let (at, is_name) = record.find(self.value).unwrap_or_default();
+        // Of the whole record, a title would say nothing new.
+        let told = self.missing(parts).or(self.told.filter(|_| !at.is_empty()).map(clip));
+        let told = told.map(|told| format!(" ({told})")).unwrap_or_default();
+        let reason = format!("{}{}{told}", if is_name { "its name: " } else { "" }, self.reason(parts, record));
+        (if at.is_empty() { "/".into() } else { clip(&at) }, reason)
+    }
+
+    fn reason(&self, parts: &[Part], record: &Datum) -> String {
+        match &self.cause {
+            Cause::Assertion(_, assertion) => assertion.reason(self.value),
+            Cause::Choice(keyword, alternatives) => {
+                let words = |fault: &Self| match ptr::eq(fault.value, self.value) {
+                    true => fault.reason(parts, record),
+                    false => {
+                        let (at, reason) = fault.words(parts, record);
+                        format!("at {at}: {reason}")
+                    }
+                };
+                let mut reasons: Vec<String> = alternatives.iter().map(words).collect();
+                reasons.dedup();
+                format!("{keyword} failed: {}", reasons.join(", or "))
+            }
+            Cause::Ambiguous(first, second) => format!("oneOf failed, subschemas {first}, {second} matched"),
+            Cause::Not => "it fits the schema of 'not'".into(),
+            Cause::Contains(range, count) => {
+                format!("{} items required to match contains schema, but found {count}", range.missed(*count))
+            }
+            Cause::Repeated(first, second) => format!("items at {first} and {second} are equal"),
+        }
+    }
+
+    /// What the schema tells people about the members that are missing.
+    fn missing(&self, parts: &[Part]) -> Option<String> {
+        let Cause::Assertion(part, assertion) = self.cause else { return None };
+        let behind = |part| successors(Some(part), |part: &&Part| parts.get(part.target()?));
+        let told = |name: &str| {
+            let member = behind(part).find_map(|part| parts.get(*part.members()?.named.get(name)?))?;
+            Some(format!("{name}: {}", behind(member).find_map(|part| part.told.as_ref())?))
+        };
+        let missing: Vec<String> = assertion.missing(self.value).filter_map(told).take(MAX_NAMED).collect();
+        (!missing.is_empty()).then(|| clip(&missing.join("; ")))
+    }
+}

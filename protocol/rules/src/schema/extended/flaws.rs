@@ -6,7 +6,7 @@ use minidlt_core::codec::clip;
 
 /// Most reasons that are named, and most places of each. The others are counted.
 const MAX_REASONS: usize = 50;
-const MAX_PLACES: usize = 5;
+const MAX_PLACES: usize = 30;
 
 /// Each reason with the places where it applies.
 #[derive(Default)]

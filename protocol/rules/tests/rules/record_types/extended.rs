@@ -29,7 +29,7 @@ fn compile(json: &Value) -> Result<Schema, String> {
     Schema::compile(&Content::from_json(json)).map_err(|error| error.to_string())
 }
 
-fn misfit(json: &Value, value: &Value) -> Option<String> {
+pub fn misfit(json: &Value, value: &Value) -> Option<String> {
     let schema = compile(json).unwrap_or_else(|error| panic!("{json}: {error}"));
     schema.check_exactly(&[Content::from_json(value)]).err().map(|(_, misfit)| misfit.to_string())
 }
@@ -149,6 +149,7 @@ fn misfits_behind_references_repeat_what_the_schema_tells() {
     let schema = json!({
         "properties": {
             "packed": {"$ref": "#/$defs/day"},
+            "due": {"$ref": "#/$defs/day", "title": "Payment"},
             "sent": {"title": "Dispatch", "anyOf": [{"type": "null"}, {"$ref": "#/$defs/day"}]},
             "by": {"oneOf": [by("ship", "vessel"), by("lorry", "plate")]},
         },
@@ -162,6 +163,7 @@ fn misfits_behind_references_repeat_what_the_schema_tells() {
         "at /by: oneOf failed: missing properties 'plate'; at /packed: want string, but got number (Day: as on the label); \
          at /sent: anyOf failed: 'soon' is not a valid date, such as 2026-12-31 (Dispatch)"
     );
+    assert!(said(json!({"packed": "2026-12-31", "due": 1})).ends_with("got number (Payment)"));
     let many = misfit(&json!({"items": {"format": "uuid"}}), &json!(vec!["x"; 300])).unwrap();
     assert!(many.ends_with("; and 290 more"), "{many}");
 }

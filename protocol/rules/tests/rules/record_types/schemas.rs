@@ -10,7 +10,7 @@ use minidlt_protocol::{
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::{misfit, schema};
+use super::{extended, misfit, schema};
 
 #[test]
 fn keywords_of_a_schema_are_checked() {
@@ -114,9 +114,12 @@ fn keywords_of_a_schema_are_checked() {
         ),
         (json!(false), Value::Null, json!(1), "at /: false schema"),
     ] {
+        let extended = json!({"$ref": "#/$defs/it", "$defs": {"it": schema}});
         if schema != json!(false) {
             assert_eq!(misfit(&schema, &fits), None, "{schema}");
+            assert_eq!(extended::misfit(&extended, &fits), None, "{extended}");
         }
+        assert!(extended::misfit(&extended, &does_not).is_some(), "{extended}");
         assert_eq!(misfit(&schema, &does_not).as_deref(), Some(reason), "{schema}");
     }
     let said = json!({"title": "t", "description": "d", "$comment": "c", "default": 1, "examples": [1], "deprecated": true,

@@ -53,7 +53,7 @@ pub fn for_each_with_prefix(
     prefix: &[u8],
     mut take: impl FnMut(Vec<u8>, Vec<u8>),
 ) -> Result<(), StateError> {
-    // Keys are ASCII, so none of them contains this byte.
+    // Keys are UTF-8, so none of them contains this byte.
     let end = [prefix, &[u8::MAX]].concat();
     let mut from = ControlFlow::Continue(prefix.to_vec());
     while let ControlFlow::Continue(start) = from {

@@ -2,7 +2,8 @@
 //!
 //! Keys are visible ASCII. Any ICS-23 verifier can check proofs of the state. Reading and writing go through a
 //! [`StateReader`], so that the same code runs over a node's database and over memory. What the entries mean is decided
-//! in the crates above.
+//! in the crates above. Records with a key lie in a second tree, and keep their earlier revisions by themselves: of them,
+//! only the latest version can be read.
 
 #![forbid(unsafe_code)]
 
@@ -19,7 +20,11 @@ use thiserror::Error;
 pub use self::{
     current::{Row, for_each_with_prefix, range, value},
     memory::Memory,
-    tree::{StateUpdate, prove, specification, update, written},
+    row::version_of,
+    tree::{
+        NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, StateUpdate, is_of_records, prove, specification,
+        update, written,
+    },
 };
 
 /// Entries of the state to write. `None` removes an entry.
@@ -74,9 +79,10 @@ impl StateReader for Empty {
 #[error("the ledger's state cannot be read: {0}")]
 pub struct StateError(pub String);
 
-/// All entries of this version of the state. A recovery genesis carries them over.
+/// All entries of this version of the main tree. A recovery genesis carries them over.
 pub fn entries(reader: &impl StateReader, version: u64) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
     let mut entries = BTreeMap::new();
     for_each_with_prefix(reader, version, &[], |key, value| drop(entries.insert(key, value)))?;
+    entries.retain(|key, _| !is_of_records(key));
     Ok(entries)
 }

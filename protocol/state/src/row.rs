@@ -24,3 +24,8 @@ pub fn decode<'a>(key: &[u8], stored: &'a [u8]) -> Result<(u64, Option<&'a [u8]>
         None => Err(damaged(key)),
     }
 }
+
+/// The version that wrote a stored row.
+pub fn version_of(key: &[u8], stored: &[u8]) -> Result<u64, StateError> {
+    decode(key, stored).map(|(version, _)| version)
+}

@@ -7,11 +7,16 @@
 mod encoding;
 mod page;
 mod proof;
+mod records;
 
-pub use self::proof::{prove, specification};
 use self::{
     encoding::{LEVELS, branch, find_leaf, leaf_entry, page_entry, read_leaf, read_page},
-    page::{Child, Page, leaf_hash},
+    page::{Child, Page, Tree, leaf_hash},
+};
+pub use self::{
+    page::NOTHING,
+    proof::{prove, specification},
+    records::{RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, is_of_records},
 };
 use super::{StateError, StateReader, Table, Writes, row};
 use minidlt_core::types::Hash;
@@ -29,31 +34,43 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
     if writes.iter().any(|(key, value)| key.is_empty() || value.as_ref().is_some_and(Vec::is_empty)) {
         return Err(StateError(format!("version {version}: an empty key or value is written")));
     }
-    let root = version.checked_sub(1).map(|before| read_page(reader, before, 0, &Hash::ZERO)).transpose()?;
-    let (mut entries, mut changes) = (Vec::new(), Vec::with_capacity(writes.len()));
-    for (key, value) in writes {
-        let hash = page::hash(key);
-        let leaf = value.as_ref().map(|value| {
-            entries.push(leaf_entry(version, &hash, key, value));
-            Child { hash: leaf_hash(&hash, &page::hash(value)), version, key: Some(hash) }
-        });
-        entries.push((Table::Current, key.clone(), row::encode(key, version, value.as_deref())));
-        changes.push(Change { key: hash, leaf });
+    let mut growing = VersionBuilder { reader, version, entries: Vec::new() };
+    let (mut changes, mut records) = (Vec::new(), Vec::new());
+    // The root of the records is computed, whatever a recovery genesis says that it was.
+    for (key, value) in writes.iter().filter(|(key, _)| *key != RECORDS_ROOT.as_bytes()) {
+        if !is_of_records(key) {
+            changes.push(growing.put(key, value.as_deref()));
+            continue;
+        }
+        growing.entries.push((Table::Current, key.clone(), row::encode(key, version, value.as_deref())));
+        if key.starts_with(RECORDS.as_bytes()) {
+            let key = records::path(key);
+            let leaf = value.as_ref().map(|value| Child { hash: page::hash(value), version, key: Some(key) });
+            records.push(Change { key, leaf });
+        }
     }
-    changes.sort_unstable_by_key(|change| change.key);
-    let mut growing = VersionBuilder { reader, version, entries };
-    let mut root = growing.change(root.unwrap_or_default(), 0, &changes)?;
-    growing.entries.push(page_entry(version, 0, &Hash::ZERO, &mut root));
-    Ok(StateUpdate { root: root.hash(), entries: growing.entries })
+    let before = version.checked_sub(1);
+    if !records.is_empty() {
+        let top = before.map_or(Ok(Page::new(Tree::Records)), |before| records::root_page(reader, before))?;
+        let root = growing.root(top, records)?;
+        changes.push(growing.put(RECORDS_ROOT.as_bytes(), Some(root.as_bytes())));
+    }
+    let top =
+        before.map_or(Ok(Page::new(Tree::Main)), |before| read_page(reader, Tree::Main, before, 0, &Hash::ZERO))?;
+    Ok(StateUpdate { root: growing.root(top, changes)?, entries: growing.entries })
 }
 
-/// Reads a value from any version of the state.
+/// Reads a value from any version of the main tree.
 pub fn value(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+    let read = |leaf: Child| read_leaf(reader, leaf.version, &page::hash(key)).map(|(_, value)| value);
+    leaf_of(reader, version, key)?.map(read).transpose()
+}
+
+/// The leaf of a key in a version of the main tree.
+fn leaf_of(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Option<Child>, StateError> {
     let hash = page::hash(key);
-    match descend(reader, read_page(reader, version, 0, &hash)?, &hash, |_, _| ())? {
-        Some(leaf) if leaf.key == Some(hash) => read_leaf(reader, leaf.version, &hash).map(|(_, value)| Some(value)),
-        _ => Ok(None),
-    }
+    let leaf = descend(reader, read_page(reader, Tree::Main, version, 0, &hash)?, &hash, |_, _| ())?;
+    Ok(leaf.filter(|leaf| leaf.key == Some(hash)))
 }
 
 /// The row of [`Table::Current`] that `version` wrote for this key, made from its leaf. The version must have written or
@@ -76,7 +93,7 @@ fn descend(
         let at = branch(key, depth);
         passing(&page, at);
         match page.child(at) {
-            Some(Child { key: None, version, .. }) => page = read_page(reader, version, depth + 1, key)?,
+            Some(Child { key: None, version, .. }) => page = read_page(reader, page.tree, version, depth + 1, key)?,
             leaf => return Ok(leaf),
         }
     }
@@ -99,21 +116,40 @@ struct VersionBuilder<'a, R> {
 }
 
 impl<R: StateReader> VersionBuilder<'_, R> {
+    /// Writes the rows of an entry of the main tree.
+    fn put(&mut self, key: &[u8], value: Option<&[u8]>) -> Change {
+        let (hash, version) = (page::hash(key), self.version);
+        let leaf = value.map(|value| {
+            self.entries.push(leaf_entry(version, &hash, key, value));
+            Child { hash: leaf_hash(&hash, &page::hash(value)), version, key: Some(hash) }
+        });
+        self.entries.push((Table::Current, key.to_vec(), row::encode(key, version, value)));
+        Change { key: hash, leaf }
+    }
+
+    /// Applies changes to the tree with this top page, and returns its root.
+    fn root(&mut self, top: Page, mut changes: Vec<Change>) -> Result<Hash, StateError> {
+        changes.sort_unstable_by_key(|change| change.key);
+        let mut top = self.change(top, 0, &changes)?;
+        self.entries.push(page_entry(self.version, 0, &Hash::ZERO, &mut top));
+        Ok(top.hash())
+    }
+
     /// Applies changes to a page at this depth. The changes must be below this page, in the order of their keys.
     fn change(&mut self, mut page: Page, depth: usize, changes: &[Change]) -> Result<Page, StateError> {
         for below in changes.chunk_by(|one, next| branch(&one.key, depth) == branch(&next.key, depth)) {
             let at = branch(&below[0].key, depth);
             let child = match page.child(at) {
-                None => self.grow(depth + 1, below)?,
+                None => self.grow(page.tree, depth + 1, below)?,
                 Some(leaf @ Child { key: Some(key), .. }) => {
                     let mut below = below.to_vec();
                     if let Err(place) = below.binary_search_by_key(&key, |change| change.key) {
                         below.insert(place, Change { key, leaf: Some(leaf) });
                     }
-                    self.grow(depth + 1, &below)?
+                    self.grow(page.tree, depth + 1, &below)?
                 }
                 Some(Child { version, .. }) => {
-                    let page = read_page(self.reader, version, depth + 1, &below[0].key)?;
+                    let page = read_page(self.reader, page.tree, version, depth + 1, &below[0].key)?;
                     self.store(page, depth + 1, below)?
                 }
             };
@@ -123,10 +159,10 @@ impl<R: StateReader> VersionBuilder<'_, R> {
     }
 
     /// Builds a subtree from these changes alone. It needs a page only if it has at least two leaves.
-    fn grow(&mut self, depth: usize, changes: &[Change]) -> Result<Option<Child>, StateError> {
+    fn grow(&mut self, tree: Tree, depth: usize, changes: &[Change]) -> Result<Option<Child>, StateError> {
         let mut leaves = changes.iter().filter_map(|change| change.leaf);
         match (leaves.next(), leaves.next()) {
-            (_, Some(_)) => self.store(Page::default(), depth, changes),
+            (_, Some(_)) => self.store(Page::new(tree), depth, changes),
             (only, None) => Ok(only),
         }
     }

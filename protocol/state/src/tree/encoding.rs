@@ -6,7 +6,7 @@ use super::{
         StateError, StateReader, Table,
         checksum::{damaged, verify_checksum, with_checksum},
     },
-    page::{CHILDREN, Page},
+    page::{CHILDREN, Page, Tree},
 };
 use minidlt_core::types::Hash;
 
@@ -20,10 +20,11 @@ pub fn branch(key: &Hash, depth: usize) -> usize {
     if depth.is_multiple_of(2) { byte / CHILDREN } else { byte % CHILDREN }
 }
 
-/// The version (8 bytes, big-endian), the depth (1 byte), and the bits that the hashes of all keys below have in
-/// common.
-fn page_key(version: u64, depth: usize, key: &Hash) -> Vec<u8> {
-    let mut bytes = [&version.to_be_bytes()[..], &[depth as u8], &key.as_bytes()[..depth.div_ceil(2)]].concat();
+/// The version (8 bytes, big-endian), the depth (1 byte; in the tree of records, 128 more), and the bits that the hashes
+/// of all keys below have in common.
+fn page_key(tree: Tree, version: u64, depth: usize, key: &Hash) -> Vec<u8> {
+    let level = depth as u8 | if tree == Tree::Records { 0x80 } else { 0 };
+    let mut bytes = [&version.to_be_bytes()[..], &[level], &key.as_bytes()[..depth.div_ceil(2)]].concat();
     if let (false, Some(last)) = (depth.is_multiple_of(2), bytes.last_mut()) {
         *last &= 0xf0;
     }
@@ -33,18 +34,19 @@ fn page_key(version: u64, depth: usize, key: &Hash) -> Vec<u8> {
 /// Reads the page at this depth on the path to a key, as this version wrote it.
 pub fn read_page(
     reader: &(impl StateReader + ?Sized),
+    tree: Tree,
     version: u64,
     depth: usize,
     key: &Hash,
 ) -> Result<Page, StateError> {
-    let row = page_key(version, depth, key);
+    let row = page_key(tree, version, depth, key);
     let stored = reader.get(Table::Pages, &row)?;
     let stored = stored.ok_or_else(|| StateError(format!("version {version} has no page {}", row.escape_ascii())))?;
-    Page::decode(verify_checksum(&row, &stored)?).ok_or_else(|| damaged(&row))
+    Page::decode(tree, verify_checksum(&row, &stored)?).ok_or_else(|| damaged(&row))
 }
 
 pub fn page_entry(version: u64, depth: usize, key: &Hash, page: &mut Page) -> (Table, Vec<u8>, Vec<u8>) {
-    let row = page_key(version, depth, key);
+    let row = page_key(page.tree, version, depth, key);
     let page = with_checksum(&row, page.encode());
     (Table::Pages, row, page)
 }

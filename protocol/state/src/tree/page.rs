@@ -40,7 +40,7 @@ pub fn leaf_hash(key: &Hash, value: &Hash) -> Hash {
     hash_of([LEAF, key.as_bytes(), value.as_bytes()])
 }
 
-fn inner_hash(left: &Hash, right: &Hash) -> Hash {
+pub fn inner_hash(left: &Hash, right: &Hash) -> Hash {
     hash_of([INNER, left.as_bytes(), right.as_bytes()])
 }
 
@@ -49,8 +49,16 @@ fn hash_of(parts: [&[u8]; 3]) -> Hash {
     Hash::from_bytes(hasher.finalize().into())
 }
 
+/// The tree that a page belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tree {
+    Main,
+    Records,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Child {
+    /// For a leaf in the tree of records, the hash of its value: proofs of absence need that, and no table has it.
     pub hash: Hash,
     /// The version that wrote it.
     pub version: u64,
@@ -58,14 +66,19 @@ pub struct Child {
     pub key: Option<Hash>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
+    pub tree: Tree,
     children: [Option<Child>; CHILDREN],
     /// `None` if a child has changed since, or if there is nothing to hash.
     quarters: [Option<Hash>; 4],
 }
 
 impl Page {
+    pub fn new(tree: Tree) -> Self {
+        Self { tree, children: [None; CHILDREN], quarters: [None; 4] }
+    }
+
     pub fn child(&self, at: usize) -> Option<Child> {
         self.children[at]
     }
@@ -98,7 +111,10 @@ impl Page {
 
     fn hash_over(&self, start: usize, width: usize) -> Hash {
         if let Some(only) = self.plain(start, width) {
-            return only.map_or(NOTHING, |only| only.hash);
+            return only.map_or(NOTHING, |Child { hash, key, .. }| match (self.tree, key) {
+                (Tree::Records, Some(key)) => leaf_hash(&key, &hash),
+                _ => hash,
+            });
         }
         let known = self.quarters[start / QUARTER].filter(|_| width == QUARTER);
         known.unwrap_or_else(|| {
@@ -107,16 +123,19 @@ impl Page {
         })
     }
 
-    /// The sibling hashes on the path from the top to child `at`, or to the leaf that represents it.
-    pub fn beside(&self, at: usize) -> Vec<Hash> {
+    /// The way from the top towards child `at`: the hashes beside it, and where it ends. That is the child, a leaf that
+    /// stands for its whole part of the page, or nothing.
+    pub fn way(&self, at: usize) -> (Vec<Hash>, Option<Child>) {
         let (mut start, mut width, mut beside) = (0, CHILDREN, Vec::new());
-        while self.plain(start, width).is_none() {
+        loop {
+            if let Some(end) = self.plain(start, width) {
+                return (beside, end);
+            }
             width /= 2;
             let (left, right) = (start, start + width);
             start = if at < right { left } else { right };
             beside.push(self.hash_over(if at < right { right } else { left }, width));
         }
-        beside
     }
 
     /// Encodes the page. It starts with two bit masks of 2 bytes: which children exist, and which of them are leaves.
@@ -147,8 +166,8 @@ impl Page {
     }
 
     /// Decodes a page. `None` if the bytes are not valid.
-    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut page = Self::default();
+    pub fn decode(tree: Tree, mut bytes: &[u8]) -> Option<Self> {
+        let mut page = Self::new(tree);
         let there = u16::from_be_bytes(take(&mut bytes)?);
         let leaves = u16::from_be_bytes(take(&mut bytes)?);
         for at in (0..CHILDREN).filter(|at| there >> at & 1 == 1) {

@@ -10,7 +10,7 @@ use super::{
     super::{StateError, StateReader},
     descend,
     encoding::{LEVELS, branch, read_leaf, read_page},
-    page::{self, CHILDREN, Child, INNER, LEAF, NOTHING, Page},
+    page::{self, CHILDREN, Child, INNER, LEAF, NOTHING, Page, Tree},
 };
 use minidlt_core::types::Hash;
 
@@ -48,7 +48,7 @@ pub fn prove(
     version: u64,
     key: &[u8],
 ) -> Result<(Option<Vec<u8>>, Vec<u8>), StateError> {
-    let tree = Tree { reader, root: read_page(reader, version, 0, &Hash::ZERO)? };
+    let tree = Prover { reader, root: read_page(reader, Tree::Main, version, 0, &Hash::ZERO)? };
     let hash = page::hash(key);
     let way = tree.way(&hash)?;
     let (value, proof) = if way.leaf.is_some_and(|leaf| leaf.key == Some(hash)) {
@@ -65,7 +65,7 @@ pub fn prove(
     Ok((value, CommitmentProof { proof: Some(proof) }.encode_to_vec()))
 }
 
-struct Tree<'a, R: ?Sized> {
+struct Prover<'a, R: ?Sized> {
     reader: &'a R,
     root: Page,
 }
@@ -84,10 +84,10 @@ enum Side {
     After,
 }
 
-impl<R: StateReader + ?Sized> Tree<'_, R> {
+impl<R: StateReader + ?Sized> Prover<'_, R> {
     fn way(&self, key: &Hash) -> Result<MerklePath, StateError> {
         let mut beside = Vec::new();
-        let leaf = descend(self.reader, self.root.clone(), key, |page, at| beside.extend(page.beside(at)))?;
+        let leaf = descend(self.reader, self.root.clone(), key, |page, at| beside.extend(page.way(at).0))?;
         Ok(MerklePath { leaf, beside })
     }
 
@@ -119,7 +119,7 @@ impl<R: StateReader + ?Sized> Tree<'_, R> {
                     Side::After => *leaf >= bound,
                 }),
                 Some(Child { version, .. }) => {
-                    let below = read_page(self.reader, version, depth + 1, &bound)?;
+                    let below = read_page(self.reader, Tree::Main, version, depth + 1, &bound)?;
                     self.nearest(&below, depth + 1, &bound, side)?
                 }
                 None => None,

@@ -9,8 +9,10 @@ use std::sync::Arc;
 use actix::{Actor, Addr, Context, Handler, SyncArbiter, SyncContext};
 use minidlt_protocol::{
     block::SharedTransaction,
+    contract::SharedReader,
     message::{Content, Message, MessageError},
     registry::Registry,
+    state::Empty,
     transaction::{Refusal, Transaction, TransactionBytes},
     types::{Hash, Identity, Timestamp},
     verified::Verified,
@@ -42,6 +44,8 @@ pub struct Verifier {
     network: Hash,
     members: Members,
     are_committed: AreCommitted,
+    /// Has the records that users' edits must fit.
+    state: SharedReader,
 }
 
 /// For a check of what others sent that runs elsewhere than in a Verifier: a panic refuses it.
@@ -55,7 +59,11 @@ fn fault() -> Refusal {
 
 impl Verifier {
     pub fn new(me: Identity, network: Hash, members: Members, are_committed: AreCommitted) -> Self {
-        Self { me, network, members, are_committed }
+        Self { me, network, members, are_committed, state: Arc::new(Empty) }
+    }
+
+    pub fn with_state(self, state: SharedReader) -> Self {
+        Self { state, ..self }
     }
 
     /// Starts this many threads behind one address.
@@ -143,10 +151,23 @@ impl Verifier {
             if !matches!(rules, Rules::InBlock(_)) {
                 transaction.check_change(&registry, now)?;
                 check_ca(&transaction, &registry)?;
+                // Only here: other nodes may be a block ahead or behind, and must take what the gateway took.
+                if gateway == Some(&self.me) {
+                    self.check_conflicts(&transaction, &registry)?;
+                }
             }
             Ok(transaction)
         };
         each.map(check).collect()
+    }
+
+    /// Refuses edits that would fail now.
+    fn check_conflicts(&self, transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
+        let conflict = transaction.conflict(&*self.state, registry).unwrap_or_else(|error| fatal::stop(error));
+        let Some(conflict) = conflict else { return Ok(()) };
+        // It may be in conflict with itself, if it was committed a moment ago.
+        let committed = (self.are_committed)(&[transaction.id]).unwrap_or_else(|error| fatal::stop(error));
+        Err(if committed == [true] { Refusal::AlreadyCommitted } else { conflict })
     }
 
     /// Makes the cheap checks that need the registry. They come before the signatures.

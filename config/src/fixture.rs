@@ -155,6 +155,7 @@ impl Fixture {
             users: vec![user],
             policies: BTreeMap::new(),
             predecessor: None,
+            record_types: Default::default(),
         };
         let fixture = Self { directory, authority, genesis };
         fixture.write_genesis(&fixture.genesis);

@@ -31,6 +31,8 @@ fn set_type(cluster: &Cluster) {
         schema: Content::from_json(&schema),
         policy: Some(policy),
         standing: None,
+        keyed: None,
+        indexes: vec![],
     };
     let author = Author::of(cluster, "admin");
     let operation = Operation::Change(Change::SetRecordType(set).into());

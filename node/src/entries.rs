@@ -104,7 +104,7 @@ fn policy_lines(set: &[NamedEntry<PolicyEntry>]) -> Vec<String> {
     set.chain(unset).collect()
 }
 
-fn type_line(ListedRecordType { name, policy, standing, revision }: &ListedRecordType) -> String {
+fn type_line(ListedRecordType { name, policy, standing, revision, .. }: &ListedRecordType) -> String {
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
     format!("{name}  {standing}  {policy}  revision {revision}")
 }
@@ -210,7 +210,14 @@ mod tests {
         let organisation = Organisation { former_ca: Some("…".into()), ..genesis.organisations.remove(0) };
         assert_eq!(organisation_line(&organisation), "Org01  active  with its former CA  revision 0");
         assert!(policy_lines(&[]).contains(&"policies  {\"majority\":\"admin\"}  by default".into()));
-        let trade = ListedRecordType { name: name("trade"), policy: None, standing: user.standing, revision: 3 };
+        let trade = ListedRecordType {
+            name: name("trade"),
+            policy: None,
+            standing: user.standing,
+            revision: 3,
+            keyed: None,
+            indexes: vec![],
+        };
         assert_eq!(type_line(&trade), "trade  suspended  no policy  revision 3");
         let (id, author) = (genesis.id(), user.identity());
         let mut keeper = json!({

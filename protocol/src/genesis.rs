@@ -8,7 +8,7 @@ use minidlt_rules::registry::Registry;
 pub use self::recovery::{ChainSnapshot, make_recovery_genesis, outcomes};
 pub use minidlt_proofs::genesis::{
     Consent, Genesis, GenesisError, MAX_TIMEOUT_MILLIS, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError,
-    Timeouts,
+    Timeouts, TypeDefinition,
 };
 
 /// Makes all checks that need no other file. Certificates are checked by the crate `minidlt_config`.

@@ -3,7 +3,7 @@
 //! Keys are readable: `network`, `organisation/Org01`, `node/node0@Org01`, `user/admin@Org01`, `policy/orderers`,
 //! `evidence/node3@Org04`; after a recovery genesis also `predecessor` and `predecessor/evidence/node3@Org04`. Values
 //! are CBOR. A contract has its entry under `contract/NAME`, its module under `module/HASH`, and its own keys under
-//! `state/NAME/`. Modules and the values of contracts are stored as they are.
+//! `state/NAME/`. Modules and the values of contracts are stored as they are. Records with a key are under `record/`.
 //!
 //! Only a block that changes something writes a new version, and a block reads only the entries that it needs. So
 //! blocks of plain records cost the tree nothing.
@@ -23,6 +23,7 @@ use minidlt_rules::{
     block::{Head, Header},
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
     governance::{self, Change},
+    keyed::{self, Moment, Origin},
     private::CustodyChange,
     registry::{EntryKey, Registry},
     transaction::{Effect, Transaction, private_record},
@@ -85,6 +86,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         let outcome = match &transaction.effect {
             // Records do not change the state. Being in the block is their effect.
             Effect::Records { .. } | Effect::Private(_) => ExecutionResult::Ok,
+            Effect::Revise(_) => state.revise(transaction)?,
             Effect::Custody(change) => state.custody(change, transaction)?,
             Effect::Evidence(accusation) => state.record(accusation, head.height.next(), transaction.id)?,
             Effect::Change(change) => state.change(change, transaction, position),
@@ -149,6 +151,23 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             }
             Err(refused) => ExecutionResult::Failed { reason: refused.to_string() },
         }
+    }
+
+    /// Applies edits of records. Their types and signers are those before the block, as for plain records. So the result
+    /// does not depend on which endorsements the transaction has.
+    fn revise(&mut self, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
+        let edits = transaction.edits().map_err(|error| StateError(error.to_string()))?;
+        let origin = Origin {
+            author: &transaction.author,
+            transaction: transaction.id,
+            head: Moment { created: self.head.created, height: self.head.height },
+            block: Moment { created: self.created, height: self.head.height.next() },
+            registry: self.before,
+        };
+        Ok(match keyed::apply(&edits, &origin, &**self.reader, &mut self.writes)? {
+            Ok(()) => ExecutionResult::Ok,
+            Err(conflict) => ExecutionResult::Failed { reason: conflict.to_string() },
+        })
     }
 
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has

@@ -129,10 +129,19 @@ fn transactions(vectors: &mut Vectors) {
         schema: schema.clone(),
         policy: Some(policy.clone()),
         standing: None,
+        keyed: None,
+        indexes: vec![],
     };
     vectors.encoded("change, set_record_type", &Change::SetRecordType(set));
     let schema = Schema::compile(&schema).expect("it is a schema");
-    let trade = RecordType { schema, policy: Some(policy), standing: MemberStatus::Suspended, revision: 1 };
+    let trade = RecordType {
+        schema,
+        policy: Some(policy),
+        standing: MemberStatus::Suspended,
+        revision: 1,
+        keyed: None,
+        indexes: vec![],
+    };
     vectors.encoded("state, record-type/trade", &trade);
     contracts(vectors, &network);
     private(vectors, &network);

@@ -4,10 +4,12 @@ use std::{path::Path, sync::Arc};
 
 use minidlt_protocol::{
     block::{Block, DecidedBlock, Head},
-    contract::{Answer, ContractQuery, QueryError},
+    contract::{Answer, ContractQuery, QueryError, SharedReader},
     evidence::EvidenceRecord,
+    keyed::{Moment, RecordId},
     membership::MembershipProof,
     receipt::Receipt,
+    record_proof::RecordProof,
     state::{ExecutionResult, Row},
     state_proof::StateProof,
     transaction::TransactionBytes,
@@ -63,6 +65,12 @@ pub trait Ledger: Send + Sync + 'static {
     /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value after a block. The
     /// value is `None` if there was none then.
     fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<Row>, ReadError>;
+    /// The tables of the state, from which records with a key are read.
+    fn state(&self) -> SharedReader;
+    /// The end of a block that exists.
+    fn moment(&self, height: Height) -> Result<Moment, ReadError>;
+    /// The proof of a record, or of the absence of several, as this head certifies it. `None` before the first block.
+    fn record_proof(&self, head: &Head, ids: &[RecordId]) -> Result<Option<RecordProof>, ReadError>;
     /// A contract's module that is in the current state.
     fn module(&self, hash: &Hash) -> Result<Option<Vec<u8>>, ReadError>;
     /// Runs a query or a simulation on the state after a block. This takes until the function ends or its fuel is used
@@ -154,6 +162,18 @@ impl Ledger for Reader {
 
     fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<Row>, ReadError> {
         self.range_at(from, to, limit, height)
+    }
+
+    fn state(&self) -> SharedReader {
+        self.state()
+    }
+
+    fn moment(&self, height: Height) -> Result<Moment, ReadError> {
+        self.moment(height)
+    }
+
+    fn record_proof(&self, head: &Head, ids: &[RecordId]) -> Result<Option<RecordProof>, ReadError> {
+        self.record_proof(head, ids)
     }
 
     fn module(&self, hash: &Hash) -> Result<Option<Vec<u8>>, ReadError> {

@@ -182,19 +182,18 @@ fn may_endorse(
         Effect::Contract(_) => {
             return Err(Reason::new(PEOPLE_ALONE, "a change of a contract is endorsed by people, and by no node"));
         }
-        Effect::Records { record_type, .. } => record_type.clone().map(EntryKey::RecordType),
-        Effect::Private(private) => private.record_type.clone().map(EntryKey::RecordType),
-        Effect::Invoke(invoke) => Some(EntryKey::Contract(invoke.contract.clone())),
-        Effect::Custody(change) => type_of(change.record()).map(EntryKey::RecordType),
-        Effect::Change(_) | Effect::Evidence(_) => None,
+        Effect::Invoke(invoke) => vec![EntryKey::Contract(invoke.contract.clone())],
+        Effect::Custody(change) => type_of(change.record()).map(EntryKey::RecordType).into_iter().collect(),
+        effect => effect.kind().record_types().into_iter().cloned().map(EntryKey::RecordType).collect(),
     };
-    match (endorse, about) {
+    let unlisted = about.iter().find(|one| !matches!(endorse, Endorse::Listed(listed) if listed.contains(one)));
+    match (endorse, unlisted) {
         (Endorse::Nothing, _) => Err(operator("nothing")),
         (Endorse::Everything, Some(about)) if transaction.alone_asks_for_a_peer_of(&me.organisation, registry) => {
             Err(operator(&format!("what policies on the ledger ask for; 'endorse' in its file does not name {about}")))
         }
         (Endorse::Everything, _) => Ok(()),
-        (Endorse::Listed(listed), Some(about)) if listed.contains(&about) => Ok(()),
+        (Endorse::Listed(_), None) if !about.is_empty() => Ok(()),
         (Endorse::Listed(_), Some(about)) => Err(operator(&format!("nothing of {about}"))),
         (Endorse::Listed(_), None) => Err(operator("no changes, and no records without a type")),
     }

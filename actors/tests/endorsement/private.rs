@@ -71,7 +71,14 @@ async fn private_record_that_came_with_a_share_must_fit_its_type_too() {
     world.registries.send_modify(|registry| {
         let schema = json!({"properties": {"price": {"type": "number"}}});
         let schema = Schema::compile(&Content::from_json(&schema)).unwrap();
-        let trade = RecordType { schema, policy: None, standing: MemberStatus::Active, revision: 0 };
+        let trade = RecordType {
+            schema,
+            policy: None,
+            standing: MemberStatus::Active,
+            revision: 0,
+            keyed: None,
+            indexes: vec![],
+        };
         Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
     });
     let (content, private) = record(OTHER);

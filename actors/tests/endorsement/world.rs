@@ -102,6 +102,7 @@ fn genesis() -> Genesis {
         users: vec![user(AUTHOR, 0), user(OTHER, 2)],
         predecessor: None,
         policies: Default::default(),
+        record_types: Default::default(),
     }
 }
 

@@ -183,6 +183,7 @@ impl Network {
             users: vec![trader],
             policies: Default::default(),
             predecessor: None,
+            record_types: Default::default(),
         };
         Self { cas, genesis, sockets: sockets.into_iter().map(Some).collect(), reserved }
     }

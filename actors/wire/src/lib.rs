@@ -30,6 +30,7 @@ mod problem;
 mod problem_kind;
 mod proposals;
 mod query;
+mod records;
 mod registry;
 mod submission;
 mod transactions;
@@ -38,7 +39,7 @@ pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transact
 
 pub use self::{
     admin::*, blocks::*, contracts::*, endpoint::*, events::*, history::*, node::*, problem::*, problem_kind::*,
-    proposals::*, query::*, registry::*, submission::*, transactions::*,
+    proposals::*, query::*, records::*, registry::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -53,6 +54,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         submission::endpoints,
         query::endpoints,
         transactions::endpoints,
+        records::endpoints,
         proposals::endpoints,
         registry::endpoints,
         contracts::endpoints,

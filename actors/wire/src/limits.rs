@@ -131,6 +131,10 @@ pub const INDEX_WAIT: Duration = Duration::from_secs(1);
 /// How long a question for a private record waits for its block. A holder that was just told of the commit may ask a
 /// node that gets the block a moment later. Beyond it: 404.
 pub const COMMITTED_WAIT: Duration = Duration::from_secs(1);
+/// Most revisions in a page of a record's history. A larger `limit` gets 400.
+pub const PAGE_REVISIONS: usize = 100;
+/// Most rows that one request compares with the ledger. Beyond it: 413.
+pub const COMPARED_ROWS: usize = 1_000;
 /// Most keys in a page of a contract's state. A larger `limit` gets 400.
 pub const PAGE_KEYS: usize = 100;
 /// Queries and simulations of contracts that run at the same time. Shared. Others wait for [`QUERY_WAIT`], then 429.
@@ -146,7 +150,7 @@ pub const SCANNED_CALLS: usize = 100;
 pub const MESSAGE_BYTES: usize = 1_024;
 /// Most transactions in a request that waits for a commit. They are looked up after each block. Beyond it: 413.
 pub const WAITED_TRANSACTIONS: usize = 1_000;
-/// Largest body for `prepare` and `proposals`: twice the largest transaction. Beyond it: 413.
+/// Largest body for `prepare`, `proposals` and the comparison of rows: twice the largest transaction. Beyond it: 413.
 pub const PREPARATION_BYTES: usize = 2 * MAX_BULK_TRANSACTION_BYTES;
 /// The same for `explain`.
 pub const EXPLANATION_BYTES: usize = PREPARATION_BYTES;

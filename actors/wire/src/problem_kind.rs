@@ -58,6 +58,8 @@ kinds! {
     /// The query would have to read too many transactions without an index.
     NotIndexed("not-indexed", 409, "The node has no index for the question")
         => "Add one of `fields` to the setting `indexes`, ask another node, or ask about fewer blocks.",
+    /// Several organisations have a record with this key, and the caller's has none.
+    AmbiguousKey("ambiguous-key", 409, "The key names several records") => "Name the owner, as in `KEY@OWNER`.",
     /// A backup is never overwritten.
     BackupExists("backup-exists", 409, "There is a backup of this name") => "Choose another name, or remove it.",
     /// The body is larger, or a sequence longer, than this route takes.
@@ -147,9 +149,27 @@ kinds! {
     /// A record does not fit the schema of its type. The detail names the record, the place and the reason.
     RecordDoesNotFit("record-does-not-fit", 422, REFUSED)
         => "Correct the record, or compare the program with the type as it is now.",
+    /// Records with a key take the operation `revise`, and only they do.
+    WrongOperation("wrong-operation", 422, REFUSED) => "See `minidlt record-type show NAME`.",
+    /// A record's key is missing, is too long, would change, or stands twice.
+    BadRecordKey("bad-record-key", 422, REFUSED) => "Correct the record.",
+    /// There is a record with this key already.
+    RecordExists("record-exists", 409, REFUSED) => "Compare the two. Amend it, or use another key.",
+    /// The record is cancelled, which is for ever.
+    RecordCancelled("record-cancelled", 409, REFUSED) => "Make a new one with another key.",
+    /// A row would bring back an earlier revision of its record.
+    EarlierRevision("earlier-revision", 409, REFUSED) => "Use a newer sheet, or insist.",
+    /// An amendment changes a field that the type fixes.
+    FixedField("fixed-field", 422, REFUSED) => "Leave it as it is, or cancel the record and make a new one.",
+    /// The type's states do not allow this value, or this step.
+    BadStep("bad-step", 422, REFUSED) => "The detail says what they allow.",
+    /// A reference names a record that is missing or cancelled, or a key that several organisations have.
+    BadReference("bad-reference", 409, REFUSED) => "Correct it, or submit that record first.",
+    /// The key, references, states or indexes of a record type are not accepted.
+    BadRecordType("bad-record-type", 422, REFUSED) => "Correct it: the detail says how.",
     /// The name is taken. No name is given twice.
     AlreadyThere("already-there", 409, REFUSED) => "Choose another one.",
-    /// There is no such entry to change.
+    /// There is no such entry or record to change.
     NotThere("not-there", 409, REFUSED) => "Look at the present state, and sign again.",
     /// The change was made for an earlier revision.
     StaleRevision("stale-revision", 409, REFUSED) => "Look at the present state, and sign again.",

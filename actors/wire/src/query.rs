@@ -47,7 +47,7 @@ pub struct TransactionsQuery {
     pub author: Option<String>,
     /// That of its author.
     pub organisation: Option<Name>,
-    /// `record`, `private`, `custody`, `evidence`, `change`, `contract` or `invoke`; or one kind of change, such as
+    /// `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract` or `invoke`; or one kind of change, such as
     /// `enrol_user` or `contract.deploy`.
     pub operation: Option<String>,
     /// The type of its records.

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     contract::Contract,
     membership::MembershipProof,
     record_type::RecordType,
-    registry::{MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
+    registry::{KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
     state_proof::StateProof,
     types::{Height, Name},
 };
@@ -116,6 +116,11 @@ pub struct Contracts {
 pub struct ListedRecordType {
     pub name: Name,
     pub policy: Option<Policy>,
+    /// Left out if its records have no key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyed: Option<KeyRules>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub indexes: Vec<String>,
     pub standing: MemberStatus,
     pub revision: u64,
 }

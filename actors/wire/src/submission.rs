@@ -5,6 +5,7 @@ use minidlt_protocol::{
     contract::{ContractChange, DEFAULT_FUEL, Invoke},
     evidence::Evidence,
     governance::Change,
+    keyed::Edit,
     limits::{MAX_ENDORSEMENTS, MAX_RECORDS},
     registry::{self, Policy, Requirement, SignerRole},
     transaction::{self, Content},
@@ -136,6 +137,7 @@ pub enum Operation {
     Change(Box<ChangeOperation>),
     Contract(Box<ContractOperation>),
     Invoke(InvokeOperation),
+    Revise(ReviseOperation),
 }
 
 macro_rules! operations {
@@ -159,6 +161,7 @@ operations! {
     ChangeOperation { change: Change }
     ContractOperation { contract: ContractChange }
     InvokeOperation { invoke: Call }
+    ReviseOperation { revise: Vec<Edit> }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]

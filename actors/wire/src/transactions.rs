@@ -9,7 +9,7 @@ use minidlt_protocol::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{Endpoint, OCTETS, ProblemKind, Transaction, tag, tagged};
+use crate::{Endpoint, OCTETS, ProblemKind, RevisionStatus, Transaction, tag, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_one = |id, route, summary| Endpoint::new(id, route, summary).variable::<Hash>("The transaction's id.");
@@ -17,6 +17,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         of_one("getTransaction", "GET /v1/transactions/{id}", "What became of a transaction")
             .answers::<TransactionStatus>(200, "Its status; if it is committed or pending, also itself."),
         of_one("getReceipt", "GET /v1/transactions/{id}/receipt", "The proof that it was committed, for use offline")
+            .details(
+                "If later revisions have replaced some that it made, the header `Minidlt-Superseded` has their number.",
+            )
             .answers::<Receipt>(200, "The receipt, to be kept byte for byte.")
             .problems([ProblemKind::ReceiptNotReady]),
         of_one("getPrivateRecord", "GET /v1/transactions/{id}/private", "Its private record, for members of holders")
@@ -64,6 +67,9 @@ pub struct CommittedStatus<T = Transaction> {
     /// Its place in its block, from 0.
     pub position: usize,
     pub result: ExecutionResult,
+    /// With `transaction`: the revisions of records that it made, and whether they are still current.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub revisions: Vec<RevisionStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub transaction: Option<Box<T>>,
 }

@@ -214,9 +214,12 @@ impl ByzantineNode {
             Effect::Records { .. } | Effect::Private(_) => {
                 Some(ResultLeaf { transaction: transaction.id, position, count, outcome: ExecutionResult::Ok }.hash())
             }
-            Effect::Custody(_) | Effect::Evidence(_) | Effect::Change(_) | Effect::Contract(_) | Effect::Invoke(_) => {
-                None
-            }
+            Effect::Custody(_)
+            | Effect::Revise(_)
+            | Effect::Evidence(_)
+            | Effect::Change(_)
+            | Effect::Contract(_)
+            | Effect::Invoke(_) => None,
         });
         let results: Vec<Hash> = results.collect::<Option<_>>()?;
         let before = &head.block.header;

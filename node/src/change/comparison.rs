@@ -205,7 +205,15 @@ mod tests {
             let policy = serde_json::from_value(policy.clone()).unwrap();
             let schema = Content::from_json(&schema);
             let name = "settlement".parse().unwrap();
-            let set = Change::SetRecordType(SetRecordType { name, revision: Some(3), schema, policy, standing: None });
+            let set = Change::SetRecordType(SetRecordType {
+                name,
+                revision: Some(3),
+                schema,
+                policy,
+                standing: None,
+                keyed: None,
+                indexes: vec![],
+            });
             let operation = Operation::Change(set.into());
             differences(&now, &set_by(&operation, &now))
         };

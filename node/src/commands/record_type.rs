@@ -7,7 +7,7 @@ use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, fi
 use minidlt_import::exact;
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
-    record_type::{RecordType, Schema},
+    record_type::Schema,
     registry::{EntryKey, MemberStatus, Policy},
     transaction::Content,
     types::Name,
@@ -105,7 +105,7 @@ impl Set {
             let set = match given {
                 Some((_, schema)) if !keep => {
                     let revision = replaced(node, &name, policy.is_none()).await?;
-                    SetRecordType { name: name.clone(), revision, schema, policy, standing: None }
+                    SetRecordType { revision, policy, ..SetRecordType::new(name.clone(), schema) }
                 }
                 given => {
                     let now = whole(node, &name).await?;
@@ -145,10 +145,8 @@ async fn replaced(node: &NodeClient, name: &Name, drops_policy: bool) -> Result<
 /// A change that sets an existing type to what it is.
 async fn whole(node: &NodeClient, name: &Name) -> Result<SetRecordType, ClientError> {
     let missing = || ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) };
-    let (RecordType { schema, policy, standing, revision }, _) = record_type(node, name).await?.ok_or_else(missing)?;
-    let standing = (!standing.is_active()).then_some(standing);
-    let schema = schema.content().clone();
-    Ok(SetRecordType { name: name.clone(), revision: Some(revision), schema, policy, standing })
+    let (found, _) = record_type(node, name).await?.ok_or_else(missing)?;
+    Ok(SetRecordType::of(name.clone(), found))
 }
 
 impl OfOne {

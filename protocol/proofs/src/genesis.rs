@@ -2,8 +2,9 @@
 //! network.
 
 mod predecessor;
+mod record_types;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,7 +22,10 @@ use minidlt_rules::registry::{
     Entry, Node, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules, User, policies,
 };
 
-pub use self::predecessor::{Consent, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError};
+pub use self::{
+    predecessor::{Consent, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError},
+    record_types::TypeDefinition,
+};
 
 /// The content of block 0: YAML in `genesis.yaml`, CBOR in the digest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -40,7 +44,10 @@ pub struct Genesis {
     pub organisations: Vec<Organisation>,
     pub nodes: Vec<Node>,
     pub users: Vec<User>,
-    pub policies: std::collections::BTreeMap<Name, Policy>,
+    pub policies: BTreeMap<Name, Policy>,
+    /// The record types with which the network begins. From version 3 of the rules on.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub record_types: BTreeMap<Name, TypeDefinition>,
     /// Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_object")]
@@ -89,6 +96,8 @@ pub enum GenesisError {
     NoAdmin(Name),
     #[error("policies: {name}: {reason}")]
     Policy { name: Name, reason: PolicyError },
+    #[error("record_types: {name}: {reason}")]
+    RecordType { name: Name, reason: String },
     #[error(transparent)]
     Rules(UnfitRules),
     #[error("{list}: {name} has a key of {kind}, which takes 'rules: {}'", .kind.since())]
@@ -122,7 +131,10 @@ impl Genesis {
         let users = self.users.iter().cloned().map(Entry::User);
         let policy = |policy: &Policy| PolicyEntry { policy: policy.clone(), revision: 0 };
         let policies = self.policies.iter().map(|(name, rule)| Entry::Policy(name.clone(), policy(rule)));
-        let entries = organisations.chain(nodes).chain(users).chain(policies);
+        // The check of a genesis refuses a type that does not compile.
+        let types = self.record_types.iter();
+        let types = types.filter_map(|(name, one)| Some(Entry::RecordType(name.clone(), one.compile().ok()?)));
+        let entries = organisations.chain(nodes).chain(users).chain(policies).chain(types);
         let mut registry = Registry::new(self.consensus, entries);
         registry.rules = self.rules;
         registry
@@ -167,6 +179,7 @@ impl Genesis {
     pub fn check_together(&self) -> Result<(), GenesisError> {
         let registry = self.registry();
         self.check_policies(&registry)?;
+        self.check_record_types(&registry)?;
         let admin = |name: &&Name| registry.holders(name, Role::Admin.into()) > 0;
         if let Some(name) = registry.active_organisations().find(|name| !admin(name)) {
             return Err(GenesisError::NoAdmin(name.clone()));

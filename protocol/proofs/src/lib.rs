@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! certified, proven ◀─ validator_history ◀─ genesis ◀─ receipt, state_proof, membership
-//! receipt ◀─ disclosure
+//! receipt ◀─ disclosure      state_proof ◀─ record_proof
 //! ```
 
 #![forbid(unsafe_code)]
@@ -18,5 +18,6 @@ pub mod genesis;
 pub mod membership;
 pub mod proven;
 pub mod receipt;
+pub mod record_proof;
 pub mod state_proof;
 pub mod validator_history;

@@ -1,8 +1,9 @@
 //! The rules by which a transaction or a block is valid: members and their permissions, policies, record types,
-//! contracts, evidence. All nodes must judge alike, so everything here is a pure function of bytes and of the registry.
+//! contracts, evidence. All nodes must judge alike, so everything here is a pure function of bytes, of the registry
+//! and of the state.
 //!
 //! ```text
-//! schema ◀─ registry ◀─ governance, contract, record_type, evidence, private ◀─ transaction ◀─ load ◀─ block
+//! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence, private ◀─ transaction ◀─ load ◀─ block
 //! transaction ◀─ draft
 //! ```
 
@@ -13,6 +14,7 @@ pub mod contract;
 pub mod draft;
 pub mod evidence;
 pub mod governance;
+pub mod keyed;
 pub mod load;
 pub mod private;
 pub mod record_type;

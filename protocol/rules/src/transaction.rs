@@ -22,6 +22,7 @@
 //! | [`endorsements`] | which endorsements it needs, and which it has |
 //! | [`cost`] | how much of a block's and the mempool's limits it uses |
 //! | [`private`] | the content of its private record, which comes with it |
+//! | [`revise`] | its edits of records with a key |
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
 
@@ -32,7 +33,10 @@ mod kind;
 mod private;
 mod readable;
 mod refusal;
+mod revise;
 mod signed;
+
+use std::sync::Arc;
 
 pub use minidlt_core::content::Content;
 
@@ -47,14 +51,15 @@ pub use self::{
 use crate::{
     contract::{self, ContractRefused},
     governance::{self, Change, ChangeRefused},
+    keyed::{self, Consent, EditRefused},
     record_type::{self, Schema, TypeRefused},
-    registry::{EntryKey, Registry, User},
+    registry::{EntryKey, RecordType, Registry, User},
 };
 use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
     limits::{CLOCK_WINDOW_MILLIS, MAX_LIFETIME_MILLIS, max_endorsements},
     merkle,
-    types::{Hash, Identity, RulesVersion, Timestamp},
+    types::{Hash, Identity, Name, RulesVersion, Timestamp},
     verified::Verified,
 };
 
@@ -83,6 +88,8 @@ pub struct Transaction {
     fits_by: RulesVersion,
     /// What is known about the module that it contains. `None` before [`Self::verify`], and if it contains none.
     module: Option<contract::Module>,
+    /// What its edits need. `None` before [`Self::verify`], and if it has none.
+    consent: Option<Arc<Consent>>,
 }
 
 impl Transaction {
@@ -122,6 +129,7 @@ impl Transaction {
             fits: None,
             fits_by: RulesVersion::FIRST,
             module: None,
+            consent: None,
         })
     }
 
@@ -154,7 +162,13 @@ impl Transaction {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
             Effect::Private(private) => {
                 private.permit(&self.author, registry)?;
-                private.record_type.as_ref().map(|name| record_type::active(name, registry)).transpose()?;
+                private.record_type.as_ref().map(|name| without_key(name, registry)).transpose()?;
+            }
+            Effect::Revise(edits) => revise::permit(edits, registry)?,
+            Effect::Change(change) if registry.rules < keyed::SINCE => {
+                if matches!(&**change, Change::SetRecordType(set) if set.keyed.is_some() || !set.indexes.is_empty()) {
+                    return Err(EditRefused::Rules(registry.rules).into());
+                }
             }
             Effect::Custody(change) => change.permit(registry)?,
             Effect::Records { .. } | Effect::Change(_) | Effect::Contract(_) | Effect::Invoke(_) => {}
@@ -279,6 +293,7 @@ impl Transaction {
         self.fits = self.check_records(registry)?.or(self.check_schema(registry)?);
         self.fits_by = registry.rules;
         self.module = self.module()?;
+        self.consent = self.consent(registry)?;
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
         let verified = Verified::new_unchecked(self);
         Ok(verified)
@@ -310,9 +325,9 @@ impl Transaction {
         // Endorsements make it larger, so its form is checked again.
         let parsed = Self::parse(bytes, &body.network)?;
         let (fits, fits_by, module) = (verified.fits.clone(), verified.fits_by, verified.module.clone());
-        let accused = verified.accused;
+        let (accused, consent) = (verified.accused, verified.consent.clone());
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked, each by the key that is kept here")]
-        let endorsed = Verified::new_unchecked(Self { keys, accused, fits, fits_by, module, ..parsed });
+        let endorsed = Verified::new_unchecked(Self { keys, accused, fits, fits_by, module, consent, ..parsed });
         Ok(endorsed)
     }
 
@@ -388,7 +403,7 @@ impl Transaction {
     /// known to fit this very schema by the rules in force.
     fn check_records(&self, registry: &Registry) -> Result<Option<Schema>, Refusal> {
         let Effect::Records { record_type: Some(name), .. } = &self.effect else { return Ok(None) };
-        let schema = &record_type::active(name, registry)?.schema;
+        let schema = &without_key(name, registry)?.schema;
         let rules = registry.rules;
         let is_judged_alike = self.fits_by == rules || schema.check_bounds().is_ok();
         if self.fits.as_ref() != Some(schema) || !is_judged_alike {
@@ -465,7 +480,7 @@ impl Transaction {
     fn try_on(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { .. } => self.check_records(registry).map(|_| ()),
-            Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
+            Effect::Revise(_) | Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
             Effect::Change(change) => {
                 self.check_bounds(change, registry)?;
                 Ok(governance::apply(change, &mut registry.clone(), now).map(|_| ())?)
@@ -497,6 +512,12 @@ impl Transaction {
     pub fn body(&self) -> Result<Body, Refusal> {
         open(self.bytes.as_slice()).map(|(_, body)| body)
     }
+}
+
+/// The type with this name, if it is active and its records have no key.
+fn without_key<'a>(name: &Name, registry: &'a Registry) -> Result<&'a RecordType, Refusal> {
+    let found = record_type::active(name, registry)?;
+    if found.keyed.is_none() { Ok(found) } else { Err(EditRefused::HasKey(name.clone()).into()) }
 }
 
 fn bad_endorsement(endorser: &Identity, reason: &str) -> Refusal {

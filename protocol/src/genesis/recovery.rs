@@ -21,6 +21,7 @@ use minidlt_proofs::{
 use minidlt_rules::{
     block::{Block, Head},
     governance::{self, Change, ChangeNode, ChangeRefused},
+    keyed,
     registry::{Entry, EntryKey, MemberStatus, Node, PolicyContext, PolicyEntry, Registry},
     result::ExecutionResult,
     transaction::{Transaction, TransactionBytes},
@@ -64,9 +65,10 @@ pub fn make_recovery_genesis(
     let (after, _) = executed(&predecessor, genesis.consensus)?;
     predecessor.changes = after;
     let registry = predecessor.registry(genesis.consensus).map_err(RecoveryGenesisError::Registry)?;
-    let created = created.max(predecessor.last.header.created);
+    // Later than any old block, so that the moments of records stay in order when heights begin again.
+    let created = created.max(predecessor.last.header.created.plus_millis(1));
     let rules = registry.rules;
-    let mut successor = Genesis { created, rules, predecessor: None, ..genesis.clone() };
+    let mut successor = Genesis { created, rules, record_types: BTreeMap::new(), predecessor: None, ..genesis.clone() };
     (successor.organisations, successor.nodes, successor.users) = (
         registry.organisations.into_values().collect(),
         registry.nodes.into_values().collect(),
@@ -120,6 +122,7 @@ fn execute_last(
     if update.root != header.state_root {
         return Err(RecoveryGenesisError::StateRoot { computed: update.root, certified: header.state_root });
     }
+    keyed::check_histories(&writes)?;
     let registry = Arc::new(Registry::read(mode, entries()).map_err(RecoveryGenesisError::Registry)?);
     let transactions = predecessor.transactions.iter().map(|Base64(bytes)| bytes.clone().into()).collect();
     let transactions = Block { header: header.clone(), transactions }.parse(&network)?;
@@ -184,7 +187,7 @@ pub(super) fn check_predecessor(
     super::check(&predecessor.genesis)?;
     check_settings(genesis, &predecessor.genesis)?;
     let last = predecessor.last.header.created;
-    if genesis.created < last {
+    if genesis.created < last || (genesis.created == last && genesis.rules >= keyed::SINCE) {
         return Err(RecoveryGenesisError::GoesBack { created: genesis.created, last });
     }
     let (changes, after) = executed(predecessor, genesis.consensus)?;

@@ -134,7 +134,15 @@ fn record_types_do_not_prevent_a_recovery_genesis() {
         let network = &network_of(genesis);
         let policy = Some(Policy::Leaf { organisation: node(GONE).organisation, role: NodeRole::Peer.into() });
         let schema = Content::from_json(&serde_json::json!({"type": "object"}));
-        let set = SetRecordType { name: name("trade"), revision: None, schema, policy, standing: None };
+        let set = SetRecordType {
+            name: name("trade"),
+            revision: None,
+            schema,
+            policy,
+            standing: None,
+            keyed: None,
+            indexes: vec![],
+        };
         let operation = Operation::Change(Change::SetRecordType(set).into());
         let mut signed_by = SignedTransaction::sign(&Body { operation, ..network.body(ADMIN.0, 1) }, &key(ADMIN.1));
         ADMINS[1..3].iter().for_each(|(who, seed)| network.endorse(&mut signed_by, who, *seed));
@@ -168,7 +176,15 @@ fn recovery_genesis_carries_entries_of_every_kind() {
         network.shared(&signed)
     };
     let schema = Content::from_json(&serde_json::json!({"type": "object"}));
-    let set = SetRecordType { name: name("trade"), revision: None, schema, policy: None, standing: None };
+    let set = SetRecordType {
+        name: name("trade"),
+        revision: None,
+        schema,
+        policy: None,
+        standing: None,
+        keyed: None,
+        indexes: vec![],
+    };
     let rotate = Change::ChangeNode(ChangeNode {
         node: node(0),
         revision: 0,

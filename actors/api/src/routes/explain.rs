@@ -4,6 +4,7 @@
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{registry::Registry, transaction::Transaction};
 use minidlt_services::tls::check_ca;
+use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{NeededPolicy, Objection, PolicyReport, limits::EXPLANATION_BYTES};
 
 use super::{prepare, signed};
@@ -31,7 +32,7 @@ fn explain(state: &State, asked: &[u8]) -> Result<PolicyReport, Problem> {
     let transaction = Transaction::parse(signed::from_json(asked, &registry)?, &state.network).map_err(refused)?;
     let transaction = transaction.verify(&registry).map_err(refused)?;
     let policies = transaction.explain(&registry);
-    let refusal = refusal(&transaction, &registry, true)?;
+    let refusal = refusal(state, &transaction, &registry, true)?;
     Ok(PolicyReport {
         id: transaction.id,
         met: policies.iter().all(|(_, explanation)| explanation.met),
@@ -43,18 +44,21 @@ fn explain(state: &State, asked: &[u8]) -> Result<PolicyReport, Problem> {
 /// Why a transaction would be refused if it were submitted now. Unless it `is_complete`, missing endorsements may still come,
 /// and are no reason.
 pub fn refusal(
+    state: &State,
     transaction: &Transaction,
     registry: &Registry,
     is_complete: bool,
 ) -> Result<Option<Objection>, Problem> {
     let now = prepare::now()?;
     let possible = transaction.check_time(now).and_then(|()| transaction.authorise(registry, None));
+    let conflict = transaction.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
     // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
     let possible = possible
         .and_then(|()| transaction.check_has_gateway(registry))
         .and_then(|()| transaction.check_keys(registry))
         .and_then(|()| transaction.check_change(registry, now))
         .and_then(|()| check_ca(transaction, registry))
+        .and_then(|()| conflict.map_or(Ok(()), Err))
         .and_then(|()| transaction.dry_run(registry, now));
     let refused = possible.err().filter(|refused| is_complete || !refused.is_lack_of_endorsements());
     Ok(refused.as_ref().map(Objection::from))

@@ -13,6 +13,7 @@ mod me;
 mod prepare;
 mod private;
 mod proposals;
+mod records;
 mod registry;
 mod search;
 mod signed;
@@ -52,6 +53,10 @@ fn handler(id: &str) -> Route {
         "getPrivateRecord" => web::to(private::get),
         "getAttachment" => web::to(attachments::get),
         "putAttachment" => web::to(attachments::put),
+        "getRecord" => web::to(records::get),
+        "getRecordHistory" => web::to(records::history::get),
+        "getRecordProof" => web::to(records::proof),
+        "compareRecords" => web::to(records::compare::post),
         "getProposals" => web::to(proposals::list),
         "propose" => web::to(proposals::post),
         "getProposal" => web::to(proposals::get),

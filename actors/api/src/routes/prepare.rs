@@ -18,6 +18,7 @@ use minidlt_protocol::{
     types::{Identity, Timestamp},
 };
 use minidlt_services::{quota::QuotaUsage, tls::check_ca};
+use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     Call, PreparedTransaction,
     limits::{DEFAULT_LIFETIME_S, MAX_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS},
@@ -54,15 +55,15 @@ pub async fn post(
     Ok(json_text(text))
 }
 
-/// The right to prepare a transaction. It moves to the thread that does the work.
-struct Turn {
+/// The right to parse a large JSON body. It moves to the thread that does the work.
+pub struct Turn {
     _turn: OwnedSemaphorePermit,
     _of_share: QuotaUsage<Identity>,
 }
 
 impl Turn {
     /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot fill the queue.
-    async fn wait(state: &State, caller: &Identity) -> Result<Self, Problem> {
+    pub async fn wait(state: &State, caller: &Identity) -> Result<Self, Problem> {
         let callers = &state.preparing_callers;
         let full = || Problem::caller_share_full(caller, format_args!("{} preparations", callers.quota()));
         let of_share = callers.take(caller, 1).ok_or_else(full)?;
@@ -98,6 +99,9 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
         Ok(parsed)
     });
     let checked = checked.map_err(|refusal| Problem::refused(&refusal))?;
+    if let Some(conflict) = checked.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)? {
+        return Err(Problem::refused(&conflict));
+    }
     let id = checked.id;
     let (expires, message) = (body.expires, STANDARD.encode(checked.statement().message()));
     encode(&PreparedTransaction { id, body: STANDARD.encode(encoded), message, digest: id, expires })
@@ -118,8 +122,8 @@ fn nonce() -> Result<u64, Problem> {
     Ok(u64::from_be_bytes(bytes))
 }
 
-const OPERATIONS: [&str; 5] = ["record", "evidence", "change", "contract", "invoke"];
-const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}} or {"evidence": {"votes": …}}"#;
+const OPERATIONS: [&str; 6] = ["record", "revise", "evidence", "change", "contract", "invoke"];
+const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"revise": [{"type": …, "content": …}]}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}} or {"evidence": {"votes": …}}"#;
 
 fn operation(asked: Value) -> Result<(Operation, u64), Problem> {
     let Value::Object(mut members) = asked else { return Err(Problem::bad_request(EXPECTED)) };
@@ -133,6 +137,7 @@ fn operation(asked: Value) -> Result<(Operation, u64), Problem> {
     let mut given = OPERATIONS.into_iter().filter_map(|kind| members.remove(kind).map(|value| (kind, value)));
     let operation = match (given.next(), given.next()) {
         (Some(("record", Value::Object(record))), None) => records(record)?,
+        (Some(("revise", edits)), None) => Operation::Revise(member("revise", &edits)?),
         (Some(("evidence", evidence)), None) => Operation::Evidence(evidence_of(evidence)?.into()),
         (Some(("change", mut change)), None) => {
             read_keys(&mut change)?;

@@ -71,7 +71,7 @@ pub async fn list(
         for proposal in &all {
             if node.api.ledger.locate(&proposal.id)?.is_none() {
                 let draft = if proposal.size() <= LISTED_BYTES { Some(opened(proposal)?) } else { None };
-                shown.push(&encode(&view(proposal, draft.as_ref(), &reader, &registry)?)?);
+                shown.push(&encode(&view(&node, proposal, draft.as_ref(), &reader, &registry)?)?);
             }
         }
         shown.within(&WaitingProposals::<()> { changes, proposals: Vec::new() })
@@ -82,8 +82,8 @@ pub async fn list(
 pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
     let proposal = state.api.proposals.store.now().get(&id).cloned().ok_or_else(|| unknown(&id))?;
-    let (reader, registry) = (caller.identity.clone(), state.api.members.registry());
-    in_turn(&state.shown, &caller.identity, move || whole(&proposal, &reader, &registry)).await
+    let (node, reader) = (state.clone(), caller.identity.clone());
+    in_turn(&state.shown, &caller.identity, move || whole(&node, &proposal, &reader)).await
 }
 
 /// Takes a proposal, or endorsements for one that is there. Of those that nobody knows yet, a bad one is refused.
@@ -102,8 +102,8 @@ pub async fn post(
     let taken = state.api.proposals.propose.send(Propose { caller: caller.identity.clone(), transaction }).await;
     let taken = taken.map_err(|error| Problem::not_ready(format!("proposals are not taken: {error}")))?;
     let proposal = taken.map_err(not_kept)?;
-    let (reader, registry) = (caller.identity.clone(), state.api.members.registry());
-    let shown = made_in_turn(&state.shown, &caller.identity, move || whole(&proposal, &reader, &registry)).await?;
+    let (node, reader) = (state.clone(), caller.identity.clone());
+    let shown = made_in_turn(&state.shown, &caller.identity, move || whole(&node, &proposal, &reader)).await?;
     Ok(HttpResponse::Accepted().content_type("application/json").body(shown))
 }
 
@@ -158,6 +158,7 @@ fn opened(proposal: &Transaction) -> Result<Draft, Problem> {
 }
 
 fn view<'a>(
+    state: &State,
     proposal: &Transaction,
     draft: Option<&'a Draft>,
     caller: &Identity,
@@ -173,15 +174,15 @@ fn view<'a>(
         endorsers: endorsers(proposal).cloned().collect(),
         policies: proposal.explain(registry).into_iter().map(NeededPolicy::from).collect(),
         complete,
-        refusal: refusal(proposal, registry, complete)?,
+        refusal: refusal(state, proposal, registry, complete)?,
         asks_you: asks(proposal, caller, registry),
     })
 }
 
-fn whole(proposal: &Transaction, caller: &Identity, registry: &Registry) -> Result<String, Problem> {
+fn whole(state: &State, proposal: &Transaction, caller: &Identity) -> Result<String, Problem> {
     let draft = opened(proposal)?;
     encode(&WholeProposal {
-        proposal: view(proposal, Some(&draft), caller, registry)?,
+        proposal: view(state, proposal, Some(&draft), caller, &state.api.members.registry())?,
         transaction: (&draft.signed).into(),
         message: STANDARD.encode(draft.statement().message()),
         digest: draft.id,

@@ -16,9 +16,10 @@ use minidlt_services::messages::{
 use minidlt_storage::ledger::reader::Inclusion;
 use minidlt_wire::{
     ClockSkew, CommittedStatus, CommittedTag, DumpReason, DumpedStatus, DumpedTag, PendingStatus, PendingTag,
-    ProblemKind, RejectedStatus, RejectedTag,
+    ProblemKind, RejectedStatus, RejectedTag, SUPERSEDED_HEADER,
 };
 
+use super::records::history::made_by;
 use crate::{
     State,
     server::{
@@ -31,7 +32,15 @@ use crate::{
 };
 
 pub fn committed(id: Hash, Inclusion { height, position, outcome }: Inclusion) -> CommittedStatus {
-    CommittedStatus { id, status: CommittedTag::Tag, height, position, result: outcome, transaction: None }
+    CommittedStatus {
+        id,
+        status: CommittedTag::Tag,
+        height,
+        position,
+        result: outcome,
+        revisions: vec![],
+        transaction: None,
+    }
 }
 
 pub fn pending(id: Hash) -> PendingStatus {
@@ -113,7 +122,9 @@ async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Res
         if let Some(access) = access {
             access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;
         }
-        encode(&CommittedStatus { transaction: Some(Box::new(transaction)), ..committed(id, located) }).map(Some)
+        let revisions = if located.outcome.is_ok() { made_by(&reading, &transaction.body)? } else { vec![] };
+        encode(&CommittedStatus { revisions, transaction: Some(Box::new(transaction)), ..committed(id, located) })
+            .map(Some)
     });
     Ok(made.await?.map(json_text))
 }
@@ -136,7 +147,10 @@ pub async fn receipt(
     let made = made_in_turn(&state.pages, &caller.identity, move || {
         let ledger = &reading.api.ledger;
         if let Some(receipt) = ledger.receipt(&id)? {
-            return Ok(receipt.to_text());
+            let made = ledger.transaction(&id)?.filter(|_| receipt.result.is_ok());
+            let made = made.map(|(_, bytes)| view(&reading.network, &bytes)).transpose()?;
+            let made = made.map(|transaction| made_by(&reading, &transaction.body)).transpose()?;
+            return Ok((receipt.to_text(), made.iter().flatten().filter(|one| one.current > one.revision).count()));
         }
         Err(match ledger.locate(&id)? {
             Some(Inclusion { height, .. }) => {
@@ -149,11 +163,12 @@ pub async fn receipt(
             None => Problem::not_found(format!("transaction {id} is not on the ledger")),
         })
     });
-    let text = made.await?;
+    let (text, superseded) = made.await?;
     // The text is canonical, so a client must write it to a file unchanged.
     let name = format!("attachment; filename=\"{id}.receipt.json\"");
-    Ok(HttpResponse::Ok()
-        .content_type("application/json")
-        .insert_header((header::CONTENT_DISPOSITION, name))
-        .body(text))
+    let mut response = HttpResponse::Ok();
+    if superseded > 0 {
+        response.insert_header((SUPERSEDED_HEADER, superseded));
+    }
+    Ok(response.content_type("application/json").insert_header((header::CONTENT_DISPOSITION, name)).body(text))
 }

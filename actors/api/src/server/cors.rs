@@ -35,6 +35,7 @@ pub fn cross_origin(origins: &[String]) -> Cors {
         .allowed_methods([Method::GET, Method::HEAD, Method::POST, Method::PUT])
         .allowed_headers([header::ACCEPT, header::CONTENT_TYPE, header::IF_NONE_MATCH])
         .expose_headers([header::CONTENT_DISPOSITION, header::ETAG, header::LOCATION, header::RETRY_AFTER])
+        .expose_headers([minidlt_wire::SUPERSEDED_HEADER])
         .supports_credentials()
         .block_on_origin_mismatch(false)
         .max_age(REMEMBERED_SECONDS);

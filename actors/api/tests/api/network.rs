@@ -18,8 +18,10 @@ use minidlt_protocol::{
     crypto::{Domain, SecretKey, Statement},
     evidence::EvidenceRecord,
     genesis::{self, Genesis, Timeouts},
+    keyed::{Moment, RecordId},
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
     receipt::{CertifiedHeader, Receipt},
+    record_proof::RecordProof,
     registry::{EntryKey, Node, NodeRole, Organisation, Policy, Role, User},
     state::{ExecutionResult, Memory, Row, genesis_head, prove, range, value},
     state_proof::{Base64, ProvenEntry, STATE_PROOF_VERSION, StateProof},
@@ -171,6 +173,7 @@ impl Network {
                 Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Admin.into() },
             )]),
             predecessor: None,
+            record_types: Default::default(),
         };
         genesis::check(&genesis).unwrap();
         Self { genesis, authorities }
@@ -412,6 +415,18 @@ impl Ledger for Chain {
 
     fn ask(&self, question: &ContractQuery<'_>, _: Height) -> Result<Answer, QueryError> {
         Err(ContractRefused::Unknown(question.invoke.contract.clone()).into())
+    }
+
+    fn state(&self) -> minidlt_protocol::contract::SharedReader {
+        std::sync::Arc::new(minidlt_protocol::state::Empty)
+    }
+
+    fn moment(&self, height: Height) -> Result<Moment, ReadError> {
+        Ok(Moment { created: self.head().created, height })
+    }
+
+    fn record_proof(&self, _: &Head, _: &[RecordId]) -> Result<Option<RecordProof>, ReadError> {
+        Ok(None)
     }
 
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError> {

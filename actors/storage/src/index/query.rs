@@ -78,7 +78,7 @@ pub fn traits<'a>(author: &'a Identity, kind: Kind<'a>) -> Vec<(Attribute, Cow<'
         (Attribute::Organisation, author.organisation.as_str().into()),
     ];
     traits.extend(kind.names().map(|name| (Attribute::Operation, name.into())));
-    traits.extend(kind.record_type().map(|name| (Attribute::RecordType, name.as_str().into())));
+    traits.extend(kind.record_types().into_iter().map(|name| (Attribute::RecordType, name.as_str().into())));
     traits.extend(kind.contract().map(|name| (Attribute::Contract, name.as_str().into())));
     traits
 }

@@ -55,6 +55,7 @@ pub fn genesis() -> Genesis {
         users: vec![trader],
         policies: BTreeMap::new(),
         predecessor: None,
+        record_types: Default::default(),
     }
 }
 

@@ -56,6 +56,7 @@ pub fn assemble(
         users,
         policies: policies()?,
         predecessor: None,
+        record_types: Default::default(),
     })
 }
 

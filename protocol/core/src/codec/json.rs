@@ -40,6 +40,26 @@ impl<'a> Json<'a> {
         (0..length).map_while(|_| member(&mut reader).ok()).find(|(found, _)| *found == name).map(|(_, value)| value)
     }
 
+    /// The values of a field. That is the member with this name; if there is none, a name with dots is a path through
+    /// objects, and through each item of the lists on its way.
+    pub fn at(self, field: &str) -> Vec<Self> {
+        let members = |values: Vec<Self>, name: &str| -> Vec<Self> {
+            values.into_iter().flat_map(Self::flattened).filter_map(|value| value.member(name)).collect()
+        };
+        let mut path = field.split('.');
+        match (self.member(field), path.next()) {
+            (None, Some(first)) if first != field => path.fold(self.member(first).into_iter().collect(), members),
+            (found, _) => found.into_iter().collect(),
+        }
+    }
+
+    /// The items of a list, and those of lists within it. Any other value stands for itself.
+    pub fn flattened(self) -> Vec<Self> {
+        let mut reader = Reader::new(self.0);
+        let Ok(Item::Array(length)) = reader.item() else { return vec![self] };
+        (0..length).map_while(|_| reader.skip().ok()).flat_map(|item| Json(item).flattened()).collect()
+    }
+
     /// The value, unless it is a list or an object.
     pub fn scalar(self) -> Option<serde_json::Value> {
         match Reader::new(self.0).item() {
@@ -114,6 +134,16 @@ mod tests {
                 other => other.serialize(serializer),
             }
         }
+    }
+
+    #[test]
+    fn field_is_a_name_or_a_path_through_lists() {
+        let bytes =
+            encode(&json!({"a.b": 1, "a": {"b": 2, "c": [3, [4]]}, "lines": [{"lot": "x"}, 5, [{"lot": ["y"]}]]}));
+        let at = |field| json!(Json::of(&bytes, bytes.len()).unwrap().at(field));
+        assert_eq!([at("a.b"), at("a.c"), at("lines.lot")], [json!([1]), json!([[3, [4]]]), json!(["x", ["y"]])]);
+        assert_eq!([at("b"), at("a.d"), at("lines.0"), at("")].map(|none| none == json!([])), [true; 4]);
+        assert_eq!(json!(Json::of(&bytes, bytes.len()).unwrap().at("a.c")[0].flattened()), json!([3, 4]));
     }
 
     proptest! {

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use crate::registry::{MemberStatus, NodeRole, Policy, Role};
+use crate::registry::{KeyRules, MemberStatus, NodeRole, Policy, RecordType, Role};
 use minidlt_core::{
     content::Content,
     crypto::PublicKey,
@@ -175,4 +175,34 @@ pub struct SetRecordType {
     /// Active if left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standing: Option<MemberStatus>,
+    // New fields come last, and may not be there without a value: older programs refuse that, so all must.
+    /// Gives its records a key. From version 3 of the rules on.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    #[schemars(with = "KeyRules")]
+    pub keyed: Option<KeyRules>,
+    /// Fields that every node indexes; leave it out if there are none. From version 3 of the rules on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "not_empty")]
+    pub indexes: Vec<String>,
+}
+
+impl SetRecordType {
+    /// A new type that has only a schema.
+    pub fn new(name: Name, schema: Content) -> Self {
+        Self { name, revision: None, schema, policy: None, standing: None, keyed: None, indexes: vec![] }
+    }
+
+    /// The change that would leave a type as it is.
+    pub fn of(name: Name, RecordType { schema, policy, keyed, indexes, standing, revision }: RecordType) -> Self {
+        let standing = Some(standing).filter(|standing| !standing.is_active());
+        Self { name, revision: Some(revision), schema: schema.content().clone(), policy, standing, keyed, indexes }
+    }
+}
+
+fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<KeyRules>, D::Error> {
+    KeyRules::deserialize(deserializer).map(Some)
+}
+
+fn not_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    let (is_signed, list) = (!deserializer.is_human_readable(), Vec::deserialize(deserializer)?);
+    if is_signed && list.is_empty() { Err(D::Error::custom("'indexes' is empty; leave it out")) } else { Ok(list) }
 }

@@ -215,11 +215,14 @@ fn set_record_type(set: &SetRecordType, registry: &Registry) -> Result<Entry, Ch
         None => Schema::compile_by(&set.schema, registry.rules)?,
     };
     let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());
-    let same = |before: &RecordType| (&before.schema, &before.policy, before.standing) == (&schema, &policy, standing);
-    if before.is_some_and(same) {
+    let after =
+        RecordType { schema, policy, keyed: set.keyed.clone(), indexes: set.indexes.clone(), standing, revision };
+    if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
         return Err(ChangeRefused::Nothing(key()));
     }
-    Ok(Entry::RecordType(set.name.clone(), RecordType { schema, policy, standing, revision }))
+    let checked = after.check_definition(&set.name, &registry.record_types);
+    checked.map_err(|reason| ChangeRefused::BadType { name: set.name.clone(), reason })?;
+    Ok(Entry::RecordType(set.name.clone(), after))
 }
 
 fn check_changeable(

@@ -100,12 +100,7 @@ fn policy(registry: &Registry, name: &str) -> Result<(), ChangeRefused> {
     checked.map_err(|reason| ChangeRefused::BadPolicy { name, reason })
 }
 
-/// Checks the policy of a record type. A type that is not active may have a policy that cannot be met. Otherwise, an
-/// unused type could prevent members from leaving.
 fn record_type(registry: &Registry, name: &Name) -> Result<(), ChangeRefused> {
-    let found = registry.record_types.get(name).and_then(|one| Some((one.policy.as_ref()?, one.standing)));
-    let Some((policy, standing)) = found else { return Ok(()) };
-    let meetable = || if standing.is_active() { policy.check_meetable(registry) } else { Ok(()) };
-    let checked = policy.check(true).and_then(|()| meetable());
+    let checked = registry.record_types.get(name).map_or(Ok(()), |found| found.check_policies(registry));
     checked.map_err(|reason| ChangeRefused::BadTypePolicy { name: name.clone(), reason })
 }

@@ -5,7 +5,7 @@ use thiserror::Error;
 use super::ca::CaRefused;
 use crate::{
     record_type::SchemaError,
-    registry::{EntryKey, PolicyError, Role},
+    registry::{DefinitionError, EntryKey, PolicyError, Role},
 };
 use minidlt_core::{
     crypto::KeyKind,
@@ -57,6 +57,8 @@ pub enum ChangeRefused {
     BadPolicy { name: Name, reason: PolicyError },
     #[error("the policy of record type '{name}': {reason}")]
     BadTypePolicy { name: Name, reason: PolicyError },
+    #[error("record type '{name}': {reason}")]
+    BadType { name: Name, reason: DefinitionError },
     /// A bad certificate, in the words of the crate that reads certificates. Not a rule of blocks.
     #[error("{0}")]
     Ca(String),
@@ -96,6 +98,7 @@ impl ChangeRefused {
             Self::NoOrderer => "no-orderer-left",
             Self::TooMany { .. } => "too-many",
             Self::BadPolicy { .. } | Self::BadTypePolicy { .. } => "bad-policy",
+            Self::BadType { .. } => "bad-record-type",
             Self::Ca(_) | Self::BadCa { .. } => "bad-ca",
             Self::KeyKind { .. } => "key-kind",
             Self::Schema(_) => "bad-schema",

@@ -45,6 +45,7 @@ const ADMINS_ALONE: &str =
 const OR_OWN_KEY: &str = "nobody; where the user has or gets another role than `submitter` and `auditor`, its author is an admin. \
                           From version 2 of the rules on, all users may replace their own key";
 const RECORDS: &str = "nobody; a record of a type: the type's policy, if it has one";
+const REVISIONS: &str = "for each record, what [its type](../govern/record-types.md) asks for a new one, an amendment, a step or a cancellation";
 const HOLDERS: &str = "a peer of each holder; a record of a type: also the type's policy";
 const NEW_HOLDER: &str = "a peer of the new holder";
 const PURGE: &str = "a peer of each holder; and policy `private.purge`, or an admin of each holder where there is none";
@@ -55,6 +56,7 @@ const ORDERERS: &str = "policy `orderers`, where the node becomes or ceases to b
 /// The rules for all operations.
 pub const RULES: &[Rule] = &[
     Rule { operation: "record", roles: &[Role::Submitter], same_organisation: false, endorsed_by: RECORDS },
+    Rule { operation: "revise", roles: &[Role::Submitter], same_organisation: false, endorsed_by: REVISIONS },
     Rule { operation: "private", roles: &[Role::Submitter], same_organisation: false, endorsed_by: HOLDERS },
     Rule { operation: "custody.share", roles: &[Role::Submitter], same_organisation: false, endorsed_by: NEW_HOLDER },
     Rule {

@@ -6,6 +6,7 @@
 
 mod contract;
 mod entries;
+mod key_rules;
 mod members;
 mod policy;
 mod record_type;
@@ -17,6 +18,9 @@ use std::{collections::BTreeMap, sync::Arc};
 pub use self::{
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     entries::{Entry, EntryKey, InvalidEntryKey},
+    key_rules::{
+        DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS, MAX_TYPE_LIST, States, Step,
+    },
     members::{FormerKey, MemberStatus, Node, NodeRole, Organisation, Role, User},
     policy::{Explanation, Policy, PolicyContext, PolicyError, Requirement, SignerRole, UnknownRole},
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},

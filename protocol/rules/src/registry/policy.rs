@@ -96,7 +96,7 @@ impl<'de> Deserialize<'de> for SignerRole {
 
 /// Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or,
 /// for a record type, `{organisation_in, role}` with a JSON pointer into each record.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     deny_unknown_fields,
@@ -165,7 +165,7 @@ impl Policy {
     }
 
     /// The number of parts, including itself and nested ones.
-    fn size(&self) -> usize {
+    pub(super) fn size(&self) -> usize {
         1 + self.parts().iter().map(Self::size).sum::<usize>()
     }
 
@@ -185,6 +185,34 @@ impl Policy {
     /// Whether the content of records is needed to evaluate it.
     pub fn looks_into_records(&self) -> bool {
         self.named() > 0
+    }
+
+    /// The same policy for one content, with the organisations that it names in place of the pointers. A part whose
+    /// pointer finds no name stays as it is.
+    pub fn for_content(&self, content: &Value) -> Self {
+        let parts = || self.parts().iter().map(|part| part.for_content(content)).collect();
+        match self {
+            Self::Any { .. } => Self::Any { any: parts() },
+            Self::All { .. } => Self::All { all: parts() },
+            Self::AtLeast { at_least, .. } => Self::AtLeast { at_least: *at_least, of: parts() },
+            Self::Named { organisation_in, role } => match name_at(content, organisation_in) {
+                Some(organisation) => Self::Leaf { organisation, role: *role },
+                None => self.clone(),
+            },
+            Self::Majority { .. } | Self::Leaf { .. } => self.clone(),
+        }
+    }
+
+    /// The same without the parts that need a pointer to be met. `None` if too few are left.
+    pub fn without_pointers(&self) -> Option<Self> {
+        match self {
+            Self::Named { .. } => None,
+            Self::Majority { .. } | Self::Leaf { .. } => Some(self.clone()),
+            Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
+                let of: Vec<Self> = self.parts().iter().filter_map(Self::without_pointers).collect();
+                (of.len() >= self.least()).then_some(Self::AtLeast { at_least: self.least(), of })
+            }
+        }
     }
 
     fn check_below(&self, levels: usize, records: bool) -> Result<(), PolicyError> {
@@ -339,8 +367,7 @@ impl PolicyContext<'_> {
 
     /// The active organisation that a record names at this pointer.
     fn named_in(&self, content: &Value, pointer: &str) -> Option<Name> {
-        let named = value_at(content, pointer).and_then(|value| value.as_str()?.parse::<Name>().ok());
-        named.filter(|name| self.registry.is_active(name))
+        name_at(content, pointer).filter(|name| self.registry.is_active(name))
     }
 
     fn explain_member(&self, organisation: &Name, role: SignerRole) -> Explanation {
@@ -350,6 +377,10 @@ impl PolicyContext<'_> {
         let asks = Requirement::Member { organisation: organisation.clone(), role };
         Explanation { met: !by.is_empty(), rule, asks, by, parts: vec![], lacks }
     }
+}
+
+fn name_at(content: &Value, pointer: &str) -> Option<Name> {
+    value_at(content, pointer)?.as_str()?.parse().ok()
 }
 
 /// Finds the same as [`Value::pointer`]. Does not allocate for each part, because it is called for many records.

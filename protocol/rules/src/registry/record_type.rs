@@ -6,11 +6,16 @@
 //! The unit is a *look*: one schema applied to one value, about 30 ns. Other work is converted into looks by the time
 //! that it takes.
 
-use super::{MemberStatus, Policy};
+use std::collections::BTreeMap;
+
+use super::{
+    DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Registry, key_rules::check_fields,
+};
 use crate::schema::{MAX_CHECKS, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
     codec::MAX_DEPTH,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_NAMED_PARTS, MAX_RECORDS},
+    types::Name,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,6 +29,12 @@ pub struct RecordType {
     /// Who must endorse a record of this type. If `None`, nobody.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub policy: Option<Policy>,
+    /// Left out if its records have no key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyed: Option<KeyRules>,
+    /// Fields that every node indexes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub indexes: Vec<String>,
     /// Records are accepted only while it is active.
     #[serde(default, skip_serializing_if = "MemberStatus::is_active")]
     pub standing: MemberStatus,
@@ -40,6 +51,13 @@ const PATTERN_BYTES_PER_LOOK: u64 = 8;
 /// The looks of a policy's part that finds an organisation in a record, without one more for each step of its pointer.
 const LOOKS_PER_NAME: u64 = 3;
 
+/// The looks for reading and writing one record in the state.
+const LOOKS_PER_REVISION: u64 = 256;
+/// The looks for each value of records whose type has references: any value might name a record that must be read.
+const LOOKS_PER_LINK: u64 = 32;
+/// The looks for filling in and evaluating one part of a policy, for an old and a new content.
+const LOOKS_PER_PART: u64 = 8;
+
 const _: () = {
     let a_record = MAX_NAMED_PARTS as u64 * (LOOKS_PER_NAME + MAX_DEPTH as u64);
     let named = MAX_RECORDS as u64 * a_record + MAX_BULK_TRANSACTION_BYTES as u64;
@@ -48,7 +66,7 @@ const _: () = {
 };
 
 /// The size of a transaction's records.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Records {
     pub count: usize,
     /// The number of values in all records, nested ones included.
@@ -58,6 +76,52 @@ pub struct Records {
 }
 
 impl RecordType {
+    /// The first revision of a type that has only a schema.
+    pub fn new(schema: Schema) -> Self {
+        Self { schema, policy: None, keyed: None, indexes: vec![], standing: MemberStatus::Active, revision: 0 }
+    }
+
+    /// All its policies.
+    pub fn policies(&self) -> impl Iterator<Item = &Policy> {
+        self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies))
+    }
+
+    /// Checks its policies. A type that is not active may have one that cannot be met. Otherwise, an unused type could
+    /// prevent members from leaving.
+    pub fn check_policies(&self, registry: &Registry) -> Result<(), PolicyError> {
+        self.policies().try_for_each(|policy| {
+            policy.check(true)?;
+            if self.standing.is_active() { policy.check_meetable(registry) } else { Ok(()) }
+        })
+    }
+
+    /// Checks its key, references, states and indexes, as the type `name` among these.
+    pub fn check_definition(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<(), DefinitionError> {
+        check_fields("indexes", &self.indexes, (0, MAX_INDEXED_FIELDS))?;
+        fn key(of: &RecordType) -> Option<(&[String], bool)> {
+            of.keyed.as_ref().map(|rules| (rules.key.as_slice(), rules.common))
+        }
+        if types.get(name).is_some_and(|before| key(before) != key(self)) {
+            return Err(DefinitionError::OtherKey);
+        }
+        let Some(rules) = &self.keyed else { return Ok(()) };
+        rules.check()?;
+        let is_unfit = |target: &&Name| *target != name && types.get(target).and_then(key).is_none();
+        rules.references.values().find(is_unfit).map_or(Ok(()), |target| Err(DefinitionError::Target(target.clone())))
+    }
+
+    /// The looks for checking and executing edits. `records` counts their old contents, too.
+    pub fn revision_cost(&self, records: &Records) -> u64 {
+        let Some(KeyRules { key, fixed, references, .. }) = &self.keyed else { return 0 };
+        let links = if references.is_empty() { 0 } else { LOOKS_PER_LINK };
+        let of_value = (key.len() + fixed.len() + references.len()) as u64 + links;
+        // An edit meets at most two of the policies.
+        let parts = 2 * self.policies().map(Policy::size).max().unwrap_or(1) as u64;
+        let of_record = LOOKS_PER_REVISION + parts * LOOKS_PER_PART;
+        self.validation_cost(records)
+            .saturating_add(of_value * records.values as u64 + of_record * records.count as u64)
+    }
+
     /// The looks for checking these records, whether they fit or not.
     pub fn validation_cost(&self, records: &Records) -> u64 {
         let [count, values, bytes] = [records.count, records.values, records.bytes].map(|number| number as u64);

@@ -31,6 +31,7 @@ impl Transaction {
             Effect::Contract(change) => change.fuel(),
             Effect::Invoke(invoke) => invoke.fuel,
             Effect::Records { .. }
+            | Effect::Revise(_)
             | Effect::Private(_)
             | Effect::Custody(_)
             | Effect::Evidence(_)
@@ -42,6 +43,7 @@ impl Transaction {
     pub fn records(&self) -> usize {
         match &self.effect {
             Effect::Records { records, .. } => records.count,
+            Effect::Revise(edits) => edits.count(),
             Effect::Private(_) => 1,
             Effect::Custody(_) | Effect::Evidence(_) | Effect::Change(_) | Effect::Contract(_) | Effect::Invoke(_) => 0,
         }
@@ -53,6 +55,7 @@ impl Transaction {
             Effect::Records { record_type: Some(name), records } => {
                 registry.record_types.get(name).map_or(0, |record_type| record_type.validation_cost(records))
             }
+            Effect::Revise(edits) => edits.cost(registry),
             Effect::Change(change) if matches!(**change, Change::SetRecordType(_)) => SCHEMA_CHECK_COST,
             // The first version of the rules does not count them.
             Effect::Change(_) if registry.rules.is_first() => 0,

@@ -5,6 +5,7 @@ use crate::{
     contract::{ContractChange, Invocation},
     evidence::UnverifiedEvidence,
     governance::{self, Change},
+    keyed::Edits,
     private::{CustodyChange, PrivateRecord},
     record_type::{self, Records},
     registry::{Registry, Role},
@@ -23,6 +24,7 @@ pub enum Effect {
         record_type: Option<Name>,
         records: Records,
     },
+    Revise(Edits),
     Private(Box<PrivateRecord>),
     Custody(Box<CustodyChange>),
     Evidence(Box<UnverifiedEvidence>),
@@ -39,6 +41,7 @@ impl Effect {
                 let records = check_contents(&contents, size)?;
                 Ok(Self::Records { record_type, records })
             }
+            Operation::Revise(edits) => Ok(Self::Revise(Edits::of(&edits).map_err(Refusal::Malformed)?)),
             Operation::Private(private) => {
                 private.check_form().map_err(Refusal::Malformed)?;
                 Ok(Self::Private(private))
@@ -79,7 +82,7 @@ impl Effect {
     /// call it.
     pub(super) fn roles(&self, author: &Identity, registry: &Registry) -> &'static [Role] {
         match self {
-            Self::Records { .. } | Self::Private(_) => &[Role::Submitter],
+            Self::Records { .. } | Self::Revise(_) | Self::Private(_) => &[Role::Submitter],
             Self::Custody(change) => governance::roles_for(change.kind()),
             Self::Evidence(_) | Self::Invoke(_) => &[],
             Self::Change(change) => change.roles(author, registry),

@@ -25,6 +25,19 @@ impl Transaction {
                     None => Ok(()),
                 }
             }
+            Effect::Revise(_) => {
+                let Some(consent) = self.consent(registry)?.filter(|consent| !consent.demands.is_empty()) else {
+                    return Ok(());
+                };
+                let signers = self.signers(registry);
+                let Some(unmet) = consent.demands.iter().find(|demand| !demand.is_met(&signers, registry)) else {
+                    return Ok(());
+                };
+                // Nobody is asked for a signature if that cannot help.
+                consent.demands.iter().try_for_each(|demand| demand.check_meetable(registry))?;
+                let missing = unmet.explain(&signers, registry).missing();
+                Err(TypeRefused::Policy { name: unmet.record_type.clone(), missing }.into())
+            }
             Effect::Private(_) | Effect::Custody(_) => {
                 let explained = self.explain(registry);
                 let lacking = explained.into_iter().map(|(_, explained)| explained).filter(|explained| !explained.met);
@@ -49,6 +62,11 @@ impl Transaction {
                 let explained = policy.and_then(|policy| self.explain_records(policy, registry).ok());
                 let of_type = name.map(|name| format!("record type '{name}'"));
                 of_type.zip(explained).into_iter().collect()
+            }
+            Effect::Revise(_) => {
+                let (consent, signers) = (self.consent(registry).ok().flatten(), self.signers(registry));
+                let demands = consent.iter().flat_map(|consent| &consent.demands);
+                demands.map(|demand| (demand.name(), demand.explain(&signers, registry))).collect()
             }
             Effect::Private(private) => self.explain_private(private, registry),
             Effect::Custody(change) => explain_each(change.policies(registry), &self.signers(registry), registry),
@@ -101,6 +119,7 @@ impl Transaction {
         let of_contract = |name| in_force(before, name) != in_force(now, name);
         let other = match &self.effect {
             Effect::Records { record_type, .. } => record_type.as_ref().is_some_and(of_type),
+            Effect::Revise(edits) => edits.types().any(of_type),
             Effect::Invoke(invoke) => of_contract(&invoke.contract),
             // The holders are organisations, whose standing and nodes count.
             Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) | Effect::Change(_) | Effect::Contract(_) => {

@@ -1,6 +1,8 @@
 //! What kind of operation a transaction has, and what it names. The same for a transaction as it is stored and as it was
 //! checked.
 
+use std::collections::BTreeSet;
+
 use super::{Effect, Operation};
 use crate::{
     contract::ContractChange,
@@ -10,9 +12,10 @@ use crate::{
 use minidlt_core::types::Name;
 
 /// The kind of an operation, with the part that transactions are found by.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Kind<'a> {
     Record { record_type: Option<&'a Name> },
+    Revise { record_types: Vec<&'a Name> },
     Private(&'a PrivateRecord),
     Custody(&'a CustodyChange),
     Evidence,
@@ -23,9 +26,10 @@ pub enum Kind<'a> {
 
 impl<'a> Kind<'a> {
     /// The operation's name in JSON, followed by the name of the change, if it is one.
-    pub fn names(self) -> impl Iterator<Item = &'static str> {
+    pub fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
         let (kind, change) = match self {
             Self::Record { .. } => ("record", None),
+            Self::Revise { .. } => ("revise", None),
             Self::Private(_) => ("private", None),
             Self::Custody(change) => ("custody", Some(change.kind())),
             Self::Evidence => ("evidence", None),
@@ -36,21 +40,23 @@ impl<'a> Kind<'a> {
         [Some(kind), change].into_iter().flatten()
     }
 
-    /// The type of its records.
-    pub fn record_type(self) -> Option<&'a Name> {
-        match self {
-            Self::Record { record_type } => record_type,
-            Self::Private(private) => private.record_type.as_ref(),
-            Self::Custody(_) | Self::Evidence | Self::Change(_) | Self::Contract(_) | Self::Invoke { .. } => None,
+    /// The types of its records, each once.
+    pub fn record_types(&self) -> Vec<&'a Name> {
+        match *self {
+            Self::Record { record_type } => record_type.into_iter().collect(),
+            Self::Revise { ref record_types } => record_types.clone(),
+            Self::Private(private) => private.record_type.iter().collect(),
+            Self::Custody(_) | Self::Evidence | Self::Change(_) | Self::Contract(_) | Self::Invoke { .. } => vec![],
         }
     }
 
     /// The contract that it changes or calls.
-    pub fn contract(self) -> Option<&'a Name> {
-        match self {
+    pub fn contract(&self) -> Option<&'a Name> {
+        match *self {
             Self::Contract(change) => Some(change.name()),
             Self::Invoke { contract } => Some(contract),
-            Self::Record { .. } | Self::Private(_) | Self::Custody(_) | Self::Evidence | Self::Change(_) => None,
+            Self::Record { .. } | Self::Revise { .. } | Self::Private(_) | Self::Custody(_) => None,
+            Self::Evidence | Self::Change(_) => None,
         }
     }
 }
@@ -64,6 +70,10 @@ impl Operation {
             Self::Evidence(_) => Kind::Evidence,
             Self::Change(change) => Kind::Change(change),
             Self::Contract(change) => Kind::Contract(change),
+            Self::Revise(edits) => {
+                let types: BTreeSet<&Name> = edits.iter().map(|edit| &edit.record_type).collect();
+                Kind::Revise { record_types: types.into_iter().collect() }
+            }
             Self::Invoke(invoke) => Kind::Invoke { contract: &invoke.contract },
         }
     }
@@ -78,6 +88,7 @@ impl Effect {
             Self::Evidence(_) => Kind::Evidence,
             Self::Change(change) => Kind::Change(change),
             Self::Contract(change) => Kind::Contract(change),
+            Self::Revise(edits) => Kind::Revise { record_types: edits.types().collect() },
             Self::Invoke(invocation) => Kind::Invoke { contract: &invocation.contract },
         }
     }

@@ -3,8 +3,8 @@
 use thiserror::Error;
 
 use crate::{
-    contract::ContractRefused, evidence::EvidenceError, governance::ChangeRefused, private::PrivateRefused,
-    record_type::TypeRefused, registry::Role,
+    contract::ContractRefused, evidence::EvidenceError, governance::ChangeRefused, keyed::EditRefused,
+    private::PrivateRefused, record_type::TypeRefused, registry::Role,
 };
 use minidlt_core::{
     crypto::CryptoError,
@@ -38,6 +38,8 @@ pub enum Refusal {
     Change(#[from] ChangeRefused),
     #[error(transparent)]
     Record(#[from] TypeRefused),
+    #[error(transparent)]
+    Edit(#[from] EditRefused),
     #[error(transparent)]
     Private(#[from] PrivateRefused),
     #[error(transparent)]
@@ -82,6 +84,7 @@ impl Refusal {
             Self::NotPermitted { .. } => "role-missing",
             Self::Change(reason) => reason.kind(),
             Self::Record(reason) => reason.kind(),
+            Self::Edit(reason) => reason.kind(),
             Self::Private(reason) => reason.kind(),
             Self::Contract(reason) => reason.kind(),
             Self::KeyReplaced(_) => "key-replaced",

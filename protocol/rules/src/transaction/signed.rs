@@ -11,6 +11,7 @@ use crate::{
     contract::{ContractChange, Invoke},
     evidence::Evidence,
     governance::Change,
+    keyed::Edit,
     private::{CustodyChange, PrivateRecord},
 };
 use minidlt_core::{
@@ -61,6 +62,8 @@ pub enum Operation {
     Private(Box<PrivateRecord>),
     /// Changes who holds the content of such a record.
     Custody(Box<CustodyChange>),
+    /// Creates, amends and cancels records with a key: all of these, or none.
+    Revise(Vec<Edit>),
 }
 
 impl Operation {

@@ -100,7 +100,14 @@ fn private_record_that_nobody_can_hold_is_refused() {
         (Policy::Leaf { organisation: name("Org04"), role: Role::Admin.into() }, "type-not-private"),
     ] {
         let schema = Schema::compile(&Content::from_json(&json!({}))).expect("a schema");
-        let trade = RecordType { schema, policy: Some(policy), standing: MemberStatus::Active, revision: 0 };
+        let trade = RecordType {
+            schema,
+            policy: Some(policy),
+            standing: MemberStatus::Active,
+            revision: 0,
+            keyed: None,
+            indexes: vec![],
+        };
         let mut registry = good.clone();
         registry.put(Entry::RecordType(name("trade"), trade));
         assert_eq!(kind(refused(TRADER, typed(), &registry)), expected);

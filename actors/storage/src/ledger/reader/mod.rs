@@ -7,6 +7,7 @@ mod changes;
 mod membership;
 mod queries;
 mod receipts;
+mod records;
 mod snapshot;
 
 use std::{

@@ -42,11 +42,7 @@ impl Reader {
         let Some(height) = height.filter(|height| *height < head.height) else {
             return Ok(At { height: head.height, created: head.created, version: head.state_version });
         };
-        let created = match self.outline(height)? {
-            Some(outline) => outline.header.created,
-            None => self.database.genesis.created,
-        };
-        Ok(At { height, created, version: self.database.version_at(height)? })
+        Ok(At { height, created: self.moment(height)?.created, version: self.database.version_at(height)? })
     }
 
     /// The value of a key after a block.

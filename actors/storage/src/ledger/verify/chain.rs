@@ -54,8 +54,8 @@ impl<'a> Chain<'a> {
         // Signatures that still wait are of lower heights than the error, so one of them may be the first error.
         signatures.finish()?;
         walked?;
-        self.stored.end(last)?;
-        self.state.compare(self.rows, last)?;
+        let records = self.stored.end(last)?;
+        self.state.compare(self.rows, last, records)?;
         Ok(Summary { head: self.head, transactions: self.transactions, rules: self.registry.rules })
     }
 

@@ -2,11 +2,14 @@
 //!
 //! A ledger may be far larger than the memory. So what a block writes is dropped once it is found to be stored, and later
 //! blocks read it from there. Only the keys of the state stay in memory: about 100 bytes for each, besides the key.
+//! Records with a key need none: the store has all their revisions, and execution reads that of its moment.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_protocol::{
-    state::{self, CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table},
+    state::{
+        self, CommittedTransaction, Entry, RecordReader, StateError, StateReader, StateUpdate, Table, is_of_records,
+    },
     types::{Hash, Height},
 };
 
@@ -29,18 +32,20 @@ pub struct RecomputedState {
 impl StateReader for RecomputedState {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
         match table {
-            Table::Current => self.latest.get(key).map(|(_, version)| self.current(key, *version)).transpose(),
-            Table::Pages | Table::Leaves => self.database.get(table, key),
+            Table::Current if !is_of_records(key) => {
+                self.latest.get(key).map(|(_, version)| self.current(key, *version)).transpose()
+            }
+            _ => self.database.get(table, key),
         }
     }
 
     fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
         match table {
-            Table::Current => {
+            Table::Current if !is_of_records(from) => {
                 let keys = self.latest.range(from.to_vec()..to.to_vec()).take(limit);
                 keys.map(|(key, (_, version))| Ok((key.clone(), self.current(key, *version)?))).collect()
             }
-            Table::Pages | Table::Leaves => self.database.range(table, from, to, limit),
+            _ => self.database.range(table, from, to, limit),
         }
     }
 }
@@ -59,7 +64,7 @@ impl RecomputedState {
 
     /// Goes on to the next version. What it wrote must be found in the store before anybody reads the state again.
     pub fn advance(&mut self, height: Height, version: u64, written: &StateUpdate) {
-        let current = written.entries.iter().filter(|(table, ..)| *table == Table::Current);
+        let current = written.entries.iter().filter(|(table, key, _)| *table == Table::Current && !is_of_records(key));
         self.latest.extend(current.map(|(_, key, _)| (key.clone(), (height, version))));
     }
 
@@ -68,11 +73,18 @@ impl RecomputedState {
     }
 
     /// Checks that exactly these keys are stored, each with its latest value.
-    pub fn compare(&self, rows: &Rows<'_>, head: Height) -> Result<(), FirstBad> {
+    /// `records` is the number of rows of records that were found to be right.
+    pub fn compare(&self, rows: &Rows<'_>, head: Height, mut records: u64) -> Result<(), FirstBad> {
         let family = Family::State(Table::Current);
         let mut expected = self.latest.iter();
         for row in rows.all(family) {
             let (key, value) = row.map_err(|error| unreadable(head, family, &error))?;
+            if is_of_records(&key) {
+                let unwritten =
+                    || bad(head, format_args!("{}: a record is not what the blocks lead to", family.name()));
+                records = records.checked_sub(1).ok_or_else(unwritten)?;
+                continue;
+            }
             match expected.next() {
                 Some((ours, (height, version))) if **ours == *key => {
                     let right = self.current(ours, *version).map_err(|error| bad(*height, error))?;
@@ -108,13 +120,15 @@ pub struct StoredState<'a> {
     growing: BTreeMap<Family, StoredRows<'a>>,
     /// How many rows of the history were found. Its rows are in the order of the state's keys.
     history: u64,
+    /// How many rows of records were found as a block wrote them. Later blocks have replaced the others.
+    records: u64,
 }
 
 impl<'a> StoredState<'a> {
     pub fn new(rows: &'a Rows<'a>) -> Self {
         let growing = [Family::State(Table::Pages), Family::State(Table::Leaves), Family::Versions];
         let growing = growing.map(|family| (family, Box::new(rows.all(family)) as StoredRows<'a>));
-        Self { rows, growing: growing.into(), history: 0 }
+        Self { rows, growing: growing.into(), history: 0, records: 0 }
     }
 
     /// Checks that what this block writes is stored. The latest values of keys are compared at the end, because later
@@ -131,13 +145,21 @@ impl<'a> StoredState<'a> {
                     return Err(wrong(family, height, &key, NOT_RIGHT));
                 }
                 self.history += 1;
+            } else if is_of_records(&key) {
+                let found = self.rows.get(family, &key, height)?.ok_or_else(|| wrong(family, height, &key, MISSING))?;
+                let version = |row| state::version_of(&key, row).map_err(|error| bad(height, error));
+                if found == right {
+                    self.records += 1;
+                } else if version(&found)? <= version(&right)? {
+                    return Err(wrong(family, height, &key, NOT_RIGHT));
+                }
             }
         }
         Ok(())
     }
 
-    /// Checks that nothing more is stored than the blocks wrote.
-    pub fn end(self, head: Height) -> Result<(), FirstBad> {
+    /// Checks that nothing more is stored than the blocks wrote. Returns the number of rows that records must have.
+    pub fn end(self, head: Height) -> Result<u64, FirstBad> {
         for (family, mut rows) in self.growing {
             if let Some((key, _)) = rows.next().transpose().map_err(|error| unreadable(head, family, &error))? {
                 return Err(wrong(family, head, &key, TOO_MANY));
@@ -145,7 +167,7 @@ impl<'a> StoredState<'a> {
         }
         let (family, right) = (Family::History, self.history);
         match self.rows.count(family, head)? {
-            found if found == right => Ok(()),
+            found if found == right => Ok(self.records),
             found => Err(bad(head, format_args!("{}: {found} entries, the blocks lead to {right}", family.name()))),
         }
     }

@@ -59,6 +59,7 @@ impl From<&Operation> for Summary {
             }
             Operation::Private(_) => Self { whom: "the private record".into(), what: "kept" },
             Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
+            Operation::Revise(_) => Self { whom: "the records".into(), what: "changed" },
             Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },
             Operation::Contract(change) => change.as_ref().into(),
             Operation::Invoke(invoke) => Self { whom: format!("contract {}", invoke.contract), what: "invoked" },

@@ -100,6 +100,8 @@ impl Step {
                 policy: (self.choice > 3)
                     .then(|| Policy::Leaf { organisation: self.organisation(), role: Role::Admin.into() }),
                 standing: Some(self.standing()),
+                keyed: None,
+                indexes: vec![],
             }),
             _ => {
                 let name = name([UNUSED_POLICY, policies::PURGE][usize::from(self.choice % 2)]);

@@ -67,7 +67,15 @@ fn both_sides(role: Role) -> Policy {
 }
 
 fn set(revision: Option<u64>, schema: &Value, policy: Option<Policy>) -> SetRecordType {
-    SetRecordType { name: name("trade"), revision, schema: Content::from_json(schema), policy, standing: None }
+    SetRecordType {
+        name: name("trade"),
+        revision,
+        schema: Content::from_json(schema),
+        policy,
+        standing: None,
+        keyed: None,
+        indexes: vec![],
+    }
 }
 
 fn change(set: SetRecordType) -> Change {

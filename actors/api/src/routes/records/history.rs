@@ -1,0 +1,92 @@
+//! The revisions of a record, and what has become of those that a transaction made.
+
+use actix_web::{HttpResponse, web};
+use minidlt_protocol::{
+    keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
+    transaction::{Body, Operation, open},
+    types::Identity,
+};
+use minidlt_storage::ledger::reader::ReadError;
+use minidlt_wire::{
+    HistoricRecord, Record, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
+    limits::{PAGE_BYTES, PAGE_REVISIONS},
+};
+
+use super::Target;
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::encode,
+        parameters::{Query, page_limit},
+        problem::Problem,
+        turns::in_turn,
+    },
+};
+
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+    Query(query): Query<RevisionsQuery>,
+) -> Result<HttpResponse, Problem> {
+    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let (after, limit) = (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
+    in_turn(&state.pages, &caller.identity, move || encode(&page(&reading, &target, after, limit)?)).await
+}
+
+fn page(state: &State, target: &Target, after: u64, limit: usize) -> Result<RecordHistory, Problem> {
+    let (id, current) = target.find(state, RecordQuery::default())?;
+    let reader = state.api.ledger.state();
+    let revision = |number: u64| match number == current.revision {
+        true => Ok(current.clone()),
+        false => RecordTable::at(&*reader, Moment::LATEST).replaced(&id, number).map_err(ReadError::from),
+    };
+    let json = |revision: &Revision| revision.content.to_json().unwrap_or_default();
+    let mut before = (1..current.revision).contains(&after).then(|| revision(after)).transpose()?.as_ref().map(json);
+    let (mut revisions, mut bytes) = (Vec::new(), 0);
+    for number in (after..current.revision).take(limit).map(|before| before + 1) {
+        if bytes >= PAGE_BYTES {
+            break;
+        }
+        let revision = revision(number)?;
+        let content = json(&revision);
+        let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
+        let (endorsers, read) = endorsers(state, &revision)?.unzip();
+        // The transaction has the content, so this bounds the answer, too.
+        bytes += read.unwrap_or(revision.content.as_bytes().len());
+        revisions.push(HistoricRecord { record: Record::new(id.clone(), revision), endorsers, changes });
+        before = Some(content);
+    }
+    let next = revisions.last().map(|last| last.record.revision).filter(|last| *last < current.revision);
+    Ok(RecordHistory { revisions, next })
+}
+
+/// Who endorsed a revision, and the size of its transaction. `None` if that is not on this chain.
+fn endorsers(state: &State, revision: &Revision) -> Result<Option<(Vec<Identity>, usize)>, ReadError> {
+    let Some((_, bytes)) = state.api.ledger.transaction(&revision.transaction)? else { return Ok(None) };
+    let (signed, _) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
+    Ok(Some((signed.endorsements.into_iter().map(|one| one.endorser).collect(), bytes.as_slice().len())))
+}
+
+/// The revisions that a successful transaction made, in the order of its edits.
+pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadError> {
+    let Operation::Revise(edits) = &body.operation else { return Ok(vec![]) };
+    let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
+    let status = |edit: &Edit| {
+        // A type is never removed, and its key never changes.
+        let rules = keyed_type(&edit.record_type, &registry).and_then(Result::ok);
+        let id = rules.and_then(|(_, rules)| edit.id(rules, &body.author.organisation).ok());
+        let found = id.as_ref().map(|id| RecordTable::at(&*reader, Moment::LATEST).get(id)).transpose()?.flatten();
+        let (id, now) = id.zip(found).ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
+        let (name, revision) = (id.name(), edit.replaces.unwrap_or_default() + 1);
+        Ok(RevisionStatus {
+            record_type: id.record_type,
+            name,
+            revision,
+            current: now.revision,
+            cancelled: now.cancelled,
+        })
+    };
+    edits.iter().map(status).collect()
+}

@@ -1,0 +1,140 @@
+//! Records with a key. What their routes share: finding the type, the moment and the record that a request means.
+
+pub mod compare;
+pub mod history;
+
+use actix_web::{HttpResponse, http::header, web};
+use minidlt_protocol::{
+    keyed::{Lookup, Moment, RecordId, RecordTable, Revision, check_key, keyed_type, split_name},
+    record_proof::MAX_PROVEN_OWNERS,
+    registry::{KeyRules, RecordType, Registry},
+    transaction::Refusal,
+    types::{Height, Identity, Name},
+};
+use minidlt_storage::ledger::reader::ReadError;
+use minidlt_wire::{ProblemKind, Record, RecordQuery};
+
+use super::wait;
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::encode,
+        parameters::{Query, part, wrong},
+        problem::Problem,
+        turns::{in_turn, made_in_turn},
+    },
+};
+
+/// A type with a key.
+fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
+    let found =
+        keyed_type(name, registry).ok_or_else(|| Problem::not_found(format!("there is no record type '{name}'")));
+    found?.map_err(|refused| Problem::refused(&Refusal::from(refused)))
+}
+
+/// The moment that was asked for, or else that of the head; and the last block that can count.
+fn moment(state: &State, RecordQuery { height, time }: RecordQuery) -> Result<(Moment, Height), Problem> {
+    let head = state.api.ledger.head();
+    let latest = Moment { created: head.created, height: head.height };
+    match (height, time) {
+        (Some(_), Some(_)) => Err(Problem::bad_request("height with time: give one of them")),
+        (Some(height), None) if height > head.height => Err(Problem::no_such_block(height, head.height)),
+        (Some(height), None) => Ok((state.api.ledger.moment(height)?, height)),
+        (None, time) => Ok((time.map_or(latest, |time| latest.min(Moment::after(time))), head.height)),
+    }
+}
+
+/// A record as a path names it, and who asks.
+struct Target {
+    record_type: Name,
+    name: String,
+    own: Name,
+}
+
+impl Target {
+    fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
+        Ok(Self { record_type: part("type", &record_type)?, name, own: caller.organisation.clone() })
+    }
+
+    /// `None` if there is no such record at this moment.
+    fn look_up(&self, state: &State, moment: Moment) -> Result<Option<(RecordId, Revision)>, Problem> {
+        let (Self { record_type, name, own }, registry) = (self, state.api.members.registry());
+        let (_, rules) = type_named(record_type, &registry)?;
+        check_key(split_name(name, rules, &registry).0).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
+        let reader = state.api.ledger.state();
+        let found = RecordTable::at(&*reader, moment).find((record_type, rules), name, own, &registry);
+        match found.map_err(ReadError::from)? {
+            Lookup::Found(id, revision) => Ok(Some((id, *revision))),
+            Lookup::Missing => Ok(None),
+            Lookup::Ambiguous(ids) => {
+                let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
+                let detail = format!("several organisations have a {record_type} {name}; ask for one of {names}");
+                Err(Problem::new(ProblemKind::AmbiguousKey, detail))
+            }
+        }
+    }
+
+    fn find(&self, state: &State, asked: RecordQuery) -> Result<(RecordId, Revision), Problem> {
+        let (moment, height) = moment(state, asked)?;
+        let absent = || {
+            let when = asked.time.map_or_else(|| format!("as of block {height}"), |_| "at that time".into());
+            Problem::not_found(format!("there is no {} {} {when}", self.record_type, self.name)).at(height)
+        };
+        self.look_up(state, moment)?.ok_or_else(absent)
+    }
+
+    /// The records whose absence shows that there is none of this name.
+    fn candidates(&self, registry: &Registry) -> Result<Vec<RecordId>, Problem> {
+        let (_, rules) = type_named(&self.record_type, registry)?;
+        let (key, owner) = split_name(&self.name, rules, registry);
+        let owners = match owner.as_ref().or(rules.common.then_some(&self.own)) {
+            Some(only) => vec![only],
+            None => registry.organisations.keys().collect(),
+        };
+        if owners.len() > MAX_PROVEN_OWNERS {
+            return Err(wrong("key", key, "too many organisations might have it; name one, as in KEY@OWNER"));
+        }
+        Ok(owners.into_iter().map(|owner| RecordId::new(&self.record_type, rules, key.into(), owner)).collect())
+    }
+}
+
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+    Query(query): Query<RecordQuery>,
+) -> Result<HttpResponse, Problem> {
+    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    in_turn(&state.shown, &caller.identity, move || {
+        let (id, revision) = target.find(&reading, query)?;
+        encode(&Record::new(id, revision))
+    })
+    .await
+}
+
+pub async fn proof(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+) -> Result<HttpResponse, Problem> {
+    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let file = format!("attachment; filename=\"{}.proof.json\"", target.record_type);
+    wait::certified(&state).await;
+    let made = made_in_turn(&state.pages, &caller.identity, move || {
+        let ledger = &reading.api.ledger;
+        let head = ledger.head();
+        let certified = head.height.previous().ok_or_else(Problem::nothing_certified)?;
+        let ids = match target.look_up(&reading, ledger.moment(certified)?)? {
+            Some((id, _)) => vec![id],
+            None => target.candidates(&reading.api.members.registry())?,
+        };
+        Ok(ledger.record_proof(&head, &ids)?.ok_or_else(Problem::nothing_certified)?.to_text())
+    });
+    // The text is canonical, so a client must write it to a file unchanged.
+    let text = made.await?;
+    Ok(HttpResponse::Ok()
+        .content_type("application/json")
+        .insert_header((header::CONTENT_DISPOSITION, file))
+        .body(text))
+}

@@ -1,0 +1,227 @@
+//! Records with a key: their revisions, links and proofs. `/v1/records`.
+
+use minidlt_protocol::{
+    keyed::{FieldChange, RecordId, Revision},
+    record_proof::RecordProof,
+    registry::SignerRole,
+    transaction::Content,
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Endpoint, Objection,
+    ProblemKind::{AmbiguousKey, NotFound, NothingCertified, PayloadTooLarge, WrongOperation},
+    limits::{COMPARED_ROWS, PAGE_REVISIONS},
+    tagged,
+};
+
+/// The header of a receipt that says how many of its transaction's revisions later ones have replaced.
+pub const SUPERSEDED_HEADER: &str = "minidlt-superseded";
+
+const TYPE: &str = "A record type with a key.";
+const NAME: &str = "`KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only \
+                    one that has it. The fields of a key have `/` between them, which is written `%2F`.";
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    let of_one = |id, path, summary| {
+        Endpoint::new(id, &format!("GET /v1/records/{{type}}/{{name}}{path}"), summary)
+            .variable::<Name>(TYPE)
+            .variable::<String>(NAME)
+            .problems([NotFound, AmbiguousKey, WrongOperation])
+    };
+    let endpoints = [
+        of_one("getRecord", "", "A record by its key, as it is or as it was")
+            .query::<RecordQuery>()
+            .answers::<Record>(200, "Its revision at that moment. That may be a cancellation."),
+        of_one("getRecordHistory", "/history", "Its revisions, with who signed each and what it changed")
+            .query::<RevisionsQuery>()
+            .answers::<RecordHistory>(200, "Revisions, the oldest first. A page may end early."),
+        of_one("getRecordProof", "/proof", "The proof of its current revision, or that there is none, for use offline")
+            .answers::<RecordProof>(200, "The proof, to be kept byte for byte.")
+            .problems([NothingCertified]),
+        Endpoint::new("compareRecords", "POST /v1/record-types/{name}/compare", "What would become of these rows")
+            .details(
+                "Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the \
+                 operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat.",
+            )
+            .variable::<Name>(TYPE)
+            .takes::<Rows>()
+            .answers::<ComparedRows>(200, "The verdict on each row, in their order. Large records end it early.")
+            .problems([NotFound, WrongOperation, PayloadTooLarge]),
+    ];
+    tagged("records", endpoints)
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordQuery {
+    /// As it was after this block.
+    pub height: Option<Height>,
+    /// As it was at this time. Not with `height`.
+    pub time: Option<Timestamp>,
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RevisionsQuery {
+    /// Only revisions after this one.
+    pub after: Option<u64>,
+    /// Most revisions of a page.
+    #[schemars(range(min = 1, max = PAGE_REVISIONS), extend("default" = PAGE_REVISIONS))]
+    pub limit: Option<usize>,
+}
+
+/// One revision of a record with a key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "KeyedRecord")]
+pub struct Record {
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    pub key: String,
+    /// What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common.
+    pub name: String,
+    /// The organisation that created it.
+    pub owner: Name,
+    /// The first is 1.
+    pub revision: u64,
+    /// A cancellation keeps the content.
+    pub cancelled: bool,
+    pub content: Content,
+    /// The records that its references name.
+    pub links: Vec<RecordId>,
+    /// Who made this revision.
+    pub author: Identity,
+    pub transaction: Hash,
+    pub height: Height,
+    /// The time of its block.
+    pub created: Timestamp,
+}
+
+impl Record {
+    pub fn new(id: RecordId, revision: Revision) -> Self {
+        let Revision { revision, owner, cancelled, content, links, author, transaction, height, created, .. } =
+            revision;
+        let (name, RecordId { record_type, key, .. }) = (id.name(), id);
+        Self {
+            record_type,
+            key,
+            name,
+            owner,
+            revision,
+            cancelled,
+            content,
+            links,
+            author,
+            transaction,
+            height,
+            created,
+        }
+    }
+}
+
+/// A page of a record's history.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct RecordHistory {
+    pub revisions: Vec<HistoricRecord>,
+    /// The `after` of the next page; null on the last one.
+    pub next: Option<u64>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct HistoricRecord {
+    #[serde(flatten)]
+    pub record: Record,
+    /// Who signed it besides its author. Null if its block is from before a recovery.
+    pub endorsers: Option<Vec<Identity>>,
+    /// What differs from the revision before. Empty for the first.
+    pub changes: Vec<FieldChange>,
+}
+
+/// A revision that a transaction made, and what has become of its record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RevisionStatus {
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    pub name: String,
+    pub revision: u64,
+    /// The record's latest revision. If it is higher, this one is superseded.
+    pub current: u64,
+    /// Whether the record is cancelled now.
+    pub cancelled: bool,
+}
+
+/// The rows of a sheet.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Rows {
+    #[schemars(length(max = COMPARED_ROWS))]
+    pub rows: Vec<SheetRow>,
+    /// The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a
+    /// row is the whole content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fields: Option<Vec<String>>,
+    /// Allow a row to bring an earlier revision back.
+    #[serde(default)]
+    pub insist: bool,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SheetRow {
+    pub content: Content,
+    /// The revision from which the row was exported. It then cannot undo a later one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    /// Whose record it is. The caller's organisation's if left out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Name>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ComparedRows {
+    pub height: Height,
+    pub rows: Vec<ComparedRow>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ComparedRow {
+    pub status: RowStatus,
+    /// The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet.
+    pub name: Option<String>,
+    /// For `changed`: the revision that an edit replaces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub current: Option<Record>,
+    /// How it differs from the record.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<FieldChange>,
+    /// For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people
+    /// must be asked by a proposal.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<NeededSigner>,
+    /// For `refused`: why.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refusal: Option<Objection>,
+}
+
+/// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are
+/// passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has
+/// changed since. `cancelled`: the record had this content when it was cancelled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+pub enum RowStatus {
+    New,
+    Changed,
+    Unchanged,
+    Outdated,
+    Cancelled,
+    Refused,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct NeededSigner {
+    pub organisation: Name,
+    pub role: SignerRole,
+}

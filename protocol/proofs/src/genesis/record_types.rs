@@ -1,0 +1,54 @@
+//! The record types with which a network begins.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Genesis, GenesisError};
+use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES};
+use minidlt_rules::{
+    keyed,
+    registry::{KeyRules, Policy, RecordType, Registry},
+    schema::{Schema, SchemaError},
+};
+
+/// A record type in a genesis. The fields are those of `set_record_type`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TypeDefinition {
+    pub schema: Content,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub policy: Option<Policy>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyed: Option<KeyRules>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub indexes: Vec<String>,
+}
+
+impl TypeDefinition {
+    pub fn compile(&self) -> Result<RecordType, SchemaError> {
+        let Self { schema, policy, keyed, indexes } = self.clone();
+        Ok(RecordType { policy, keyed, indexes, ..RecordType::new(Schema::compile(&schema)?) })
+    }
+}
+
+impl Genesis {
+    pub(super) fn check_record_types(&self, registry: &Registry) -> Result<(), GenesisError> {
+        let count = self.record_types.len();
+        if count > MAX_RECORD_TYPES {
+            return Err(GenesisError::TooMany { list: "record_types", count, limit: MAX_RECORD_TYPES });
+        }
+        self.record_types.iter().try_for_each(|(name, definition)| {
+            let wrong =
+                |reason: &dyn ToString| GenesisError::RecordType { name: name.clone(), reason: reason.to_string() };
+            if self.rules < keyed::SINCE {
+                return Err(wrong(&format_args!("a genesis has types from 'rules: {}' on", keyed::SINCE)));
+            }
+            if self.predecessor.is_some() {
+                return Err(wrong(&"a recovery genesis has its types in the state that it carries on"));
+            }
+            let record_type = definition.compile().map_err(|error| wrong(&format_args!("the schema: {error}")))?;
+            record_type.check_definition(name, &registry.record_types).map_err(|error| wrong(&error))?;
+            record_type.check_policies(registry).map_err(|error| wrong(&format_args!("a policy: {error}")))
+        })
+    }
+}

@@ -1,0 +1,150 @@
+//! What would become of the rows of a sheet. Nodes answer this for all clients, so that loading is the same everywhere.
+//! It is advice, and no rule of blocks.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::{
+    apply::{references, resolve},
+    changes::{FieldChange, changes, is_same},
+    consent::{Demand, demands},
+    edit::{Edit, MAX_KEYED_RECORD_BYTES},
+    id::RecordId,
+    refusal::EditRefusal,
+    revision::Revision,
+    table::RecordTable,
+};
+use crate::registry::{KeyRules, RecordType, Registry};
+use minidlt_core::{content::Content, types::Name};
+use minidlt_state::{StateError, StateReader};
+
+/// Limit: a row is compared with so many of its record's latest revisions, to see whether it would bring one back.
+pub const MAX_COMPARED_REVISIONS: u64 = 100;
+
+/// How the rows of a sheet are to be read.
+pub struct Sheet<'a, R: ?Sized> {
+    pub table: RecordTable<'a, R>,
+    pub registry: &'a Registry,
+    pub record_type: (&'a Name, &'a RecordType, &'a KeyRules),
+    /// The organisation of whoever loads it.
+    pub author: &'a Name,
+    /// Its columns. A record keeps the fields that are neither among these nor in its row. `None`: rows are whole.
+    pub fields: Option<BTreeSet<String>>,
+    /// Whether a row may bring an earlier revision back.
+    pub insist: bool,
+}
+
+pub struct Row {
+    pub content: Content,
+    /// The revision from which it was exported.
+    pub revision: Option<u64>,
+    pub owner: Option<Name>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Verdict {
+    /// There is no such record yet. With the policies that creating it must meet.
+    New(Vec<Demand>),
+    /// The record differs. With the policies that amending it must meet.
+    Changed(Vec<Demand>),
+    /// The record has this content.
+    Unchanged,
+    /// The row is as it was exported, and the record has been amended since.
+    Outdated,
+    /// The record had this content, and was cancelled.
+    Cancelled,
+    Refused(EditRefusal),
+}
+
+pub struct Comparison {
+    /// `None` if the row has no proper key.
+    pub id: Option<RecordId>,
+    pub current: Option<Revision>,
+    /// What the row would change.
+    pub changes: Vec<FieldChange>,
+    pub verdict: Verdict,
+}
+
+impl<R: StateReader + ?Sized> Sheet<'_, R> {
+    pub fn compare(&self, row: &Row) -> Result<Comparison, StateError> {
+        let (name, _, rules) = self.record_type;
+        let creation = Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) };
+        let id = match creation.id(rules, self.author) {
+            Ok(id) => id,
+            Err(error) => {
+                return Ok(Comparison { id: None, current: None, changes: vec![], verdict: Verdict::Refused(error) });
+            }
+        };
+        let current = self.table.get(&id)?;
+        let (changes, verdict) = match &current {
+            None if row.revision.is_some() => (vec![], Verdict::Refused(EditRefusal::Missing)),
+            None => (vec![], self.check(&creation, &[])?.map_or_else(Verdict::Refused, Verdict::New)),
+            Some(current) => self.against(row, &id, current)?,
+        };
+        Ok(Comparison { id: Some(id), current, changes, verdict })
+    }
+
+    fn against(&self, row: &Row, id: &RecordId, current: &Revision) -> Result<(Vec<FieldChange>, Verdict), StateError> {
+        let (given, before) = (json(&row.content), json(&current.content));
+        let content = self.merged(&before, &given);
+        let changes = changes(&before, &content);
+        let is_as = |revision: u64| {
+            let then = json(&self.table.replaced(id, revision)?.content);
+            Ok::<_, StateError>(is_same(&then, &self.merged(&then, &given)))
+        };
+        let earlier = || {
+            let mut latest = (1..current.revision).rev().take(MAX_COMPARED_REVISIONS as usize);
+            latest.find_map(|revision| is_as(revision).map(|is| is.then_some(revision)).transpose()).transpose()
+        };
+        let verdict = match row.revision.filter(|named| *named != current.revision) {
+            _ if changes.is_empty() && current.cancelled => Verdict::Cancelled,
+            _ if changes.is_empty() => Verdict::Unchanged,
+            Some(named) if (1..current.revision).contains(&named) && is_as(named)? => Verdict::Outdated,
+            _ if current.cancelled => Verdict::Refused(EditRefusal::Cancelled),
+            Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
+            None => match if self.insist { None } else { earlier()? } {
+                Some(earlier) => Verdict::Refused(EditRefusal::Earlier { earlier }),
+                None => {
+                    let edit = current.edit(id.record_type.clone(), Some(Content::from_json(&content)));
+                    self.check(&edit, &current.links)?.map_or_else(Verdict::Refused, Verdict::Changed)
+                }
+            },
+        };
+        Ok((changes, verdict))
+    }
+
+    /// The content that a row gives a record.
+    fn merged(&self, before: &Value, given: &Value) -> Value {
+        let (Some(fields), Value::Object(before), Value::Object(given)) = (&self.fields, before, given) else {
+            return given.clone();
+        };
+        let kept = before.iter().filter(|(field, _)| !fields.contains(*field));
+        kept.chain(given).map(|(field, value)| (field.clone(), value.clone())).collect()
+    }
+
+    /// Makes the checks of the rules, except for references to the sheet's own type: other rows may bring those records.
+    fn check(&self, edit: &Edit, kept: &[RecordId]) -> Result<Result<Vec<Demand>, EditRefusal>, StateError> {
+        let (name, record_type, rules) = self.record_type;
+        let checked = edit.content.as_ref().ok_or(EditRefusal::Nothing).and_then(|content| {
+            let size = content.as_bytes().len();
+            if size > MAX_KEYED_RECORD_BYTES {
+                return Err(EditRefusal::Misfit(format!("it has {size} bytes, and may have {MAX_KEYED_RECORD_BYTES}")));
+            }
+            let fits = record_type.schema.check_exactly(std::slice::from_ref(content));
+            fits.map_err(|(_, misfit)| EditRefusal::Misfit(misfit.to_string()))?;
+            Ok((demands(edit, record_type, rules, self.author)?, references(rules, content)?))
+        });
+        let (demands, named) = match checked {
+            Ok(checked) => checked,
+            Err(error) => return Ok(Err(error)),
+        };
+        let named = named.into_iter().filter(|(_, target, _)| *target != name);
+        Ok(resolve(&self.table, named, (edit.owner(self.author), kept), self.registry)?.map(|_| demands))
+    }
+}
+
+/// What was scanned can be decoded.
+fn json(content: &Content) -> Value {
+    content.to_json().unwrap_or_default()
+}

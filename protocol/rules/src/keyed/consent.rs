@@ -1,0 +1,203 @@
+//! What a type allows an edit to do, and whose signatures it asks for. None of this needs the state.
+//!
+//! | edit | must be signed by |
+//! |---|---|
+//! | creation | `policy` |
+//! | amendment | `amend`; without it, `policy` and a submitter of the owner |
+//! | step of `states` | the step's `policy`; without it, or if other fields than the step's change, as an amendment |
+//! | cancellation | `cancel`; without it, as an amendment |
+//!
+//! A policy that looks into records must be met for the old content and for the new one.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::{
+    changes::{changes, is_same},
+    edit::{Edit, Edits, in_place, key},
+    refusal::{EditRefusal, EditRefused},
+};
+use crate::registry::{Explanation, KeyRules, Policy, PolicyContext, RecordType, Registry, Role, States, Step};
+use minidlt_core::{
+    codec::clip,
+    content::Content,
+    types::{Identity, Name},
+};
+
+/// Limit: most different policies that one transaction with keyed records must meet. A policy counts once for each set
+/// of organisations that the records name.
+pub const MAX_DEMANDS: usize = 256;
+
+/// A policy that an edit must meet, with the organisations that its contents name filled in.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Demand {
+    pub record_type: Name,
+    /// The rule of the type that asks for it, such as `amend`. Empty for that of new records.
+    pub rule: String,
+    pub policy: Policy,
+}
+
+impl Demand {
+    /// The name of the policy, for people.
+    pub fn name(&self) -> String {
+        let between = if self.rule.is_empty() { "" } else { ", " };
+        format!("record type '{}'{between}{}", self.record_type, self.rule)
+    }
+
+    pub fn explain(&self, signers: &[Identity], registry: &Registry) -> Explanation {
+        self.policy.explain(&context(signers, registry))
+    }
+
+    /// Checks that it would be met if every member signed.
+    pub fn check_meetable(&self, registry: &Registry) -> Result<(), EditRefused> {
+        let unmeetable = |why| EditRefused::Unmeetable { policy: self.name(), why };
+        let named = self.policy.without_pointers().ok_or_else(|| unmeetable(self.explain(&[], registry).missing()))?;
+        named.check_meetable(registry).map_err(|error| unmeetable(error.to_string()))
+    }
+
+    pub fn is_met(&self, signers: &[Identity], registry: &Registry) -> bool {
+        self.policy.is_met(&context(signers, registry))
+    }
+}
+
+/// What is still an `organisation_in` found no name. Against a content without fields, it is not met, and says so.
+fn context<'a>(signers: &'a [Identity], registry: &'a Registry) -> PolicyContext<'a> {
+    PolicyContext { registry, signers, contents: &[Value::Null] }
+}
+
+/// What the edits of a transaction need, by the types as they were when this was made.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Consent {
+    pub demands: BTreeSet<Demand>,
+    /// The revisions of the types.
+    revisions: Vec<Option<u64>>,
+}
+
+impl Consent {
+    /// Checks edits against their types, which must be there.
+    pub fn of(edits: &[Edit], sizes: &Edits, author: &Name, registry: &Registry) -> Result<Self, EditRefused> {
+        let (mut all, mut ids) = (BTreeSet::new(), BTreeSet::new());
+        for (at, edit) in edits.iter().enumerate() {
+            let name = &edit.record_type;
+            let (record_type, rules) =
+                super::edit::keyed_type(name, registry).ok_or(EditRefused::NoKey(name.clone()))??;
+            let id = edit.id(rules, author).map_err(|error| error.of(at, name))?;
+            all.extend(demands(edit, record_type, rules, author).map_err(|error| error.of(at, &id))?);
+            if all.len() > MAX_DEMANDS {
+                return Err(EditRefused::TooMany("its records need the consent of too many different parties"));
+            }
+            if let Some(id) = ids.replace(id) {
+                return Err(EditRefusal::Repeated.of(at, &id));
+            }
+        }
+        Ok(Self { demands: all, revisions: revisions(sizes, registry).collect() })
+    }
+
+    /// Whether the types are still the same.
+    pub fn holds_for(&self, sizes: &Edits, registry: &Registry) -> bool {
+        self.revisions.iter().copied().eq(revisions(sizes, registry))
+    }
+}
+
+fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<u64>> {
+    sizes.types().map(|name| registry.record_types.get(name).map(|found| found.revision))
+}
+
+/// Checks one edit against all of its type but the schema and the references. Returns the policies that it must meet.
+pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+    let is_plain = of.policy.is_none() && rules.states.is_none();
+    let owner = edit.owner(author);
+    match (&edit.before, &edit.content) {
+        (None, _) if owner != author => return Err(EditRefusal::OtherOwner(owner.clone())),
+        // The usual case is decided without decoding the record.
+        (None, _) if is_plain => return Ok(vec![]),
+        (Some(before), Some(content)) => check_fixed(rules, before, content)?,
+        _ => {}
+    }
+    let decoded = |content: &Content| content.to_json().map_err(|error| EditRefusal::Misfit(error.to_string()));
+    let contents = edit.before.iter().chain(&edit.content).map(decoded).collect::<Result<Vec<_>, _>>()?;
+    let of_owner = Policy::Leaf { organisation: owner.clone(), role: Role::Submitter.into() };
+    let to_amend = |rule: &str| -> Vec<(String, &Policy)> {
+        let policies =
+            rules.amend.as_ref().map_or_else(|| of.policy.iter().chain([&of_owner]).collect(), |one| vec![one]);
+        policies.into_iter().map(|policy| (rule.to_owned(), policy)).collect()
+    };
+    let policies = match contents.as_slice() {
+        [before, content] => {
+            let changed = changes(before, content);
+            let step = rules.states.as_ref().map(|states| step(states, before, content)).transpose()?.flatten();
+            let is_of_step = |field: &String, step: &Step| {
+                step.fields.contains(field) || rules.states.as_ref().is_some_and(|states| states.field == *field)
+            };
+            match step.and_then(|step| Some((step, step.policy.as_ref()?))) {
+                _ if changed.is_empty() => return Err(EditRefusal::Nothing),
+                None => to_amend("amend"),
+                Some((step, policy)) => {
+                    let is_all = changed.iter().all(|change| is_of_step(&change.field, step));
+                    let others = if is_all { vec![] } else { to_amend("amend") };
+                    [(step.name(), policy)].into_iter().chain(others).collect()
+                }
+            }
+        }
+        [content] if edit.before.is_none() => {
+            rules.states.as_ref().map_or(Ok(()), |states| check_first(states, content))?;
+            of.policy.iter().map(|policy| (String::new(), policy)).collect()
+        }
+        _ => rules.cancel.as_ref().map_or_else(|| to_amend("cancel"), |policy| vec![("cancel".into(), policy)]),
+    };
+    let demand = |(rule, policy): &(String, &Policy), content| Demand {
+        record_type: edit.record_type.clone(),
+        rule: rule.clone(),
+        policy: policy.for_content(content),
+    };
+    Ok(policies.iter().flat_map(|policy| contents.iter().map(move |content| demand(policy, content))).collect())
+}
+
+fn check_fixed(rules: &KeyRules, before: &Content, content: &Content) -> Result<(), EditRefusal> {
+    let (before, content) = (in_place(before)?, in_place(content)?);
+    let new_key = key(rules, content)?;
+    if new_key != key(rules, before)? {
+        return Err(EditRefusal::OtherKey(new_key));
+    }
+    let differs = |field: &&String| !is_same(&json!(before.at(field)), &json!(content.at(field)));
+    rules.fixed.iter().find(differs).map_or(Ok(()), |field| Err(EditRefusal::Fixed(field.clone())))
+}
+
+fn check_first(States { field, first, .. }: &States, content: &Value) -> Result<(), EditRefusal> {
+    match content.get(field) {
+        Some(Value::String(state)) if first.contains(state) => Ok(()),
+        found => {
+            Err(EditRefusal::FirstState { field: field.clone(), found: shown(found), allowed: list(first.iter()) })
+        }
+    }
+}
+
+/// The step from one content to the other. `None` if the state stays.
+fn step<'a>(states: &'a States, before: &Value, content: &Value) -> Result<Option<&'a Step>, EditRefusal> {
+    let (from, to) = (before.get(&states.field), content.get(&states.field));
+    if is_same(from.unwrap_or_default(), to.unwrap_or_default()) {
+        return Ok(None);
+    }
+    let is = |value: Option<&Value>, state: &str| value.and_then(Value::as_str) == Some(state);
+    // A record from before the type had states begins as a new one does.
+    if from.is_none() && check_first(states, content).is_ok() {
+        return Ok(None);
+    }
+    let onward = || states.steps.iter().filter(|step| is(from, &step.from));
+    onward().find(|step| is(to, &step.to)).map(Some).ok_or_else(|| EditRefusal::Step {
+        field: states.field.clone(),
+        from: shown(from),
+        to: shown(to),
+        allowed: if from.is_none() { list(states.first.iter()) } else { list(onward().map(|step| &step.to)) },
+    })
+}
+
+fn shown(value: Option<&Value>) -> String {
+    value.map_or_else(|| "nothing".into(), |value| clip(&value.to_string()))
+}
+
+fn list<'a>(states: impl Iterator<Item = &'a String>) -> String {
+    let listed = states.map(|state| json!(state).to_string()).collect::<Vec<_>>().join(" or ");
+    if listed.is_empty() { "no other".into() } else { clip(&listed) }
+}

@@ -1,0 +1,131 @@
+//! The operation `revise`: a list of edits, which take effect together or not at all.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    id::{RecordId, key_of},
+    refusal::{EditRefusal, EditRefused},
+};
+use crate::registry::{KeyRules, RecordType, Records, Registry};
+use minidlt_core::{
+    codec::{self, Json, Profile},
+    content::Content,
+    limits::MAX_RECORDS,
+    types::{Name, RulesVersion},
+};
+
+/// The first version of the rules with records that have a key.
+pub const SINCE: RulesVersion = RulesVersion::THIRD;
+/// Limit: largest record with a key, in encoded bytes.
+pub const MAX_KEYED_RECORD_BYTES: usize = 64 << 10;
+
+/// Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and
+/// `before`).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Edit {
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    /// The organisation that created the record. The author's if left out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Name>,
+    /// The current revision. The first is 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<u64>,
+    /// The content of that revision.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<Content>,
+    /// The whole new content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<Content>,
+}
+
+impl Edit {
+    pub fn create(record_type: Name, content: Content) -> Self {
+        Self { record_type, owner: None, replaces: None, before: None, content: Some(content) }
+    }
+
+    /// The owner, if the author is of this organisation.
+    pub fn owner<'a>(&'a self, author: &'a Name) -> &'a Name {
+        self.owner.as_ref().unwrap_or(author)
+    }
+
+    /// The record that it is about, if the author is of this organisation.
+    pub fn id(&self, rules: &KeyRules, author: &Name) -> Result<RecordId, EditRefusal> {
+        let content = self.before.as_ref().or(self.content.as_ref()).ok_or(EditRefusal::Nothing)?;
+        Ok(RecordId::new(&self.record_type, rules, key(rules, in_place(content)?)?, self.owner(author)))
+    }
+
+    fn check_form(&self) -> Result<(), &'static str> {
+        match (self.replaces, &self.before, &self.content) {
+            (None, None, Some(_)) | (Some(1..), Some(_), _) => Ok(()),
+            (None, None, None) => Err("has no `content`"),
+            _ => Err("needs both `replaces`, from 1 on, and `before`, or neither"),
+        }
+    }
+}
+
+pub(super) fn key(rules: &KeyRules, content: Json<'_>) -> Result<String, EditRefusal> {
+    key_of(rules, content).map_err(|(field, reason)| EditRefusal::Key { field: field.into(), reason })
+}
+
+pub(super) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
+    content.in_place().map_err(|error| EditRefusal::Misfit(error.to_string()))
+}
+
+/// A type that has a key, with its rules for that. `None` if there is no such type.
+pub fn keyed_type<'a>(
+    name: &Name,
+    registry: &'a Registry,
+) -> Option<Result<(&'a RecordType, &'a KeyRules), EditRefused>> {
+    let found = registry.record_types.get(name)?;
+    Some(found.keyed.as_ref().map(|rules| (found, rules)).ok_or_else(|| EditRefused::NoKey(name.clone())))
+}
+
+/// The size of a transaction's edits, by type. The edits themselves are kept only as bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Edits(pub Vec<(Name, Records)>);
+
+impl Edits {
+    /// Checks the form of edits, and measures them.
+    pub fn of(edits: &[Edit]) -> Result<Self, String> {
+        if !(1..=MAX_RECORDS).contains(&edits.len()) {
+            return Err(format!("it holds {} records; from 1 to {MAX_RECORDS} are possible", edits.len()));
+        }
+        let mut sizes: BTreeMap<&Name, Records> = BTreeMap::new();
+        for (at, edit) in edits.iter().enumerate() {
+            edit.check_form().map_err(|why| format!("record {at} {why}"))?;
+            let size = sizes.entry(&edit.record_type).or_default();
+            size.count += 1;
+            for bytes in edit.before.iter().chain(&edit.content).map(Content::as_bytes) {
+                if bytes.len() > MAX_KEYED_RECORD_BYTES {
+                    let size = bytes.len();
+                    return Err(format!(
+                        "record {at} has {size} bytes; one with a key may have {MAX_KEYED_RECORD_BYTES}"
+                    ));
+                }
+                let values = codec::scan(bytes, Profile::Json);
+                size.values += values.map_err(|error| format!("record {at} is not JSON in CBOR: {error}"))?;
+                size.bytes += bytes.len();
+            }
+        }
+        Ok(Self(sizes.into_iter().map(|(name, size)| (name.clone(), size)).collect()))
+    }
+
+    pub fn types(&self) -> impl Iterator<Item = &Name> {
+        self.0.iter().map(|(name, _)| name)
+    }
+
+    pub fn count(&self) -> usize {
+        self.0.iter().map(|(_, size)| size.count).sum()
+    }
+
+    /// The looks for checking and executing them.
+    pub fn cost(&self, registry: &Registry) -> u64 {
+        let of_type = |(name, size): &(Name, Records)| Some(registry.record_types.get(name)?.revision_cost(size));
+        self.0.iter().filter_map(of_type).fold(0, u64::saturating_add)
+    }
+}

@@ -1,0 +1,42 @@
+//! Records with a key. Each is created once, and then amended or cancelled by [`Edit`]s, which make its [`Revision`]s.
+//!
+//! ```text
+//! Edit {before, content} ─ by the registry ─▶ key, fixed fields, states, who must sign      a rule of blocks
+//!                        ─ by the state ────▶ is the key free, is `before` current, links   on execution
+//! ```
+//!
+//! An edit repeats the content that it replaces. So all that depends on signatures is decided without the state, and
+//! stripping an endorsement makes a block invalid instead of a transaction fail. And whoever signs sees what changes.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `id` | keys, and the names of records |
+//! | `changes` | what differs between two contents |
+//! | `edit` | the operation, and its form |
+//! | `consent` | what a type allows, and whose signatures it asks for |
+//! | `revision`, `table` | records in the state, now or at an earlier moment |
+//! | `apply` | the execution of edits |
+//! | `compare` | what would become of the rows of a sheet |
+//! | `refusal` | why an edit is refused, or fails |
+
+mod apply;
+mod changes;
+mod compare;
+mod consent;
+mod edit;
+mod id;
+mod refusal;
+mod revision;
+mod table;
+
+pub use self::{
+    apply::{MAX_LINKS, Origin, apply},
+    changes::{FieldChange, changes, is_same},
+    compare::{Comparison, MAX_COMPARED_REVISIONS, Row, Sheet, Verdict},
+    consent::{Consent, Demand, MAX_DEMANDS, demands},
+    edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
+    id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
+    refusal::{EditRefusal, EditRefused},
+    revision::{Moment, Revision},
+    table::{Lookup, RecordTable, check_histories, split_name},
+};

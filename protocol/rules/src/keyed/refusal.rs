@@ -1,0 +1,116 @@
+//! Why an edit is refused, or fails.
+
+use thiserror::Error;
+
+use super::id::KeyError;
+use minidlt_core::types::{Name, RulesVersion};
+
+/// Why a transaction with edits is refused, or fails.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum EditRefused {
+    #[error(
+        "records and types with a key or indexes are possible from version 3 of the rules on, and version {0} is in \
+         force; the members can agree on newer ones (minidlt rules adopt 3)"
+    )]
+    Rules(RulesVersion),
+    #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]
+    HasKey(Name),
+    #[error("records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as plain records")]
+    NoKey(Name),
+    #[error("{0}; put fewer records into one transaction")]
+    TooMany(&'static str),
+    #[error("nobody can sign as the policy of {policy} asks: {why}. Check the organisations that the record names")]
+    Unmeetable { policy: String, why: String },
+    /// `at` is the edit's place in its transaction, `record` its type and, if it has one, its name.
+    #[error("record {at} ({record}): {reason}")]
+    Edit { at: usize, record: String, reason: Box<EditRefusal> },
+}
+
+/// What is wrong with one edit. The texts of conflicts are in results, which all nodes certify: do not change them.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum EditRefusal {
+    #[error("its key '{field}' {reason}")]
+    Key { field: String, reason: KeyError },
+    #[error("its key would become {0:?}, and a key never changes; cancel the record and make a new one")]
+    OtherKey(String),
+    #[error("it stands twice in the transaction")]
+    Repeated,
+    #[error("a new record belongs to its author's organisation, and not to {0}")]
+    OtherOwner(Name),
+    #[error("{0}")]
+    Misfit(String),
+    #[error("it changes nothing")]
+    Nothing,
+    #[error("'{0}' is fixed, and no amendment changes it")]
+    Fixed(String),
+    #[error("a new record cannot have {found} as '{field}'; it can have {allowed}")]
+    FirstState { field: String, found: String, allowed: String },
+    #[error("'{field}' cannot go from {from} to {to}; from there it can go to {allowed}")]
+    Step { field: String, from: String, to: String, allowed: String },
+    #[error("a reference in '{field}' {reason}")]
+    ReferenceKey { field: String, reason: KeyError },
+    #[error("it names more than {0} records")]
+    Links(usize),
+
+    #[error("the key is taken, by a record that has revision {0}; amend that, or use another key")]
+    Taken(u64),
+    #[error("there is no such record")]
+    Missing,
+    #[error("it was cancelled, which is for ever; its key stays taken")]
+    Cancelled,
+    #[error("it has revision {found}, and this is made from revision {named}; look at it and sign anew")]
+    Stale { named: u64, found: u64 },
+    #[error("`before` or `owner` is not that of revision {0}; read the record and sign anew")]
+    OtherContent(u64),
+    #[error("'{field}' names {target}, which does not exist")]
+    NoTarget { field: String, target: String },
+    #[error("'{field}' names {target}, which is cancelled")]
+    CancelledTarget { field: String, target: String },
+    #[error("'{field}' names {target}, which several organisations have; write one of {names}")]
+    AmbiguousTarget { field: String, target: String, names: String },
+
+    #[error("it would bring back revision {earlier}, which revision {} replaced; insist if you mean that", earlier + 1)]
+    Earlier { earlier: u64 },
+}
+
+impl EditRefused {
+    /// A stable name for problem types and counters.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Rules(_) => "rules-too-old",
+            Self::HasKey(_) | Self::NoKey(_) => "wrong-operation",
+            Self::TooMany(_) => "oversized-transaction",
+            Self::Unmeetable { .. } => "unknown-organisation",
+            Self::Edit { reason, .. } => reason.kind(),
+        }
+    }
+}
+
+impl EditRefusal {
+    /// A stable name for problem types and counters.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
+            Self::OtherOwner(_) => "other-organisation",
+            Self::Misfit(_) => "record-does-not-fit",
+            Self::Nothing => "no-change",
+            Self::Fixed(_) => "fixed-field",
+            Self::FirstState { .. } | Self::Step { .. } => "bad-step",
+            Self::Taken(_) => "record-exists",
+            Self::Missing => "not-there",
+            Self::Cancelled => "record-cancelled",
+            Self::Stale { .. } | Self::OtherContent(_) => "stale-revision",
+            Self::Earlier { .. } => "earlier-revision",
+            Self::ReferenceKey { .. }
+            | Self::Links(_)
+            | Self::NoTarget { .. }
+            | Self::CancelledTarget { .. }
+            | Self::AmbiguousTarget { .. } => "bad-reference",
+        }
+    }
+
+    /// Says of which edit it is.
+    pub fn of(self, at: usize, record: &impl ToString) -> EditRefused {
+        EditRefused::Edit { at, record: record.to_string(), reason: self.into() }
+    }
+}

@@ -1,0 +1,75 @@
+//! One revision of a record, as the state holds it.
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use super::{edit::Edit, id::RecordId};
+use minidlt_core::{
+    codec::{self, CodecError},
+    content::Content,
+    limits::MAX_BULK_TRANSACTION_BYTES,
+    private::is_false,
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+
+/// The end of a block. Moments are ordered by time first, so their order holds across a recovery, after which heights
+/// begin again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Moment {
+    pub created: Timestamp,
+    pub height: Height,
+}
+
+impl Moment {
+    /// After all blocks that are stored.
+    pub const LATEST: Self = Self::after(Timestamp::from_millis(u64::MAX));
+
+    /// After all blocks that were created up to this time.
+    pub const fn after(created: Timestamp) -> Self {
+        Self { created, height: Height::new(u64::MAX) }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Revision {
+    /// The first is 1.
+    pub revision: u64,
+    /// The organisation that created the record.
+    pub owner: Name,
+    /// A cancellation keeps the content and the links.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub cancelled: bool,
+    pub content: Content,
+    /// The records that its references name, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub links: Vec<RecordId>,
+    pub author: Identity,
+    pub transaction: Hash,
+    pub height: Height,
+    /// The time of its block.
+    pub created: Timestamp,
+    /// The SHA-256 of the encoded revision before it. So the current one vouches for the whole history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous: Option<Hash>,
+}
+
+impl Revision {
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        codec::decode(bytes, MAX_BULK_TRANSACTION_BYTES)
+    }
+
+    pub fn moment(&self) -> Moment {
+        Moment { created: self.created, height: self.height }
+    }
+
+    /// The edit that replaces it by this content, or cancels the record.
+    pub fn edit(&self, record_type: Name, content: Option<Content>) -> Edit {
+        let (owner, before) = (Some(self.owner.clone()), Some(self.content.clone()));
+        Edit { record_type, owner, replaces: Some(self.revision), before, content }
+    }
+}
+
+pub(super) fn digest(encoded: &[u8]) -> Hash {
+    Hash::from_bytes(Sha256::digest(encoded).into())
+}

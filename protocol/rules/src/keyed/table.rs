@@ -1,0 +1,203 @@
+//! Reads records from the state, as they are or as they were.
+//!
+//! A store has only the current revision under a record's key, and each replaced one under its number. An earlier
+//! moment is found among these, so it needs no earlier version of the tree.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    id::RecordId,
+    revision::{Moment, Revision, digest},
+};
+use crate::registry::{KeyRules, Registry};
+use minidlt_core::types::Name;
+use minidlt_state::{self as state, RECORDS, REVISIONS, StateError, StateReader, Writes};
+
+/// Most owners that are named if a key is ambiguous.
+const OWNERS_NAMED: usize = 4;
+/// Rows that are read at once to find the owners of a key. Nearly always there is one.
+const OWNERS_READ: usize = 8;
+
+/// The records at one moment.
+pub struct RecordTable<'a, R: ?Sized> {
+    reader: &'a R,
+    moment: Moment,
+    /// What the block that is being executed has written.
+    pending: Option<&'a Writes>,
+}
+
+/// What a name finds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Lookup {
+    Found(RecordId, Box<Revision>),
+    Missing,
+    /// Some of the records that have this key.
+    Ambiguous(Vec<RecordId>),
+}
+
+impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
+    pub fn at(reader: &'a R, moment: Moment) -> Self {
+        Self { reader, moment, pending: None }
+    }
+
+    /// With these writes on top.
+    pub fn with(self, pending: &'a Writes) -> Self {
+        Self { pending: Some(pending), ..self }
+    }
+
+    /// The revision of a record that is current. `None` if there is no such record.
+    pub fn get(&self, id: &RecordId) -> Result<Option<Revision>, StateError> {
+        let key = id.state_key();
+        match self.pending.and_then(|pending| pending.get(&key)) {
+            Some(written) => written.as_deref().map(|bytes| decode(id, bytes)).transpose(),
+            None => state::value(self.reader, u64::MAX, &key)?.map_or(Ok(None), |bytes| self.back_from(id, &bytes)),
+        }
+    }
+
+    /// A revision that a later one has replaced.
+    pub fn replaced(&self, id: &RecordId, revision: u64) -> Result<Revision, StateError> {
+        let found = state::value(self.reader, u64::MAX, &id.revision_key(revision))?;
+        decode(id, &found.ok_or_else(|| StateError(format!("revision {revision} of a record is missing")))?)
+    }
+
+    /// Goes back from the latest revision to the one that was current at this table's moment.
+    fn back_from(&self, id: &RecordId, latest: &[u8]) -> Result<Option<Revision>, StateError> {
+        let latest = decode(id, latest)?;
+        if latest.moment() <= self.moment {
+            return Ok(Some(latest));
+        }
+        let (mut found, mut first, mut too_late) = (None, 1, latest.revision);
+        while first < too_late {
+            let middle = first.midpoint(too_late);
+            let revision = self.replaced(id, middle)?;
+            if revision.moment() <= self.moment {
+                (found, first) = (Some(revision), middle + 1);
+            } else {
+                too_late = middle;
+            }
+        }
+        Ok(found)
+    }
+
+    /// The next records of a type that were ever made, ordered by key and owner: at most `limit`, each with its current
+    /// revision, or `None` if it was made later.
+    pub fn page(
+        &self,
+        record_type: &Name,
+        after: Option<&RecordId>,
+        limit: usize,
+    ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
+        self.rows(format!("{RECORDS}{record_type}/").as_bytes(), after, limit)
+    }
+
+    fn rows(
+        &self,
+        prefix: &[u8],
+        after: Option<&RecordId>,
+        limit: usize,
+    ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
+        let from = after.map_or_else(|| prefix.to_vec(), |after| [after.state_key(), vec![0]].concat());
+        // UTF-8 never has this byte.
+        let rows = state::range(self.reader, u64::MAX, &from, &[prefix, &[u8::MAX]].concat(), limit)?;
+        let row = |(key, bytes): (Vec<u8>, Option<Vec<u8>>)| {
+            let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
+            let revision = bytes.map_or(Ok(None), |bytes| self.back_from(&id, &bytes))?;
+            Ok((id, revision))
+        };
+        rows.into_iter().map(row).collect()
+    }
+
+    /// Finds a record by its name. `KEY@OWNER` is that organisation's record. A key alone is the record of `own` if that
+    /// has one, or else that of the only organisation that has one; cancelled ones count only if all are.
+    pub fn find(
+        &self,
+        (record_type, rules): (&Name, &KeyRules),
+        name: &str,
+        own: &Name,
+        registry: &Registry,
+    ) -> Result<Lookup, StateError> {
+        let (key, owner) = split_name(name, rules, registry);
+        let id = RecordId::new(record_type, rules, key.into(), owner.as_ref().unwrap_or(own));
+        if let Some(found) = self.get(&id)? {
+            return Ok(Lookup::Found(id, found.into()));
+        }
+        if rules.common || owner.is_some() {
+            return Ok(Lookup::Missing);
+        }
+        let mut all = self.namesakes(&RecordId { owner: None, ..id })?;
+        if all.values().any(|revision| !revision.cancelled) {
+            all.retain(|_, revision| !revision.cancelled);
+        }
+        Ok(match all.pop_first() {
+            None => Lookup::Missing,
+            Some((id, only)) if all.is_empty() => Lookup::Found(id, only.into()),
+            Some((id, _)) => Lookup::Ambiguous([id].into_iter().chain(all.into_keys()).take(OWNERS_NAMED).collect()),
+        })
+    }
+
+    /// The records of all organisations with the key of `bare`. Each organisation has at most one.
+    fn namesakes(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Revision>, StateError> {
+        let (prefix, mut all, mut after) = (bare.state_key(), BTreeMap::new(), None);
+        loop {
+            let rows = self.rows(&prefix, after.as_ref(), OWNERS_READ)?;
+            after = rows.get(OWNERS_READ - 1).map(|(id, _)| id.clone());
+            all.extend(rows.into_iter().filter_map(|(id, revision)| Some((id, revision?))));
+            if after.is_none() {
+                break;
+            }
+        }
+        let pending = self.pending.into_iter().flat_map(|pending| pending.range(prefix.clone()..));
+        for (key, bytes) in pending.take_while(|(key, _)| key.starts_with(&prefix)) {
+            if let Some((id, bytes)) = RecordId::of_state_key(key).zip(bytes.as_ref()) {
+                let revision = decode(&id, bytes)?;
+                all.insert(id, revision);
+            }
+        }
+        Ok(all)
+    }
+
+    /// All entries of the state that hold records and their histories. A recovery genesis carries them over.
+    pub fn entries(&self) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
+        let (mut latest, mut entries) = (Vec::new(), BTreeMap::new());
+        state::for_each_with_prefix(self.reader, u64::MAX, RECORDS.as_bytes(), |key, value| latest.push((key, value)))?;
+        for (key, bytes) in latest {
+            let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
+            let Some(current) = self.back_from(&id, &bytes)? else { continue };
+            for revision in 1..current.revision {
+                entries.insert(id.revision_key(revision), minidlt_core::codec::encode(&self.replaced(&id, revision)?));
+            }
+            entries.insert(key, minidlt_core::codec::encode(&current));
+        }
+        Ok(entries)
+    }
+}
+
+/// Divides a name into key and owner. A key may have an `@` of its own, so only an organisation's name counts as owner.
+pub fn split_name<'a>(name: &'a str, rules: &KeyRules, registry: &Registry) -> (&'a str, Option<Name>) {
+    let parts = name.rsplit_once('@').filter(|_| !rules.common);
+    let parts = parts.and_then(|(key, owner)| Some((key, owner.parse::<Name>().ok()?)));
+    let parts = parts.filter(|(_, owner)| registry.organisations.contains_key(owner));
+    parts.map_or((name, None), |(key, owner)| (key, Some(owner)))
+}
+
+/// Checks that the replaced revisions among these entries are exactly those that the current ones vouch for. No root
+/// covers them.
+pub fn check_histories(entries: &Writes) -> Result<(), StateError> {
+    let wrong = || StateError("the replaced revisions of records are not those that the current ones name".into());
+    let mut vouched = BTreeSet::new();
+    for (id, bytes) in entries.iter().filter_map(|(key, bytes)| RecordId::of_state_key(key).zip(bytes.as_ref())) {
+        let mut later = decode(&id, bytes)?;
+        while let Some(previous) = later.previous {
+            let key = id.revision_key(later.revision.saturating_sub(1));
+            let bytes = entries.get(&key).and_then(Option::as_ref).filter(|bytes| digest(bytes) == previous);
+            later = decode(&id, bytes.ok_or_else(wrong)?)?;
+            vouched.insert(key);
+        }
+    }
+    let all = entries.keys().filter(|key| key.starts_with(REVISIONS.as_bytes()));
+    if all.eq(&vouched) { Ok(()) } else { Err(wrong()) }
+}
+
+fn decode(id: &RecordId, bytes: &[u8]) -> Result<Revision, StateError> {
+    Revision::decode(bytes).map_err(|error| StateError(format!("a record of type {}: {error}", id.record_type)))
+}

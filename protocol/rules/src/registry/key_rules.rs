@@ -1,0 +1,158 @@
+//! What a record type says about records with a key: which fields make it, and how a record may change.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::Policy;
+use minidlt_core::{codec::clip, private::is_false, types::Name};
+
+/// Limit: most fields of a record type's `key`.
+pub const MAX_KEY_FIELDS: usize = 8;
+/// Limit: most `references` of a record type, and most `indexes`.
+pub const MAX_INDEXED_FIELDS: usize = 16;
+/// Limit: most entries in any other list of a record type, such as `fixed` or `steps`.
+pub const MAX_TYPE_LIST: usize = 64;
+/// Limit: most bytes of the name of a field or a state in a record type.
+pub const MAX_FIELD_BYTES: usize = 128;
+
+/// The rules of a type whose records have a key. A field is named as in queries: `number`, or `lines.lot`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct KeyRules {
+    /// The fields that make the key. Each holds text or a whole number. Never changes.
+    pub key: Vec<String>,
+    /// Whether a key is taken for all organisations at once. Otherwise each has its own keys. Never changes.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub common: bool,
+    /// Who must sign an amendment. If left out: the type's policy, and a submitter of the record's owner.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amend: Option<Policy>,
+    /// Who must sign a cancellation. If left out, the same as for an amendment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cancel: Option<Policy>,
+    /// Fields that no amendment changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fixed: Vec<String>,
+    /// Fields that name records, each with the type of these.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub references: BTreeMap<String, Name>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub states: Option<States>,
+}
+
+/// The values that a field goes through.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct States {
+    /// A field at the top level.
+    pub field: String,
+    /// The values that a new record may have.
+    pub first: Vec<String>,
+    pub steps: Vec<Step>,
+}
+
+/// A change of state that is allowed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Step {
+    pub from: String,
+    pub to: String,
+    /// Who must sign it. If left out, the same as for an amendment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub policy: Option<Policy>,
+    /// Fields at the top level that may change with it, by the same signatures.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<String>,
+}
+
+/// Why the key, the references, the states or the indexes of a type are refused. The texts are in results of blocks.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum DefinitionError {
+    #[error("'{list}' has {count} entries; it needs from {least} to {most}")]
+    Count { list: &'static str, count: usize, least: usize, most: usize },
+    #[error("'{list}' has {entry:?} twice")]
+    Repeated { list: &'static str, entry: String },
+    #[error("'{list}' has {entry:?}; a name has 1 to {MAX_FIELD_BYTES} bytes and no control character")]
+    Name { list: &'static str, entry: String },
+    #[error("'{list}' has {entry:?}; name a field without a slash before it, and a field within it as `outer.inner`")]
+    Pointer { list: &'static str, entry: String },
+    #[error("'references' names the type '{0}', which is not there or has no key; set that type first")]
+    Target(Name),
+    #[error("the field of 'states' is in 'key' or 'fixed', so it could never change")]
+    FixedState,
+    #[error("'key' and 'common' can be given only to a new type, and never change; make a type with another name")]
+    OtherKey,
+}
+
+impl KeyRules {
+    /// Checks all that needs no other type.
+    pub(super) fn check(&self) -> Result<(), DefinitionError> {
+        check_fields("key", &self.key, (1, MAX_KEY_FIELDS))?;
+        check_fields("fixed", &self.fixed, (0, MAX_TYPE_LIST))?;
+        check_fields("references", self.references.keys(), (0, MAX_INDEXED_FIELDS))?;
+        let Some(States { field, first, steps }) = &self.states else { return Ok(()) };
+        check_fields("field", [field], (1, 1))?;
+        if self.key.contains(field) || self.fixed.contains(field) {
+            return Err(DefinitionError::FixedState);
+        }
+        check_names("first", first, (1, MAX_TYPE_LIST))?;
+        check_distinct("steps", steps.iter().map(Step::name).collect(), (1, MAX_TYPE_LIST))?;
+        steps.iter().try_for_each(|step| {
+            check_names("steps", [&step.from, &step.to], (2, 2))?;
+            check_fields("fields", &step.fields, (0, MAX_TYPE_LIST))
+        })
+    }
+
+    /// All its policies.
+    pub fn policies(&self) -> impl Iterator<Item = &Policy> {
+        let steps = self.states.iter().flat_map(|states| &states.steps);
+        self.amend.iter().chain(&self.cancel).chain(steps.flat_map(|step| &step.policy))
+    }
+}
+
+impl Step {
+    /// Such as `packed → received`.
+    pub fn name(&self) -> String {
+        format!("{} → {}", self.from, self.to)
+    }
+}
+
+pub(super) fn check_fields<'a>(
+    list: &'static str,
+    fields: impl IntoIterator<Item = &'a String> + Clone,
+    bounds: (usize, usize),
+) -> Result<(), DefinitionError> {
+    check_names(list, fields.clone(), bounds)?;
+    // Policies use JSON pointers, so people will try them here. Such a field would silently find nothing.
+    let pointer = fields.into_iter().find(|field| field.starts_with('/'));
+    pointer.map_or(Ok(()), |entry| Err(DefinitionError::Pointer { list, entry: entry.clone() }))
+}
+
+fn check_names<'a>(
+    list: &'static str,
+    names: impl IntoIterator<Item = &'a String>,
+    bounds: (usize, usize),
+) -> Result<(), DefinitionError> {
+    let names: Vec<String> = names.into_iter().cloned().collect();
+    let is_name = |name: &str| (1..=MAX_FIELD_BYTES).contains(&name.len()) && !name.contains(char::is_control);
+    match names.iter().find(|name| !is_name(name)) {
+        Some(name) => Err(DefinitionError::Name { list, entry: clip(&name.replace(char::is_control, "?")) }),
+        None => check_distinct(list, names, bounds),
+    }
+}
+
+fn check_distinct(
+    list: &'static str,
+    mut entries: Vec<String>,
+    (least, most): (usize, usize),
+) -> Result<(), DefinitionError> {
+    if !(least..=most).contains(&entries.len()) {
+        return Err(DefinitionError::Count { list, count: entries.len(), least, most });
+    }
+    entries.sort_unstable();
+    let twice = entries.windows(2).find(|pair| pair[0] == pair[1]);
+    twice.map_or(Ok(()), |pair| Err(DefinitionError::Repeated { list, entry: clip(&pair[0]) }))
+}

@@ -26,6 +26,8 @@ const PYTHON: &str = "<!-- run by integration/tests/manual.rs: python -->";
 const TYPESCRIPT: &str = "<!-- run by integration/tests/manual.rs: typescript -->";
 /// Marks the block about record types.
 const TYPES: &str = "<!-- run by integration/tests/manual.rs: types -->";
+/// Marks the block about tables with a type.
+const TABLES: &str = "<!-- run by integration/tests/manual.rs: tables -->";
 /// Marks the block about contracts.
 const CONTRACT: &str = "<!-- run by integration/tests/manual.rs: contract -->";
 /// Marks the blocks about a private record.
@@ -146,6 +148,27 @@ fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
     let mut endorsers: Vec<&str> = endorsements.iter().filter_map(|one| one["endorser"]["name"].as_str()).collect();
     endorsers.sort_unstable();
     assert_eq!(endorsers, ["node0", "node1"], "the seller's and the buyer's");
+}
+
+#[test]
+fn manual_table_meets_its_type_and_loads_from_its_export() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let printed = type_in(&cluster, &marked("node/docs/use/records.md", TABLES, &[]));
+    let record = r#"{"lots":["L-1","L-2"],"number":"007","sent":"2024-01-31"}"#;
+    assert!(printed.contains(&format!("{record}\n1 record can be submitted")), "{printed}");
+
+    let script = r#"trader="--as network/users/trader"
+        echo '{"of": "no type"}' | minidlt submit - --format json --wait $trader
+        minidlt export records --type delivery --format csv --out all.csv $trader
+        minidlt transactions --type delivery --format csv --out found.csv $trader
+        minidlt record-type template delivery --out filled.csv $trader
+        echo '007,1/31/2024,L-1; L-2' >> filled.csv
+        minidlt submit filled.csv --type delivery --check $trader"#;
+    assert!(type_in(&cluster, script).contains(record));
+    let read = |name: &str| fs::read_to_string(cluster.directory.path().join(name)).expect("a file");
+    let (all, heading) = (read("all.csv"), "height,position,index,created,id,author,type,result,content,number,sent,lots");
+    assert!(all.starts_with(heading) && all.ends_with(",007,2024-01-31,\"L-1, L-2\"\n"), "{all}");
+    assert_eq!((all.lines().count(), &all), (2, &read("found.csv")));
 }
 
 #[test]

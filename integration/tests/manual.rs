@@ -166,7 +166,8 @@ fn manual_table_meets_its_type_and_loads_from_its_export() {
         minidlt submit filled.csv --type delivery --check $trader"#;
     assert!(type_in(&cluster, script).contains(record));
     let read = |name: &str| fs::read_to_string(cluster.directory.path().join(name)).expect("a file");
-    let (all, heading) = (read("all.csv"), "height,position,index,created,id,author,type,result,content,number,sent,lots");
+    let (all, heading) =
+        (read("all.csv"), "height,position,index,created,id,author,type,result,content,number,sent,lots");
     assert!(all.starts_with(heading) && all.ends_with(",007,2024-01-31,\"L-1, L-2\"\n"), "{all}");
     assert_eq!((all.lines().count(), &all), (2, &read("found.csv")));
 }

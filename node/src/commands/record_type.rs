@@ -4,13 +4,13 @@
 use std::path::{Path, PathBuf};
 
 use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, files::read_text};
-use minidlt_import::exact;
+use minidlt_import::{exact, with_order};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     record_type::Schema,
     registry::{EntryKey, MemberStatus, Policy},
     transaction::Content,
-    types::Name,
+    types::{Name, RulesVersion},
 };
 use serde_json::json;
 
@@ -97,24 +97,25 @@ impl Set {
         let given = path.as_deref().map(|path| Ok::<_, ClientError>((path, read_schema(path)?))).transpose()?;
         // If it is no valid schema, the node refuses it.
         let inexact = given.as_ref().and_then(|(path, schema)| {
-            let error = Schema::compile(schema).ok()?.check_bounds().err()?;
+            let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
             Some(ClientError::Content { path: path.to_path_buf(), what: error.to_string() })
         });
         let policy: Option<Policy> = policy.as_deref().map(policy::parse).transpose()?;
         author.make(async |node| {
-            let set = match given {
-                Some((_, schema)) if !keep => {
+            let rules = node.status().await?.rules.version;
+            let set = match given.map(|(_, schema)| schema.under(rules)) {
+                Some(schema) if !keep => {
                     let revision = replaced(node, &name, policy.is_none()).await?;
                     SetRecordType { revision, policy, ..SetRecordType::new(name.clone(), schema) }
                 }
                 given => {
                     let now = whole(node, &name).await?;
-                    let schema = given.map_or(now.schema, |(_, schema)| schema);
+                    let schema = given.unwrap_or(now.schema);
                     SetRecordType { schema, policy: policy.or(now.policy), ..now }
                 }
             };
             if let Some(error) = inexact
-                && node.status().await?.rules.version.is_first()
+                && rules.is_first()
                 && record_type(node, &name).await?.is_none_or(|(known, _)| *known.schema.content() != set.schema)
             {
                 return Err(error);
@@ -159,11 +160,28 @@ impl OfOne {
     }
 }
 
-fn read_schema(path: &Path) -> Result<Content, ClientError> {
+/// A schema as its file has it, and with the order of its fields noted in it.
+#[derive(Debug)]
+struct SchemaFile {
+    plain: Content,
+    ordered: Content,
+}
+
+impl SchemaFile {
+    /// The order is kept only if the rules take the schema with it.
+    fn under(self, rules: RulesVersion) -> Content {
+        if Schema::compile_by(&self.ordered, rules).is_ok() { self.ordered } else { self.plain }
+    }
+}
+
+fn read_schema(path: &Path) -> Result<SchemaFile, ClientError> {
     let text = read_text(path, MAX_SCHEMA_TEXT_BYTES)?;
-    let json = exact::parse(text.as_bytes())
-        .map_err(|error| ClientError::Content { path: path.into(), what: error.to_string() })?;
-    Ok(Content::from_json(&json))
+    let invalid = |error: exact::ExactError| ClientError::Content { path: path.into(), what: error.to_string() };
+    let json = exact::parse(text.as_bytes()).map_err(invalid)?;
+    let plain = Content::from_json(&json);
+    let ordered =
+        with_order(json, &mut serde_json::Deserializer::from_str(&text)).map_err(|error| invalid(error.into()))?;
+    Ok(SchemaFile { plain, ordered: Content::from_json(&ordered) })
 }
 
 #[cfg(test)]
@@ -174,8 +192,10 @@ mod tests {
     fn schema_is_read_from_a_json_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("trade.json");
-        std::fs::write(&path, "{\"type\": \"object\"}\n").unwrap();
-        assert_eq!(read_schema(&path).unwrap(), Content::from_json(&serde_json::json!({"type": "object"})));
+        std::fs::write(&path, "\u{feff}{\"properties\": {\"b\": {}, \"a\": {}}}\n").unwrap();
+        let under = |rules| read_schema(&path).unwrap().under(rules).to_json().unwrap();
+        assert_eq!(under(RulesVersion::SECOND), json!({"properties": {"a": {}, "b": {}}}));
+        assert_eq!(under(RulesVersion::THIRD)["x-order"], json!(["b", "a"]));
         std::fs::write(&path, "{").unwrap();
         let said = read_schema(&path).unwrap_err().to_string();
         assert!(said.contains("trade.json: not JSON: "), "{said}");

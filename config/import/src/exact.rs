@@ -95,8 +95,10 @@ fn check_number(number: &str) -> Result<(), ExactError> {
         return if is_integer && !fits { Err(ExactError::Integer(shown())) } else { Ok(()) };
     }
     let Ok(float) = number.parse::<f64>() else { return Ok(()) };
-    // Readers get the shortest text that stands for the same float, so this must be the same number.
-    match float.is_finite() && decimal(number) == decimal(&format!("{float:e}")) {
+    // Readers get the shortest text that stands for the same float, so this must be the same number. If two such texts
+    // are equally near, Rust writes the upper one, and JSON the even one.
+    let is_same = |shortest: String| decimal(number) == decimal(&shortest);
+    match float.is_finite() && (is_same(format!("{float:e}")) || is_same(Value::from(float).to_string())) {
         true => Ok(()),
         false => Err(ExactError::Float(shown())),
     }
@@ -190,6 +192,8 @@ mod tests {
             "-9223372036854775808",
             "0.1",
             "43.791000000000004",
+            "1478918008714340.2",
+            "1478918008714340.3",
             "-2.5e-7",
             "1.7976931348623157e308",
             "5e-324",

@@ -45,7 +45,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use common::{
-    ADMIN, AUDITOR, BROKER, MemoryState, NOW, Network, TRADER, Unreadable, identity, key, name, node, node_key,
+    ADMIN, AUDITOR, BROKER, MemoryState, NOW, Network, TRADER, Unreadable, food, identity, key, name, node, node_key,
 };
 
 /// Each name with its bytes in hexadecimal, or with the text if the format is text.
@@ -145,6 +145,7 @@ fn transactions(vectors: &mut Vectors) {
     vectors.encoded("state, record-type/trade", &trade);
     contracts(vectors, &network);
     private(vectors, &network);
+    keyed(vectors);
     let mut signed = network.signed(TRADER, 1);
     let id = id_of(&network.id, &signed.body);
     vectors.text("transaction, id", id.to_string());
@@ -222,6 +223,27 @@ fn contracts(vectors: &mut Vectors, network: &Network) {
     vectors.encoded("state, contract/settlement", &contract);
     let contract = Contract { proposal: Some(Hash::from_bytes([0xa1; 32])), ..contract };
     vectors.encoded("state, contract/settlement, as it is proposed", &contract);
+}
+
+fn keyed(vectors: &mut Vectors) {
+    let mut food = food::Food::new();
+    vectors.text("genesis with types, as JSON", serde_json::to_string(&food.network.genesis).expect("it encodes"));
+    vectors.encoded("state, record-type/shipment", &food.ledger.registry.record_types[&name("shipment")]);
+    let shipment =
+        json!({"year": 2026, "number": "S/1", "from": "Org01", "status": "packed", "lines": [{"lot": "L-1"}]});
+    let lot = |number| food::create("lot", json!({"number": number, "kg": 480}));
+    food.commit(&[TRADER], vec![lot("L-1"), lot("L-2"), food::create("shipment", shipment)]);
+    let edits = vec![lot("L-3"), food.set("lot", "L-1@Org01", json!({"kg": 510.5})), food.cancel("lot", "L-2@Org01")];
+    vectors.encoded(
+        "body, revise",
+        &Body { operation: Operation::Revise(edits.clone()), ..food.network.body(TRADER.0, 1) },
+    );
+    food.commit(&[TRADER], edits.clone());
+    vectors.text("revise, conflict", food.commit(&[TRADER], edits));
+    vectors.encoded("state, record with links", &food.get("shipment", "2026/S%2F1@Org01"));
+    vectors.text("record proof", food.prove(&[food::id("lot", "L-1@Org01")]).to_text());
+    let absent = ["L-9@Org01", "L-9@Org02"].map(|name| food::id("lot", name));
+    vectors.text("record proof, of absence", food.prove(&absent).to_text());
 }
 
 fn private_content() -> PrivateContent {

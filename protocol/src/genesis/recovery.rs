@@ -8,7 +8,7 @@ use std::{
 use minidlt_core::{
     codec,
     limits::{MAX_PREDECESSORS, max_endorsements},
-    types::{Hash, Identity, Timestamp},
+    types::{Hash, Identity, RulesVersion, Timestamp},
     vote::ConsensusMode,
 };
 use minidlt_engine::Engine;
@@ -65,9 +65,8 @@ pub fn make_recovery_genesis(
     let (after, _) = executed(&predecessor, genesis.consensus)?;
     predecessor.changes = after;
     let registry = predecessor.registry(genesis.consensus).map_err(RecoveryGenesisError::Registry)?;
-    // Later than any old block, so that the moments of records stay in order when heights begin again.
-    let created = created.max(predecessor.last.header.created.plus_millis(1));
     let rules = registry.rules;
+    let created = created.max(earliest(&predecessor, rules));
     let mut successor = Genesis { created, rules, record_types: BTreeMap::new(), predecessor: None, ..genesis.clone() };
     (successor.organisations, successor.nodes, successor.users) = (
         registry.organisations.into_values().collect(),
@@ -82,6 +81,12 @@ pub fn make_recovery_genesis(
         Err(GenesisError::RecoveryGenesis(reason)) => Err(*reason),
         Err(reason) => Err(reason.into()),
     }
+}
+
+/// The earliest time of a recovery genesis. The moments of records stay in order, though heights begin again, only if it
+/// is later than every old block.
+fn earliest(predecessor: &Predecessor, rules: RulesVersion) -> Timestamp {
+    predecessor.last.header.created.plus_millis(u64::from(rules >= keyed::SINCE))
 }
 
 /// Checks the end of the old chain and executes its last block. Returns the changes of the state, suspensions
@@ -187,7 +192,7 @@ pub(super) fn check_predecessor(
     super::check(&predecessor.genesis)?;
     check_settings(genesis, &predecessor.genesis)?;
     let last = predecessor.last.header.created;
-    if genesis.created < last || (genesis.created == last && genesis.rules >= keyed::SINCE) {
+    if genesis.created < earliest(predecessor, genesis.rules) {
         return Err(RecoveryGenesisError::GoesBack { created: genesis.created, last });
     }
     let (changes, after) = executed(predecessor, genesis.consensus)?;

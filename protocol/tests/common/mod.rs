@@ -4,6 +4,8 @@
 // Each test binary uses only a part of this module.
 #![allow(dead_code)]
 
+pub mod food;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, LazyLock},
@@ -125,7 +127,7 @@ impl Network {
         Self::of(Genesis { rules: RulesVersion::SECOND, ..genesis(ConsensusMode::Bft) })
     }
 
-    fn of(genesis: Genesis) -> Self {
+    pub fn of(genesis: Genesis) -> Self {
         let (head, _) = state::genesis_head(&genesis).expect("genesis executes");
         let (id, registry) = (genesis.id(), Arc::new(genesis.registry()));
         let validators = registry.orderers();

@@ -6,6 +6,7 @@ mod common;
 mod custody;
 mod endorsement;
 mod genesis;
+mod keyed;
 mod mempool;
 mod messages;
 mod proposals;

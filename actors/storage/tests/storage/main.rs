@@ -5,6 +5,7 @@ mod damage;
 mod evidence;
 mod governance;
 mod index;
+mod keyed;
 mod ledger;
 #[path = "../../../tests/support/random.rs"]
 mod random;

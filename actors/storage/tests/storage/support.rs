@@ -18,7 +18,7 @@ use minidlt_protocol::{
     merkle,
     registry::{MemberStatus, Node, NodeRole, Organisation, Policy, Registry, Role, User},
     transaction::{Body, Content, Operation, SignedTransaction, Transaction},
-    types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
+    types::{Hash, Height, Identity, Name, Round, Timestamp},
     vote::{Certificate, CommitSignature, ConsensusMode, Phase, SignedVote, Validator, Vote},
 };
 use minidlt_storage::ledger::{OpenError, Settings, Writer, open, reader::Reader};
@@ -97,7 +97,10 @@ pub fn genesis(network: &str) -> Genesis {
 
 impl Network {
     pub fn new() -> Self {
-        let genesis = Arc::new(genesis("test"));
+        Self::of(Arc::new(genesis("test")))
+    }
+
+    pub fn of(genesis: Arc<Genesis>) -> Self {
         Self { id: genesis.id(), registry: Arc::new(genesis.registry()), genesis, nonce: 0 }
     }
 
@@ -221,7 +224,7 @@ impl Network {
         let transactions: Vec<_> = transactions.into_iter().map(verify).collect();
         let proposer = validators.proposer(head.height.next(), Round::ZERO).unwrap().identity.clone();
         let header =
-            build(head, RulesVersion::FIRST, Round::ZERO, proposer, head.created.plus_millis(10), &transactions).header;
+            build(head, self.genesis.rules, Round::ZERO, proposer, head.created.plus_millis(10), &transactions).header;
         let hash = header.hash(&self.id);
         let certificate = self.certify(header.height, hash);
         DecidedBlock::decided(header, hash, certificate, transactions)

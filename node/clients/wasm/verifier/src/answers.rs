@@ -18,6 +18,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     drafts::{self, GivenEndorsement},
     hiding::{Hide, open_field},
+    records::{self, RecordName},
     text,
 };
 
@@ -29,6 +30,8 @@ pub enum Question {
     Network { genesis: String },
     /// What does this receipt, disclosure or state proof prove?
     Verify { genesis: String, proof: String },
+    /// What does this proof of a record prove? With `about`, it must be of that record.
+    VerifyRecord { genesis: String, proof: String, about: Option<RecordName> },
     /// The disclosure of some fields of a private record.
     Disclose { receipt: String, content: PrivateContent, fields: Vec<String> },
     /// The hashes of some fields of a record, and what opens them.
@@ -63,6 +66,10 @@ impl Question {
             Self::Verify { genesis, proof } if proof.contains("\"minidlt_state_proof\":") => {
                 state_proof(&read(&genesis)?, &proof)
             }
+            Self::Verify { proof, .. } if proof.contains("\"minidlt_record_proof\":") => {
+                Err("it is the proof of a record with a key: check it with verify_record, or verifyRecord".into())
+            }
+            Self::VerifyRecord { genesis, proof, about } => records::verify(&read(&genesis)?, &proof, about.as_ref()),
             Self::Verify { genesis, proof } => {
                 let (genesis, receipt) = (read(&genesis)?, Receipt::from_text(&proof).map_err(text)?);
                 receipt.verify(&genesis).map_err(text)?;

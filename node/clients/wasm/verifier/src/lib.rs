@@ -14,6 +14,7 @@
 pub mod answers;
 mod drafts;
 mod hiding;
+mod records;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

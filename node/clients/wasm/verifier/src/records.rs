@@ -1,0 +1,64 @@
+//! Proofs of records with a key.
+
+use minidlt_core::types::Name;
+use minidlt_proofs::{
+    genesis::Genesis,
+    record_proof::{ProvenRecord, RecordProof},
+};
+use minidlt_rules::keyed::{RecordId, Revision};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::text;
+
+/// Which record somebody has asked for.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RecordName {
+    #[serde(rename = "type")]
+    record_type: String,
+    /// `KEY`, or `KEY@OWNER`.
+    name: String,
+    /// The organisation of whoever asked.
+    own: Name,
+}
+
+impl RecordName {
+    /// Whether a proof of this record, or of its absence, answers the question.
+    fn is_answered(&self, id: &RecordId, is_there: bool, genesis: &Genesis) -> bool {
+        let is_member =
+            |name: &str| name == self.own.as_str() || genesis.organisations.iter().any(|one| one.name.as_str() == name);
+        // A key may have an `@` of its own.
+        let names_owner = self.name.rsplit_once('@').is_some_and(|(_, owner)| is_member(owner));
+        // That others lack a key says nothing of one's own record.
+        let by_key = id.key == self.name && !names_owner && (is_there || id.owner.as_ref() == Some(&self.own));
+        id.record_type.as_str() == self.record_type && (id.name() == self.name || by_key)
+    }
+}
+
+/// What a sound proof says.
+pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Result<Value, String> {
+    let proof = RecordProof::from_text(proof).map_err(text)?;
+    let ProvenRecord { height, until, ids, revision } = proof.verify(genesis).map_err(text)?;
+    let is_answered = |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some(), genesis));
+    if let Some(RecordName { record_type, name, .. }) = about.filter(|about| !is_answered(about)) {
+        let found: Vec<_> = ids.iter().map(RecordId::to_string).collect();
+        return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")));
+    }
+    let owners: Vec<_> = ids.iter().filter_map(|id| id.owner.as_ref()).collect();
+    let record = ids.first().zip(revision).map(|(id, revision)| shown(id, &revision)).transpose()?;
+    Ok(json!({
+        "kind": "record_proof", "network": proof.network, "height": height, "created": until,
+        "type": proof.record_type, "key": proof.key, "owners": owners, "record": record,
+    }))
+}
+
+/// A revision as the API shows it.
+fn shown(id: &RecordId, revision: &Revision) -> Result<Value, String> {
+    let Revision { revision, owner, cancelled, content, links, author, transaction, height, created, .. } = revision;
+    Ok(json!({
+        "type": id.record_type, "key": id.key, "name": id.name(), "owner": owner, "revision": revision,
+        "cancelled": cancelled, "content": content.to_json().map_err(text)?, "links": links, "author": author,
+        "transaction": transaction, "height": height, "created": created,
+    }))
+}

@@ -10,6 +10,9 @@ const MAX_FILE_BYTES = 64 << 20;
 /** What every proof has, also one that is damaged. */
 const PROOF = /"minidlt_\w+"\s*:/;
 
+/** These quotation marks would be escaped in the strings of another proof. */
+const RECORD_PROOF = '"minidlt_record_proof":';
+
 interface Genesis {
   readonly text: string;
   readonly network: { readonly id: string; readonly name: string };
@@ -82,7 +85,8 @@ async function showProof(file: string, text: string, { text: from, network }: Ge
   const item = document.createElement("li");
   item.append(create("h3", file));
   try {
-    const { summary, rows, basis, limits } = explain(await (await verifier).verify(text, from), network.name);
+    const proven = await (await verifier)[text.includes(RECORD_PROOF) ? "verifyRecord" : "verify"](text, from);
+    const { summary, rows, basis, limits } = explain(proven, network.name);
     const list = document.createElement("dl");
     for (const [name, value] of rows) {
       const shown = document.createElement("dd");

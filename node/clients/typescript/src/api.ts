@@ -770,6 +770,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/record-types/{name}/compare": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * What would become of these rows
+         * @description Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat.
+         */
+        post: operations["compareRecords"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/record-types/{record_type}": {
         parameters: {
             query?: {
@@ -802,6 +825,66 @@ export interface paths {
         };
         /** Who changed it since genesis */
         get: operations["getRecordTypeHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/records/{type}/{name}": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** A record by its key, as it is or as it was */
+        get: operations["getRecord"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/records/{type}/{name}/history": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Its revisions, with who signed each and what it changed */
+        get: operations["getRecordHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/records/{type}/{name}/proof": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The proof of its current revision, or that there is none, for use offline */
+        get: operations["getRecordProof"];
         put?: never;
         post?: never;
         delete?: never;
@@ -974,7 +1057,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The proof that it was committed, for use offline */
+        /**
+         * The proof that it was committed, for use offline
+         * @description If later revisions have replaced some that it made, the header `Minidlt-Superseded` has their number.
+         */
         get: operations["getReceipt"];
         put?: never;
         post?: never;
@@ -1253,9 +1339,32 @@ export interface components {
             /** @description Its place in its block, from 0. */
             position: number;
             result: components["schemas"]["Result"];
+            /** @description With `transaction`: the revisions of records that it made, and whether they are still current. */
+            revisions?: components["schemas"]["RevisionStatus"][];
             /** @constant */
             status: "committed";
             transaction?: components["schemas"]["Transaction"];
+        };
+        ComparedRow: {
+            /** @description How it differs from the record. */
+            changes?: components["schemas"]["FieldChange"][];
+            /** @description For `changed`: the revision that an edit replaces. */
+            current?: components["schemas"]["KeyedRecord"];
+            /** @description The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet. */
+            name: string | null;
+            /** @description For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people must be asked by a proposal. */
+            needs?: components["schemas"]["NeededSigner"][];
+            /** @description For `refused`: why. */
+            refusal?: components["schemas"]["Refusal"];
+            /**
+             * @description `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has changed since. `cancelled`: the record had this content when it was cancelled.
+             * @enum {string}
+             */
+            status: "new" | "changed" | "unchanged" | "outdated" | "cancelled" | "refused";
+        };
+        ComparedRows: {
+            height: number;
+            rows: components["schemas"]["ComparedRow"][];
         };
         /** @description How far the validators have agreed on the next block. */
         ConsensusStatus: {
@@ -1422,6 +1531,18 @@ export interface components {
             /** @constant */
             status: "dumped";
         };
+        /** @description Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and `before`). */
+        Edit: {
+            /** @description The content of that revision. */
+            before?: unknown;
+            /** @description The whole new content. */
+            content?: unknown;
+            /** @description The organisation that created the record. The author's if left out. */
+            owner?: components["schemas"]["Name"];
+            /** @description The current revision. The first is 1. */
+            replaces?: number;
+            type: components["schemas"]["Name"];
+        };
         EnableContract: {
             name: components["schemas"]["Name"];
             /** @description The current revision of the contract. It grows by one. */
@@ -1504,6 +1625,14 @@ export interface components {
             /** @description In words. */
             rule: string;
         };
+        /** @description A field at the top level that differs. */
+        FieldChange: {
+            field: string;
+            /** @description Left out if the field is new. */
+            from?: unknown;
+            /** @description Left out if the field is removed. */
+            to?: unknown;
+        };
         /** @description The first admin of an organisation. Its gateways may be nodes of other organisations, until it has its own. */
         FirstAdmin: {
             gateways: components["schemas"]["Identity"][];
@@ -1573,6 +1702,10 @@ export interface components {
             };
             /** @description Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state. */
             predecessor?: Record<string, unknown>;
+            /** @description The record types with which the network begins. From version 3 of the rules on. */
+            record_types?: {
+                [key: string]: components["schemas"]["TypeDefinition"];
+            };
             /** @description The version of the rules with which the network begins. Left out in the first. */
             rules?: number;
             /**
@@ -1643,6 +1776,33 @@ export interface components {
             contract?: components["schemas"]["ToldContractChange"];
             invoke?: components["schemas"]["Invocation"];
         };
+        /** @description One revision of a record with a key. */
+        HistoricRecord: {
+            /** @description Who made this revision. */
+            author: components["schemas"]["Identity"];
+            /** @description A cancellation keeps the content. */
+            cancelled: boolean;
+            /** @description What differs from the revision before. Empty for the first. */
+            changes: components["schemas"]["FieldChange"][];
+            /** @description Any JSON. */
+            content: unknown;
+            /** @description The time of its block. */
+            created: components["schemas"]["Time"];
+            /** @description Who signed it besides its author. Null if its block is from before a recovery. */
+            endorsers: components["schemas"]["Identity"][] | null;
+            height: number;
+            key: string;
+            /** @description The records that its references name. */
+            links: components["schemas"]["RecordId"][];
+            /** @description What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common. */
+            name: string;
+            /** @description The organisation that created it. */
+            owner: components["schemas"]["Name"];
+            /** @description The first is 1. */
+            revision: number;
+            transaction: components["schemas"]["Hash"];
+            type: components["schemas"]["Name"];
+        };
         /** @description The identity of a node or user: its name within its organisation. In text, it is `name@organisation`. */
         Identity: {
             name: components["schemas"]["Name"];
@@ -1706,8 +1866,52 @@ export interface components {
             /** @description One hour if it is left out. */
             lifetime_s?: number;
         };
+        /** @description The rules of a type whose records have a key. A field is named as in queries: `number`, or `lines.lot`. */
+        KeyRules: {
+            /** @description Who must sign an amendment. If left out: the type's policy, and a submitter of the record's owner. */
+            amend?: components["schemas"]["Policy"];
+            /** @description Who must sign a cancellation. If left out, the same as for an amendment. */
+            cancel?: components["schemas"]["Policy"];
+            /** @description Whether a key is taken for all organisations at once. Otherwise each has its own keys. Never changes. */
+            common?: boolean;
+            /** @description Fields that no amendment changes. */
+            fixed?: string[];
+            /** @description The fields that make the key. Each holds text or a whole number. Never changes. */
+            key: string[];
+            /** @description Fields that name records, each with the type of these. */
+            references?: {
+                [key: string]: components["schemas"]["Name"];
+            };
+            states?: components["schemas"]["States"];
+        };
+        /** @description One revision of a record with a key. */
+        KeyedRecord: {
+            /** @description Who made this revision. */
+            author: components["schemas"]["Identity"];
+            /** @description A cancellation keeps the content. */
+            cancelled: boolean;
+            /** @description Any JSON. */
+            content: unknown;
+            /** @description The time of its block. */
+            created: components["schemas"]["Time"];
+            height: number;
+            key: string;
+            /** @description The records that its references name. */
+            links: components["schemas"]["RecordId"][];
+            /** @description What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common. */
+            name: string;
+            /** @description The organisation that created it. */
+            owner: components["schemas"]["Name"];
+            /** @description The first is 1. */
+            revision: number;
+            transaction: components["schemas"]["Hash"];
+            type: components["schemas"]["Name"];
+        };
         /** @description A record type without its schema, which may be large. */
         ListedRecordType: {
+            indexes?: string[];
+            /** @description Left out if its records have no key. */
+            keyed?: components["schemas"]["KeyRules"];
             name: components["schemas"]["Name"];
             policy: components["schemas"]["Policy"] | null;
             revision: number;
@@ -1760,6 +1964,10 @@ export interface components {
             /** @description In words. */
             rule: string;
         };
+        NeededSigner: {
+            organisation: components["schemas"]["Name"];
+            role: components["schemas"]["SignerRole"];
+        };
         NetworkName: {
             id: components["schemas"]["Hash"];
             name: components["schemas"]["Name"];
@@ -1802,7 +2010,7 @@ export interface components {
             type?: components["schemas"]["Name"];
         };
         /** @description What a transaction is to do, and for how many seconds it may wait. */
-        Operation: components["schemas"]["RecordOperation"] | components["schemas"]["EvidenceOperation"] | components["schemas"]["ChangeOperation"] | components["schemas"]["ContractOperation"] | components["schemas"]["InvokeOperation"];
+        Operation: components["schemas"]["RecordOperation"] | components["schemas"]["EvidenceOperation"] | components["schemas"]["ChangeOperation"] | components["schemas"]["ContractOperation"] | components["schemas"]["InvokeOperation"] | components["schemas"]["ReviseOperation"];
         /** @description An organisation and its certificate authority. */
         Organisation: {
             /** @description The certificate of its CA, in PEM. */
@@ -2018,13 +2226,60 @@ export interface components {
             /** @description The changes of validators up to the next block, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
         };
+        /** @description A page of a record's history. */
+        RecordHistory: {
+            /** @description The `after` of the next page; null on the last one. */
+            next: number | null;
+            revisions: components["schemas"]["HistoricRecord"][];
+        };
+        /** @description What tells a record from all others. */
+        RecordId: {
+            key: string;
+            /** @description The organisation whose key it is. Left out if the type's keys are common. */
+            owner?: components["schemas"]["Name"];
+            type: components["schemas"]["Name"];
+        };
         RecordOperation: {
             /** @description One hour if it is left out. */
             lifetime_s?: number;
             record: components["schemas"]["OneRecord"] | components["schemas"]["ManyRecords"];
         };
+        /** @description The proof of one record, or of its absence, as a file. */
+        RecordProof: {
+            /** @description For an absent record, its type: that tells whether keys have owners. */
+            definition?: components["schemas"]["Proven"];
+            /** @description The header with the state root. It belongs to the block after the one that produced the state. */
+            header: components["schemas"]["CertifiedHeader"];
+            key: string;
+            /**
+             * @description The version of the format.
+             * @constant
+             */
+            minidlt_record_proof: 1;
+            network: components["schemas"]["Hash"];
+            /** @description The way to the record. For an absent one, a way for each organisation that might have had it. */
+            paths: {
+                /** @description The hashes beside the way, from the top down. */
+                beside: components["schemas"]["Hash"][];
+                /** @description The two hashes in another record's leaf, if the way ends there. */
+                other?: components["schemas"]["Hash"][];
+                /** @description Left out if the type's keys are common. */
+                owner?: components["schemas"]["Name"];
+            }[];
+            /** @description The encoded revision. Null if there is no such record. */
+            revision: string | null;
+            /** @description The root of the tree of records. */
+            root: components["schemas"]["Proven"];
+            type: components["schemas"]["Name"];
+            /** @description The changes of validators up to the header, the oldest first. */
+            voter_changes?: components["schemas"]["VoterChange"][];
+        };
         /** @description A record type with the number of its changes. */
         RecordType: {
+            /** @description Fields that every node indexes. */
+            indexes?: string[];
+            /** @description Left out if its records have no key. */
+            keyed?: components["schemas"]["KeyRules"];
             /** @description Who must endorse a record of this type. If `None`, nobody. */
             policy?: components["schemas"]["Policy"];
             revision: number;
@@ -2101,6 +2356,29 @@ export interface components {
              */
             status: "ok" | "returned" | "failed";
         };
+        ReviseOperation: {
+            /** @description One hour if it is left out. */
+            lifetime_s?: number;
+            revise: components["schemas"]["Edit"][];
+        };
+        /** @description A revision that a transaction made, and what has become of its record. */
+        RevisionStatus: {
+            /** @description Whether the record is cancelled now. */
+            cancelled: boolean;
+            /** @description The record's latest revision. If it is higher, this one is superseded. */
+            current: number;
+            name: string;
+            revision: number;
+            type: components["schemas"]["Name"];
+        };
+        /** @description The rows of a sheet. */
+        Rows: {
+            /** @description The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a row is the whole content. */
+            fields?: string[];
+            /** @description Allow a row to bring an earlier revision back. */
+            insist: boolean;
+            rows: components["schemas"]["SheetRow"][];
+        };
         /** @description The version of the rules in force, and who keeps the newest one that this node knows from coming in force. */
         RulesStatus: {
             /** @description Later versions on which the members have agreed. */
@@ -2131,6 +2409,10 @@ export interface components {
         };
         /** @description A new record type, or a replacement for a whole type: fields that are left out are not kept. */
         SetRecordType: {
+            /** @description Fields that every node indexes; leave it out if there are none. From version 3 of the rules on. */
+            indexes?: string[];
+            /** @description Gives its records a key. From version 3 of the rules on. */
+            keyed?: components["schemas"]["KeyRules"];
             name: components["schemas"]["Name"];
             /** @description Who must sign a record of this type. If left out, only its author. */
             policy?: components["schemas"]["Policy"];
@@ -2140,6 +2422,14 @@ export interface components {
             schema: Record<string, unknown> | boolean;
             /** @description Active if left out. */
             standing?: components["schemas"]["Standing"];
+        };
+        SheetRow: {
+            /** @description Any JSON. */
+            content: unknown;
+            /** @description Whose record it is. The caller's organisation's if left out. */
+            owner?: components["schemas"]["Name"];
+            /** @description The revision from which the row was exported. It then cannot undo a later one. */
+            revision?: number;
         };
         /** @description 64 bytes; for ECDSA R and S. */
         Signature: string;
@@ -2158,6 +2448,8 @@ export interface components {
             /** @description Stores the root of a record whose content only some organisations hold. */
             private?: components["schemas"]["PrivateRecord"];
             record?: components["schemas"]["Records"];
+            /** @description Creates, amends and cancels records with a key: all of these, or none. */
+            revise?: components["schemas"]["Edit"][];
         };
         /** @description A proposal with its proposer and signature, which were not checked yet. */
         SignedProposal: {
@@ -2233,6 +2525,14 @@ export interface components {
             /** @description The changes of validators up to the header, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
         };
+        /** @description The values that a field goes through. */
+        States: {
+            /** @description A field at the top level. */
+            field: string;
+            /** @description The values that a new record may have. */
+            first: string[];
+            steps: components["schemas"]["Step"][];
+        };
         /** @description Where a node stands. */
         Status: {
             certificates: components["schemas"]["Certificates"];
@@ -2261,6 +2561,15 @@ export interface components {
             /** @description The version of its program. */
             version: string;
             voting: components["schemas"]["Voting"];
+        };
+        /** @description A change of state that is allowed. */
+        Step: {
+            /** @description Fields at the top level that may change with it, by the same signatures. */
+            fields?: string[];
+            from: string;
+            /** @description Who must sign it. If left out, the same as for an amendment. */
+            policy?: components["schemas"]["Policy"];
+            to: string;
         };
         Stopping: {
             /** @constant */
@@ -2348,6 +2657,14 @@ export interface components {
         TwoVotes: {
             first: components["schemas"]["SignedVote"];
             second: components["schemas"]["SignedVote"];
+        };
+        /** @description A record type in a genesis. The fields are those of `set_record_type`. */
+        TypeDefinition: {
+            indexes?: string[];
+            keyed?: components["schemas"]["KeyRules"];
+            policy?: components["schemas"]["Policy"];
+            /** @description Any JSON. */
+            schema: unknown;
         };
         /** @description Updates a contract. Fields that are left out stay as they are. If the signers meet the current policy of the contract, the update is in force at once. Otherwise, it is only proposed. */
         UpdateContract: {
@@ -2550,6 +2867,8 @@ export type ChangeUser = components['schemas']['ChangeUser'];
 export type Changes = components['schemas']['Changes'];
 export type CommitSignature = components['schemas']['CommitSignature'];
 export type Committed = components['schemas']['Committed'];
+export type ComparedRow = components['schemas']['ComparedRow'];
+export type ComparedRows = components['schemas']['ComparedRows'];
 export type ConsensusStatus = components['schemas']['ConsensusStatus'];
 export type Contract = components['schemas']['Contract'];
 export type ContractAtHeight = components['schemas']['ContractAtHeight'];
@@ -2564,6 +2883,7 @@ export type CustodyChange = components['schemas']['CustodyChange'];
 export type DeployContract = components['schemas']['DeployContract'];
 export type DisableContract = components['schemas']['DisableContract'];
 export type Dumped = components['schemas']['Dumped'];
+export type Edit = components['schemas']['Edit'];
 export type EnableContract = components['schemas']['EnableContract'];
 export type Endorsement = components['schemas']['Endorsement'];
 export type EndorserSaid = components['schemas']['EndorserSaid'];
@@ -2574,6 +2894,7 @@ export type Evidence = components['schemas']['Evidence'];
 export type EvidenceOperation = components['schemas']['EvidenceOperation'];
 export type Explained = components['schemas']['Explained'];
 export type Explanation = components['schemas']['Explanation'];
+export type FieldChange = components['schemas']['FieldChange'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type Fork = components['schemas']['Fork'];
 export type FormerKey = components['schemas']['FormerKey'];
@@ -2587,6 +2908,7 @@ export type Hash = components['schemas']['Hash'];
 export type Header = components['schemas']['Header'];
 export type HistoricChange = components['schemas']['HistoricChange'];
 export type HistoricOperation = components['schemas']['HistoricOperation'];
+export type HistoricRecord = components['schemas']['HistoricRecord'];
 export type Identity = components['schemas']['Identity'];
 export type Inclusion = components['schemas']['Inclusion'];
 export type IndexState = components['schemas']['IndexState'];
@@ -2595,6 +2917,8 @@ export type Indexes = components['schemas']['Indexes'];
 export type Introduction = components['schemas']['Introduction'];
 export type Invocation = components['schemas']['Invocation'];
 export type InvokeOperation = components['schemas']['InvokeOperation'];
+export type KeyRules = components['schemas']['KeyRules'];
+export type KeyedRecord = components['schemas']['KeyedRecord'];
 export type ListedRecordType = components['schemas']['ListedRecordType'];
 export type LogLevel = components['schemas']['LogLevel'];
 export type ManyRecords = components['schemas']['ManyRecords'];
@@ -2602,6 +2926,7 @@ export type MempoolStatus = components['schemas']['MempoolStatus'];
 export type Module = components['schemas']['Module'];
 export type Name = components['schemas']['Name'];
 export type NeededPolicy = components['schemas']['NeededPolicy'];
+export type NeededSigner = components['schemas']['NeededSigner'];
 export type NetworkName = components['schemas']['NetworkName'];
 export type NewPublicKey = components['schemas']['NewPublicKey'];
 export type Node = components['schemas']['Node'];
@@ -2631,7 +2956,10 @@ export type ProposedUpdate = components['schemas']['ProposedUpdate'];
 export type Proven = components['schemas']['Proven'];
 export type PublicKey = components['schemas']['PublicKey'];
 export type Receipt = components['schemas']['Receipt'];
+export type RecordHistory = components['schemas']['RecordHistory'];
+export type RecordId = components['schemas']['RecordId'];
 export type RecordOperation = components['schemas']['RecordOperation'];
+export type RecordProof = components['schemas']['RecordProof'];
 export type RecordType = components['schemas']['RecordType'];
 export type RecordTypeAtHeight = components['schemas']['RecordTypeAtHeight'];
 export type RecordTypes = components['schemas']['RecordTypes'];
@@ -2642,10 +2970,14 @@ export type RefusedTransaction = components['schemas']['RefusedTransaction'];
 export type Rejected = components['schemas']['Rejected'];
 export type RemoveOrganisation = components['schemas']['RemoveOrganisation'];
 export type Result = components['schemas']['Result'];
+export type ReviseOperation = components['schemas']['ReviseOperation'];
+export type RevisionStatus = components['schemas']['RevisionStatus'];
+export type Rows = components['schemas']['Rows'];
 export type RulesStatus = components['schemas']['RulesStatus'];
 export type Sent = components['schemas']['Sent'];
 export type SetPolicy = components['schemas']['SetPolicy'];
 export type SetRecordType = components['schemas']['SetRecordType'];
+export type SheetRow = components['schemas']['SheetRow'];
 export type Signature = components['schemas']['Signature'];
 export type SignedOperation = components['schemas']['SignedOperation'];
 export type SignedProposal = components['schemas']['SignedProposal'];
@@ -2657,7 +2989,9 @@ export type Standing = components['schemas']['Standing'];
 export type StateEntry = components['schemas']['StateEntry'];
 export type StatePage = components['schemas']['StatePage'];
 export type StateProof = components['schemas']['StateProof'];
+export type States = components['schemas']['States'];
 export type Status = components['schemas']['Status'];
+export type Step = components['schemas']['Step'];
 export type Stopping = components['schemas']['Stopping'];
 export type Submitted = components['schemas']['Submitted'];
 export type Text = components['schemas']['Text'];
@@ -2670,6 +3004,7 @@ export type ToldUpdateContract = components['schemas']['ToldUpdateContract'];
 export type Transaction = components['schemas']['Transaction'];
 export type TwoProposals = components['schemas']['TwoProposals'];
 export type TwoVotes = components['schemas']['TwoVotes'];
+export type TypeDefinition = components['schemas']['TypeDefinition'];
 export type UpdateContract = components['schemas']['UpdateContract'];
 export type User = components['schemas']['User'];
 export type UserAtHeight = components['schemas']['UserAtHeight'];
@@ -4124,6 +4459,65 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    compareRecords: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                name: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Rows"];
+            };
+        };
+        responses: {
+            /** @description The verdict on each row, in their order. Large records end it early. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ComparedRows"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `payload-too-large`. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
     getRecordType: {
         parameters: {
             query?: {
@@ -4213,6 +4607,185 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    getRecord: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description As it was after this block. */
+                height?: number;
+                /** @description As it was at this time. Not with `height`. */
+                time?: components["schemas"]["Time"];
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                type: components["schemas"]["Name"];
+                /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Its revision at that moment. That may be a cancellation. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["KeyedRecord"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getRecordHistory: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Only revisions after this one. */
+                after?: number;
+                /** @description Most revisions of a page. */
+                limit?: number;
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                type: components["schemas"]["Name"];
+                /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Revisions, the oldest first. A page may end early. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecordHistory"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getRecordProof: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                type: components["schemas"]["Name"];
+                /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The proof, to be kept byte for byte. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecordProof"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`, `nothing-certified`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
     getStatus: {
         parameters: {
             query?: {
@@ -4255,7 +4828,7 @@ export interface operations {
                 from?: number;
                 /** @description Most transactions of a page. */
                 limit?: number;
-                /** @description `record`, `private`, `custody`, `evidence`, `change`, `contract` or `invoke`; or one kind of change, such as `enrol_user` or `contract.deploy`. */
+                /** @description `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract` or `invoke`; or one kind of change, such as `enrol_user` or `contract.deploy`. */
                 operation?: string;
                 /** @description `asc`: The oldest first. `desc`: The newest first. */
                 order?: "asc" | "desc";
@@ -4371,7 +4944,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `record-type-suspended`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -4389,7 +4962,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `wrong-network`, `expired-transaction`, `far-future-transaction`, `bad-signature`, `high-s-signature`, `bad-endorsement`, `bad-evidence`, `unknown-record-type`, `record-does-not-fit`, `unknown-organisation`, `unknown-gateway`, `bad-address`, `no-role`, `bad-former-key`, `bad-policy`, `bad-ca`, `key-kind`, `bad-schema`, `no-admin-left`, `no-orderer-left`, `too-many`, `unknown-contract`, `unknown-function`, `bad-module`, `no-migration`, `bad-private-content`. */
+            /** @description Such as `wrong-network`, `expired-transaction`, `far-future-transaction`, `bad-signature`, `high-s-signature`, `bad-endorsement`, `bad-evidence`, `unknown-record-type`, `record-does-not-fit`, `wrong-operation`, `bad-record-key`, `fixed-field`, `bad-step`, `bad-record-type`, `unknown-organisation`, `unknown-gateway`, `bad-address`, `no-role`, `bad-former-key`, `bad-policy`, `bad-ca`, `key-kind`, `bad-schema`, `no-admin-left`, `no-orderer-left`, `too-many`, `unknown-contract`, `unknown-function`, `bad-module`, `no-migration`, `bad-private-content`. */
             422: {
                 headers: {
                     /** @description Seconds after which to try again. */

@@ -12,6 +12,7 @@ export { type Member, type Signed, type Signer, messageOf, sign } from "./encodi
 export {
   BadDraft,
   BadProof,
+  BadRows,
   CertificateExpired,
   ChainReplaced,
   Expired,
@@ -20,17 +21,31 @@ export {
   type Problem,
   Refused,
   Rejected,
+  type RowFault,
   Unanswered,
   Unreachable,
   Untrusted,
 } from "./errors.js";
+export * as edits from "./keyed/edits.js";
+export type { LoadOptions, LoadReport } from "./keyed/load.js";
+export type { Fields, KeyedRecord } from "./keyed/record.js";
+export type { AsOf, LinksOptions, KeyedRecords, ListOptions, RevisionEvent, TypeDefinition } from "./keyed/records.js";
+export type { CompareOptions } from "./keyed/sheet.js";
 export { FUEL, Ledger } from "./ledger.js";
-export type { BlocksOptions, EndorseOptions, FollowOptions, LedgerOptions, SubmitOptions } from "./options.js";
+export type {
+  BlocksOptions,
+  EndorseOptions,
+  FollowOptions,
+  LedgerOptions,
+  RecordsOptions,
+  SubmitOptions,
+} from "./options.js";
 export type { Attachable, User } from "./platform.js";
 export { type Explanation, adviceFor, explain, visible } from "./proofs/explanation.js";
 export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpening } from "./proofs/openings.js";
 export { Proof, networkOf, verify } from "./proofs/proof.js";
-export type { Proven, ProvenEntry, ProvenFields, ProvenTransaction } from "./proofs/verifier.js";
+export { type RecordProof, verifyRecord } from "./proofs/record-proof.js";
+export type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./proofs/verifier.js";
 export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transaction } from "./queries/model.js";
 export type { Condition, Search } from "./queries/search.js";
 export * as refusals from "./refusals.js";

@@ -1,5 +1,8 @@
 /** What can go wrong. */
 
+import type * as api from "./api.js";
+import { writeJson } from "./encoding/json.js";
+
 /** Every error of this package. */
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
@@ -59,6 +62,49 @@ export class Failed extends LedgerError {
   ) {
     super(`transaction ${transaction} in block ${height} failed: ${reason}`);
   }
+}
+
+/** Why a row cannot be loaded. */
+export interface RowFault {
+  /** Its place among the rows, from 0. */
+  readonly row: number;
+  /** The name of its record, or `null` if it has no proper key. */
+  readonly name: string | null;
+  /** The name of the problem. `record-exists`: it differs from its record, and was not to amend it. */
+  readonly kind: string;
+  readonly detail: string;
+  /** How it differs from its record. */
+  readonly changes: readonly api.FieldChange[];
+}
+
+/** Limit: most faults in the message of `BadRows`, and most changes of each. */
+const LISTED = 20;
+/** Limit: most characters of a value in that message. */
+const VALUE_CHARACTERS = 60;
+
+/** Rows cannot be loaded. None was submitted, unless somebody else changed their records during the load. */
+export class BadRows extends LedgerError {
+  constructor(
+    readonly faults: readonly RowFault[],
+    arePrivate = false,
+  ) {
+    // Messages end up in logs.
+    const line = arePrivate ? ({ row, kind }: RowFault) => `rows[${row}]: ${kind}, see faults` : lineOf;
+    const more = faults.length > LISTED ? [`and ${faults.length - LISTED} more: see faults`] : [];
+    const count = faults.length === 1 ? "1 row" : `${faults.length} rows`;
+    super([`${count} cannot be loaded:`, ...faults.slice(0, LISTED).map(line), ...more].join("\n  "));
+  }
+}
+
+function lineOf({ row, name, detail, changes }: RowFault): string {
+  const shown = (value: unknown) => {
+    const text = value === undefined ? "nothing" : writeJson(value);
+    return text.length > VALUE_CHARACTERS ? `${text.slice(0, VALUE_CHARACTERS)}…` : text;
+  };
+  const listed = changes
+    .slice(0, LISTED)
+    .map(({ field, from, to }) => `${shown(field)}: ${shown(from)} → ${shown(to)}`);
+  return `rows[${row}]${name === null ? "" : `, ${name}`}: ${detail}${listed.length > 0 ? ` (${listed.join(", ")})` : ""}`;
 }
 
 /** The transaction was not committed before it expired, and never will be. */

@@ -7,10 +7,13 @@ import { fromHex, toHex } from "./encoding/bytes.js";
 import { compareNames, encode } from "./encoding/cbor.js";
 import { askedJson, memberAsWritten, parseJson } from "./encoding/json.js";
 import type { Operation } from "./encoding/operation.js";
-import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
+import { type Attachment, contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
 import { type Member, type Signer, sign } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { LedgerError, type Refused } from "./errors.js";
+import type { Fields } from "./keyed/record.js";
+import { KeyedRecords } from "./keyed/records.js";
+import { type Session, Table } from "./keyed/table.js";
 import {
   BLOCKS_OPTIONS,
   type BlocksOptions,
@@ -20,11 +23,12 @@ import {
   type FollowOptions,
   LEDGER_OPTIONS,
   type LedgerOptions,
+  type RecordsOptions,
   SUBMIT_ALL_OPTIONS,
   SUBMIT_OPTIONS,
   type SubmitOptions,
 } from "./options.js";
-import type { Node, User } from "./platform.js";
+import type { Attachable, Node, User } from "./platform.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
 import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
 import { checkNetwork, followChain } from "./queries/chain.js";
@@ -49,7 +53,7 @@ import { Draft } from "./submissions/draft.js";
 import { type Committed, Submission, neverCommitted } from "./submissions/submission.js";
 import { known } from "./support/option-names.js";
 import { pause } from "./support/pause.js";
-import { Connection, route } from "./transport/connection.js";
+import { Connection, type Query, route } from "./transport/connection.js";
 import { textOf } from "./transport/problems.js";
 
 const RECEIPT_PATIENCE_MS = 60_000;
@@ -65,6 +69,13 @@ const KEYS: Readonly<Record<keyof Kinds, string>> = {
   "record-types": "record-type",
   contracts: "contract",
 };
+
+interface PrivateExtras extends EndorseOptions {
+  /** What the submission is to have as its `record`. */
+  readonly shown?: unknown;
+  readonly attached?: readonly (readonly [Attachment, Attachable])[];
+  readonly lifetimeMs?: number;
+}
 
 /**
  * A ledger, used as one of its users.
@@ -173,8 +184,11 @@ export class Ledger {
   /**
    * Has the nodes keep a draft, and pass it on to everybody whose signature it needs. When nobody is missing any more, they
    * submit it.
+   *
+   * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first. It can be endorsed for a day.
    */
-  async propose(draft: Draft): Promise<api.WholeProposal> {
+  async propose(what: Draft | Operation): Promise<api.WholeProposal> {
+    const draft = what instanceof Draft ? what : await Draft.sign(this.user, what);
     const request = { type: "application/cbor", body: draft.signed.item, only: draft.operation.private?.holders };
     return parseJson(textOf(await this.#connection.send("POST", "/v1/proposals", request))) as api.WholeProposal;
   }
@@ -224,28 +238,39 @@ export class Ledger {
     options: SubmitOptions & { privateTo: readonly string[] },
   ): Promise<Submission> {
     const { recordType, privateTo, attachments: files = [], keepForMs } = options;
-    const seed = crypto.getRandomValues(new Uint8Array(32));
     // Copied before anything is waited for: the caller may change it afterwards.
     const copy = copyOf(record);
     const attached = await Promise.all(files.map(async (file) => [await platform.attachmentOf(file), file] as const));
-    const byName = new Map(attached.map(([{ name }, file]) => [name, file]));
-    if (byName.size < attached.length) throw new TypeError("two attachments have the same name");
-    const author = this.user.identity;
-    const content = { author, seed, record: copy, attachments: attached.map(([attachment]) => attachment) };
-    const holders = [...new Set([this.user.identity.organisation, ...privateTo])].sort(compareNames);
-    const operation = {
-      private: {
-        root: rootOf(content),
-        holders,
-        ...(recordType !== undefined && { type: recordType }),
-        ...(keepForMs !== undefined && { until: Date.now() + Math.trunc(keepForMs) }),
-      },
+    const terms = {
+      holders: this.#holders(privateTo),
+      ...(recordType !== undefined && { type: recordType }),
+      ...(keepForMs !== undefined && { until: Date.now() + Math.trunc(keepForMs) }),
     };
     const lifetimeMs = Math.min(this.#lifetimeMs, (keepForMs ?? Infinity) / 2);
-    const signed = await sign(this.#theSigner(), operation, lifetimeMs);
-    const item = encode({ transaction: signed.item, content: contentToSend(content) });
-    const custody: Custody = { holders, files: byName };
-    return new Submission({ ...signed, item }, this.#connection, this.#receipts, record, custody).start(options);
+    return (await this.#signPrivate(terms, copy, { shown: record, attached, lifetimeMs })).start(options);
+  }
+
+  async #signPrivate(
+    terms: Omit<api.PrivateRecord, "root">,
+    record: object,
+    extras: PrivateExtras,
+  ): Promise<Submission> {
+    const { shown = record, attached = [], lifetimeMs = this.#lifetimeMs, endorsers } = extras;
+    const files = new Map(attached.map(([{ name }, file]) => [name, file]));
+    if (files.size < attached.length) throw new TypeError("two attachments have the same name");
+    const seed = crypto.getRandomValues(new Uint8Array(32));
+    const held = { author: this.user.identity, seed, record, attachments: attached.map(([attachment]) => attachment) };
+    const content = contentToSend(held);
+    const signed = await sign(this.#theSigner(), { private: { root: rootOf(held), ...terms } }, lifetimeMs, endorsers);
+    const item = encode({ transaction: signed.item, content });
+    return new Submission({ ...signed, item }, this.#connection, this.#receipts, shown, {
+      holders: terms.holders,
+      files,
+    });
+  }
+
+  #holders(privateTo: readonly string[]): string[] {
+    return [...new Set([this.user.identity.organisation, ...privateTo])].sort(compareNames);
   }
 
   #theSigner(): Promise<Signer> {
@@ -258,6 +283,31 @@ export class Ledger {
         throw error;
       });
     return this.#signer;
+  }
+
+  // Records with a key
+
+  /** Returns the records of a type with a key, to load, read and amend them. */
+  records<Content extends object = Fields>(type: string, options: RecordsOptions = {}): KeyedRecords<Content> {
+    const { privateTo } = known(options, { privateTo: true });
+    const session: Session = {
+      user: this.user,
+      connection: this.#connection,
+      send: (operation, options) => this.send(operation, options),
+      sendPrivate: async (terms, record, options) => (await this.#signPrivate(terms, record, options)).start(options),
+      propose: (draft) => this.propose(draft),
+      frames: (query, options) => this.#frames(query, options),
+    };
+    return new KeyedRecords(new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo)));
+  }
+
+  /**
+   * Commits what the functions of `edits` return, also of several types: all of it, or none.
+   *
+   * A conflict, such as a record that has changed since it was read, throws a refusal such as `StaleRevision`, or `Failed`.
+   */
+  async revise(edits: readonly api.Edit[], options: EndorseOptions = {}): Promise<Committed> {
+    return (await this.send({ revise: edits }, options)).committed();
   }
 
   // Private records
@@ -354,7 +404,7 @@ export class Ledger {
     for (;;) {
       try {
         const answer = await this.#connection.send("GET", route`/v1/transactions/${transaction}/receipt`);
-        return new Proof(textOf(answer), this.user.genesis, transaction);
+        return new Proof(textOf(answer), this.user.genesis, transaction, answer.superseded);
       } catch (error) {
         // It needs the next block, which comes within half a second.
         if (!passing.some((kind) => error instanceof kind) || performance.now() > end) throw error;
@@ -434,15 +484,22 @@ export class Ledger {
     contract: string,
     options: FollowOptions & { readonly name?: string } = {},
   ): AsyncGenerator<ContractEvent, void> {
-    const { name, start, signal } = known(options, { ...FOLLOW_OPTIONS, name: true });
-    const query = { contract, event: name };
+    const { name } = known(options, { ...FOLLOW_OPTIONS, name: true });
+    const frames = this.#frames<api.ContractEvents>({ contract, event: name }, options);
+    return map(frames, ({ height, events }) => events.map((event) => ({ height, ...event })));
+  }
+
+  /** Yields the frames of a stream that does not have every block. */
+  #frames<Frame extends { readonly height: number }>(
+    query: Query,
+    { start, signal }: FollowOptions,
+  ): AsyncGenerator<Frame, void> {
     const check = async (node: Node, end: AbortSignal) => {
       const network = await this.#network();
       if (network) await checkNetwork(node, network, end);
     };
     const streamOptions = { ...this.#streamOptions(signal), check };
-    const frames = follow<api.ContractEvents>(this.#connection, this.#from(start), query, streamOptions);
-    return map(frames, ({ frame: { height, events } }) => events.map((event) => ({ height, ...event })));
+    return map(follow<Frame>(this.#connection, this.#from(start), query, streamOptions), ({ frame }) => [frame]);
   }
 
   /** Returns the id of the network, if there is a genesis file that tells. */

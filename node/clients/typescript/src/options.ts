@@ -52,6 +52,11 @@ export interface EndorseOptions extends KeepOptions {
 
 export const ENDORSE_OPTIONS: Names<EndorseOptions> = { endorsers: true, beforeSending: true };
 
+export interface RecordsOptions {
+  /** The private records that exactly these organisations and the user's own hold, in place of the public ones. */
+  readonly privateTo?: readonly string[];
+}
+
 export interface FollowOptions {
   /** The first block. Without it, only new ones come. */
   readonly start?: number;

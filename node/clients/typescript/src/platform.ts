@@ -65,9 +65,12 @@ export interface Answer {
   readonly node: string;
   readonly status: number;
   readonly retryAfterMs?: number;
+  /** Of a receipt: how many of its revisions were replaced. */
+  readonly superseded?: number;
   readonly body: Uint8Array;
 }
 
+export const SUPERSEDED_HEADER = "minidlt-superseded";
 export const CONNECT_TIMEOUT_MS = 5000;
 // A node waits for a commit for 20 s at most before it answers.
 export const ANSWER_TIMEOUT_MS = 35_000;

@@ -52,6 +52,11 @@ export class NotIndexed extends Refused {
   static override readonly kind = "not-indexed";
 }
 
+/** Several organisations have a record with this key, and the caller's has none. Name the owner, as in `KEY@OWNER`. */
+export class AmbiguousKey extends Refused {
+  static override readonly kind = "ambiguous-key";
+}
+
 /** A backup is never overwritten. Choose another name, or remove it. */
 export class BackupExists extends Refused {
   static override readonly kind = "backup-exists";
@@ -242,12 +247,57 @@ export class RecordDoesNotFit extends Refused {
   static override readonly kind = "record-does-not-fit";
 }
 
+/** Records with a key take the operation `revise`, and only they do. See `minidlt record-type show NAME`. */
+export class WrongOperation extends Refused {
+  static override readonly kind = "wrong-operation";
+}
+
+/** A record's key is missing, is too long, would change, or stands twice. Correct the record. */
+export class BadRecordKey extends Refused {
+  static override readonly kind = "bad-record-key";
+}
+
+/** There is a record with this key already. Compare the two. Amend it, or use another key. */
+export class RecordExists extends Refused {
+  static override readonly kind = "record-exists";
+}
+
+/** The record is cancelled, which is for ever. Make a new one with another key. */
+export class RecordCancelled extends Refused {
+  static override readonly kind = "record-cancelled";
+}
+
+/** A row would bring back an earlier revision of its record. Use a newer sheet, or insist. */
+export class EarlierRevision extends Refused {
+  static override readonly kind = "earlier-revision";
+}
+
+/** An amendment changes a field that the type fixes. Leave it as it is, or cancel the record and make a new one. */
+export class FixedField extends Refused {
+  static override readonly kind = "fixed-field";
+}
+
+/** The type's states do not allow this value, or this step. The detail says what they allow. */
+export class BadStep extends Refused {
+  static override readonly kind = "bad-step";
+}
+
+/** A reference names a record that is missing or cancelled, or a key that several organisations have. Correct it, or submit that record first. */
+export class BadReference extends Refused {
+  static override readonly kind = "bad-reference";
+}
+
+/** The key, references, states or indexes of a record type are not accepted. Correct it: the detail says how. */
+export class BadRecordType extends Refused {
+  static override readonly kind = "bad-record-type";
+}
+
 /** The name is taken. No name is given twice. Choose another one. */
 export class AlreadyThere extends Refused {
   static override readonly kind = "already-there";
 }
 
-/** There is no such entry to change. Look at the present state, and sign again. */
+/** There is no such entry or record to change. Look at the present state, and sign again. */
 export class NotThere extends Refused {
   static override readonly kind = "not-there";
 }

@@ -1,9 +1,17 @@
 /** The one encoding that the ledger takes: definite lengths, the shortest numbers, and no tags. */
 
-import { defaultEncodeOptions, writeBigInt, writeInt, writeNumber, writeString, writeUint8Array } from "cbor2/encoder";
+import {
+  defaultEncodeOptions,
+  writeBigInt,
+  writeFloat,
+  writeInt,
+  writeNumber,
+  writeString,
+  writeUint8Array,
+} from "cbor2/encoder";
 import { Writer } from "cbor2/writer";
 
-import { type Scalar, checkDepth, isBytes, jsonOf, membersOf, scalarOf, unicodeOf } from "./values.js";
+import { Float, type Scalar, checkDepth, isBytes, jsonOf, membersOf, scalarOf, unicodeOf } from "./values.js";
 
 /** A structure of the ledger: what JSON can express, and bytes. */
 export type Structure = Scalar | Uint8Array | readonly Structure[] | { readonly [key: string]: Structure };
@@ -47,13 +55,19 @@ function write(writer: Writer, value: Structure): void {
  * and a `Date` becomes text. What JSON cannot express is an error: `NaN`, an invalid `Date`, bytes, a `Map`.
  */
 export function encodeJson(value: unknown): Uint8Array {
+  return encodeJsonAt(value, "");
+}
+
+/** The same for a value that errors call by this name. */
+export function encodeJsonAt(value: unknown, path: string): Uint8Array {
   const writer = new Writer(CHUNK);
-  writeValue(writer, value, "", 1);
+  writeValue(writer, value, path, 1);
   return writer.read();
 }
 
 function writeValue(writer: Writer, given: unknown, path: string, depth: number): void {
   checkDepth(depth, path);
+  if (given instanceof Float) return writeFloat(given.value, writer, OPTIONS);
   const value = jsonOf(given, path);
   const members = membersOf(value);
   if (Array.isArray(value)) {

@@ -2,7 +2,8 @@
 
 import { parse as parseExactly, stringify } from "lossless-json";
 
-import { encodeJson } from "./cbor.js";
+import { encodeJsonAt } from "./cbor.js";
+import { Float } from "./values.js";
 
 /** An integer that a number may not hold exactly. In a text it does no harm. */
 const LARGE = /(?:^|[[:,])\s*-?(?:\d{16}|\d(?:\.\d+)?e\+1[6-9])/;
@@ -17,14 +18,20 @@ export function parseJson(text: string): unknown {
   return LARGE.test(text) ? parseExactly(text, undefined, parseNumber) : JSON.parse(text);
 }
 
+/** Reads JSON that is to be encoded again as it was: whole numbers that were written as floats become a `Float`. */
+export function parseWithFloats(text: string): unknown {
+  const isFloat = (digits: string) => /[.e]/i.test(digits) && Number.isInteger(Number(digits));
+  return parseExactly(text, undefined, (digits) => (isFloat(digits) ? new Float(Number(digits)) : parseNumber(digits)));
+}
+
 /** Writes JSON, also with values of `bigint`. With `space`, it is indented by so many characters. */
 export function writeJson(value: unknown, space?: number): string {
   return stringify(value, undefined, space, [BEYOND_64_BITS]) ?? "null";
 }
 
 /** Writes what a node is asked for. Throws the errors of `encodeJson`: a rounded number would find something else. */
-export function askedJson(value: unknown): string {
-  encodeJson(value);
+export function askedJson(value: unknown, path = ""): string {
+  encodeJsonAt(value, path);
   return writeJson(value);
 }
 

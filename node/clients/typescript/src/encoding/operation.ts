@@ -2,7 +2,7 @@
 
 import type * as api from "../api.js";
 import { fromBase64, fromHex } from "./bytes.js";
-import { type Structure, encodeJson } from "./cbor.js";
+import { type Structure, encodeJson, encodeJsonAt } from "./cbor.js";
 import { type Identity, parseIdentity } from "./identity.js";
 import { checkDepth, isBytes, membersOf, scalarOf, unicodeOf } from "./values.js";
 
@@ -38,10 +38,24 @@ const listOf =
     return Array.from(value, (item, at) => read(item, `${path}[${at}]`, depth + 1));
   };
 
+/** The members of this object are fields of records, whatever they are called. */
+const namesOf: Reader = (value, path, depth) => {
+  const members = membersOf(value)?.map(([field, name]) => [unicodeOf(field, path), scalarOf(name, path)] as const);
+  return members ? Object.fromEntries(members) : structure(value, path, depth);
+};
+
+/** Members that the API shows as `null` or `[]`, and that are signed only with a value. */
+const OPTIONAL = new Set(["before", "content", "indexes", "keyed"]);
+const isLeftOut = ([name, member]: [string, unknown]) =>
+  OPTIONAL.has(name) && (member === null || (name === "indexes" && Array.isArray(member) && member.length === 0));
+
 /** How members are encoded that JSON shows in another form. */
 const READERS: Readonly<Record<string, Reader>> = {
   arguments: encodeJson,
+  before: encodeJsonAt,
+  content: encodeJsonAt,
   contents: listOf(encodeJson),
+  references: namesOf,
   schema: encodeJson,
   module: bytes(fromBase64),
   block: hex,
@@ -50,6 +64,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   record: hex,
   root: hex,
   signature: hex,
+  tag: hex,
   gateways: listOf(identity),
   node: identity,
   proposer: identity,
@@ -62,9 +77,11 @@ export function structure(value: unknown, path = "", depth = 1): Structure {
   checkDepth(depth, path);
   if (isBytes(value)) return value;
   if (Array.isArray(value)) return listOf(structure)(value, path, depth);
-  const members = membersOf(value)?.map(([name, member]): [string, Structure] => {
-    const read = (Object.hasOwn(READERS, name) && READERS[name]) || structure;
-    return [unicodeOf(name, path), read(member, path ? `${path}.${name}` : name, depth + 1)];
-  });
+  const members = membersOf(value)
+    ?.filter((one) => !isLeftOut(one))
+    .map(([name, member]): [string, Structure] => {
+      const read = (Object.hasOwn(READERS, name) && READERS[name]) || structure;
+      return [unicodeOf(name, path), read(member, path ? `${path}.${name}` : name, depth + 1)];
+    });
   return members ? Object.fromEntries(members) : scalarOf(value, path);
 }

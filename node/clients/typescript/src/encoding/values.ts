@@ -7,6 +7,15 @@ const LEAST = -(2n ** 63n);
 const GREATEST = 2n ** 64n - 1n;
 const { isRawJSON } = JSON as { readonly isRawJSON?: (value: unknown) => boolean };
 
+/** A number that the ledger has as a float, such as `5.0`. As a `number`, it would come back as an integer. */
+export class Float {
+  constructor(readonly value: number) {}
+
+  toJSON(): number {
+    return this.value;
+  }
+}
+
 /** Returns what a value stands for in JSON: what its `toJSON` gives, if it has one. */
 export function jsonOf(value: unknown, path: string): unknown {
   if (!hasToJson(value)) return value;

@@ -3,8 +3,9 @@
 import { decode } from "cbor2/decoder";
 import { stringify } from "lossless-json";
 
+import type * as api from "../api.js";
 import { fromBase64, toHex } from "../encoding/bytes.js";
-import type { Proven, ProvenEntry, ProvenFields, ProvenTransaction } from "./verifier.js";
+import type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./verifier.js";
 
 /** A proof in words. */
 export interface Explanation {
@@ -17,8 +18,9 @@ export interface Explanation {
 }
 
 /** Tells what a proof says that was checked by the genesis file of this network. */
-export function explain(proven: Proven, network: string): Explanation {
+export function explain(proven: Proven | ProvenRecord, network: string): Explanation {
   const basis = `The signatures of the validators of ${network}, checked from its genesis on: ${proven.network}`;
+  if (proven.kind === "record_proof") return { ...explainRecord(proven), basis };
   return { ...(proven.kind === "state_proof" ? explainEntry(proven) : explainTransaction(proven)), basis };
 }
 
@@ -52,6 +54,10 @@ function explainTransaction(proven: ProvenTransaction | ProvenFields): Summary {
     return { summary: `The transaction of ${who} is in ${block}, but it failed and changed nothing.`, rows, limits };
   }
   const summary = `The transaction of ${who} was committed in ${block}.`;
+  if (operation.revise) {
+    const current = "Whether a record is still so, only a proof of that record shows.";
+    return { summary: `${summary} It ${effectOf(operation.revise)}.`, rows, limits: `${limits} ${current}` };
+  }
   if (proven.kind === "receipt") return { summary, rows, limits };
   const label = (name: string) => (proven.attachments.includes(name) ? `Attachment ${json(name)}` : json(name));
   rows.unshift(...Object.entries(proven.fields).map(([name, value]): [string, string] => [label(name), json(value)]));
@@ -63,6 +69,38 @@ function explainTransaction(proven: ProvenTransaction | ProvenFields): Summary {
     rows,
     limits: `What its other fields say, or whether it has any. ${limits}`,
   };
+}
+
+/** Such as `created 2 records, and cancelled 1 record`. */
+function effectOf(edits: readonly api.Edit[]): string {
+  const verbs = edits.map(({ replaces, content }) => (!replaces ? "created" : content ? "amended" : "cancelled"));
+  const counts = [...new Set(verbs)].map((verb) => [verb, verbs.filter((one) => one === verb).length] as const);
+  return counts.map(([verb, count]) => `${verb} ${count} ${count === 1 ? "record" : "records"}`).join(", and ");
+}
+
+function explainRecord({ type, key, owners, record, height, created }: ProvenRecord): Summary {
+  const when = `On ${time(created)}, after block ${height},`;
+  const what = `${type} ${visible(key)}`;
+  if (record === null) {
+    const rows = owners.length > 0 ? [["Had no such record", owners.join(", ")] as const] : [];
+    const others = owners.length > 0 ? "other organisations have, what " : "";
+    const who =
+      owners.length === 1 ? `${owners.join()} had` : owners.length > 1 ? "these organisations had" : "there was";
+    const limits = `What ${others}private records hold, and what was created since.`;
+    return { summary: `${when} ${who} no ${what}.`, rows, limits };
+  }
+  const { owner, revision, cancelled, author, content, links } = record;
+  const rows: [name: string, value: string][] = [
+    [cancelled ? "What it said" : "What it says", json(content)],
+    [cancelled ? "Cancelled by" : "Signed by", `${author.name}@${author.organisation}`],
+    ["Committed", `in block ${record.height}, on ${time(new Date(record.created))}`],
+    ["Transaction", record.transaction],
+  ];
+  const named = links.map((link) => `${link.type} ${visible(link.key)}${link.owner ? ` of ${link.owner}` : ""}`);
+  if (named.length > 0) rows.push(["It names", named.join("\n")]);
+  const standing = cancelled ? "stood cancelled, which is for ever" : `was at revision ${revision}, which is this`;
+  const limits = `That what it says is true${cancelled ? "" : ", and that nobody has amended or cancelled it since"}.`;
+  return { summary: `${when} ${what} of ${owner} ${standing}.`, rows, limits };
 }
 
 function explainEntry({ key, value, height, created }: ProvenEntry): Summary {

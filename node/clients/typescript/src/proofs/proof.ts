@@ -8,7 +8,8 @@ import { type ErrorClass, type Proven, Verifier } from "./verifier.js";
 
 let verifier: Promise<Verifier> | undefined;
 
-function theVerifier(): Promise<Verifier> {
+/** @internal */
+export function theVerifier(): Promise<Verifier> {
   verifier ??= platform
     .verifierCode()
     .then((code) => Verifier.compile(code))
@@ -57,6 +58,8 @@ export class Proof {
     readonly genesis: string,
     /** What it must prove: the id of a transaction, or the key of an entry, such as `user/trader@Org01`. */
     readonly about?: string,
+    /** Of a receipt: how many of the revisions that it proves were replaced when it was fetched, as the node said. */
+    readonly superseded = 0,
   ) {}
 
   /** Checks it without any node. Throws `BadProof` if it does not hold, or proves something else. */

@@ -49,6 +49,24 @@ export interface ProvenEntry extends ProofFacts {
   readonly value: string | null;
 }
 
+/** After the block, this was the current revision of a record, or there was none. `created` is the next block's time. */
+export interface ProvenRecord extends ProofFacts {
+  readonly kind: "record_proof";
+  readonly type: string;
+  readonly key: string;
+  /** Whose record it is, or who has none with this key. Empty if the type's keys are common. */
+  readonly owners: readonly string[];
+  /** It may be `cancelled`. `null` if there is no such record. */
+  readonly record: api.KeyedRecord | null;
+}
+
+/** Which record somebody of the organisation `own` has asked for. */
+export interface RecordName {
+  readonly type: string;
+  readonly name: string;
+  readonly own: string;
+}
+
 /** What the author signed. */
 export interface ProvenBody {
   readonly author: Identity;
@@ -92,6 +110,12 @@ export class Verifier {
     const said = (await this.ask({ verify: { genesis, proof } })) as { created: number; transaction?: ProvenBody };
     if (said.transaction) writeNonceAsText(said.transaction);
     return { ...said, created: new Date(said.created) } as Proven;
+  }
+
+  /** Checks the proof of a record. Throws `BadProof` if it does not hold, or is not `about` this one. */
+  async verifyRecord(proof: string, genesis: string, about?: RecordName): Promise<ProvenRecord> {
+    const said = (await this.ask({ verify_record: { genesis, proof, about } })) as { created: number };
+    return { ...said, created: new Date(said.created) } as ProvenRecord;
   }
 
   /**

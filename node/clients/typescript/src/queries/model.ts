@@ -11,13 +11,18 @@ export interface Transaction {
   readonly author: Identity;
   /** What it does, by the name of the operation, such as `{ record: { contents: […] } }`. */
   readonly operation: api.SignedOperation;
-  /** Its records, also a private one that this user may see. If it was destroyed, there is none. */
+  /**
+   * Its records, also a private one that this user may see. If it was destroyed, there is none. Of a type with a key, the new
+   * contents, unless it failed: an amendment is among them, and a cancellation is not.
+   */
   readonly records: readonly unknown[];
+  /** The revisions that it made, and whether they are superseded. Blocks do not tell; searches, of those that match. */
+  readonly revisions: readonly api.RevisionStatus[];
   /** Whether a private record is missing that this user may see. `Ledger.private` has it if it is found again. */
   readonly isLost: boolean;
   /** The block that it is in, or `undefined` while it waits for one. */
   readonly height: number | undefined;
-  /** What came of it. In blocks, this is left out of records, which cannot fail. */
+  /** What came of it. In blocks, this is left out of records without a key, which cannot fail. */
   readonly result: api.Result | undefined;
   /** All that the API says of it. */
   readonly json: api.Transaction;
@@ -78,12 +83,18 @@ export interface Kinds {
   contracts: { listed: api.Contract; entry: api.ContractAtHeight };
 }
 
-export function transactionOf(json: api.Transaction, place?: { height: number; result?: api.Result }): Transaction {
+interface Place {
+  readonly height: number;
+  readonly result?: api.Result;
+  readonly revisions?: readonly api.RevisionStatus[];
+}
+
+export function transactionOf(json: api.Transaction, place?: Place): Transaction {
   const { id, author, operation, content } = json;
   writeNonceAsText(json);
-  const records = content ? [content] : (operation.record?.contents ?? []);
-  const [height, result] = [place?.height, place?.result ?? json.result];
-  return { id, author, operation, records, isLost: content === null, height, result, json };
+  const [height, result, revisions] = [place?.height, place?.result ?? json.result, place?.revisions ?? []];
+  const records = result?.status === "failed" ? [] : recordsOf(json);
+  return { id, author, operation, records, revisions, isLost: content === null, height, result, json };
 }
 
 export function blockOf(json: api.Block | api.GenesisBlock): Block {
@@ -93,7 +104,22 @@ export function blockOf(json: api.Block | api.GenesisBlock): Block {
 }
 
 export function foundOf(json: api.FoundTransaction): Found {
-  const { height, position, created, result, matches } = json;
-  const transaction = transactionOf(json.transaction, { height, result });
+  const { height, position, created, result } = json;
+  const transaction = transactionOf(json.transaction, json);
+  // The node counts edits, and not all of them are among the records.
+  const edits = transaction.operation.revise;
+  const found = new Set(transaction.records.length > 0 ? json.matches : []);
+  const places = edits?.flatMap((edit, at) => contentOf(edit).map(() => at));
+  const matches = places?.flatMap((place, at) => (found.has(place) ? [at] : [])) ?? [...found];
   return { height, position, created: new Date(created), result, transaction, matches };
+}
+
+function recordsOf({ operation, content }: api.Transaction): readonly unknown[] {
+  const keyed = (operation.private as { keyed?: "secret" | object } | undefined)?.keyed;
+  if (keyed === "secret" || (keyed && "cancel" in keyed)) return [];
+  return content ? [content] : (operation.record?.contents ?? operation.revise?.flatMap(contentOf) ?? []);
+}
+
+function contentOf({ content }: api.Edit): unknown[] {
+  return content === undefined || content === null ? [] : [content];
 }

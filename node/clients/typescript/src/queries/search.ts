@@ -63,8 +63,7 @@ export async function* find(connection: Connection, contents: Contents, search: 
   const { where = [], recordType: type, since, until, newest, ...rest } = known(search, SEARCH);
   const question = {
     ...rest,
-    // A text stands in quotation marks, so that it is never taken for a number.
-    where: where.map(([field, test, value]) => `${field}:${test}:${askedJson(value)}`),
+    where: conditionsOf(where),
     type,
     since: timeOf(since, "since"),
     until: timeOf(until, "until"),
@@ -96,7 +95,12 @@ export async function* find(connection: Connection, contents: Contents, search: 
   }
 }
 
-function timeOf(date: Date | undefined, name: string): number | undefined {
+/** Writes conditions. A text stands in quotation marks, so that it is never taken for a number. */
+export function conditionsOf(where: readonly Condition[]): string[] {
+  return where.map(([field, test, value]) => `${field}:${test}:${askedJson(value)}`);
+}
+
+export function timeOf(date: Date | undefined, name: string): number | undefined {
   if (Number.isNaN(date?.getTime())) throw new TypeError(`${name}: the date is invalid`);
   return date?.getTime();
 }

@@ -39,8 +39,8 @@ export async function* follow<Frame extends { readonly height: number }>(
 ): AsyncGenerator<Delivery<Frame>, never> {
   using end = new AnySignal(connection.closing, streamOptions.signal);
   const { signal } = end;
-  // Contracts have no events in most blocks.
-  const hasAllBlocks = query.contract === undefined;
+  // Contracts and types have no events in most blocks.
+  const hasAllBlocks = query.contract === undefined && query.type === undefined;
   let next = await start;
   let brokenSince: number | undefined;
   for (;;) {

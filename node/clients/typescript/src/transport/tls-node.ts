@@ -19,6 +19,7 @@ import {
   type Answer,
   CONNECT_TIMEOUT_MS,
   MAX_ANSWER_BYTES,
+  SUPERSEDED_HEADER,
   type Node,
   type Question,
   type User as AnyUser,
@@ -140,6 +141,7 @@ class TlsNode implements Node {
         node: this.url,
         status: answer.statusCode,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
+        superseded: Number(answer.headers[SUPERSEDED_HEADER] ?? 0),
         body: await answer.body.bytes(),
       };
     } catch (error) {

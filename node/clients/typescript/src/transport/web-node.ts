@@ -10,6 +10,7 @@ import {
   MAX_ANSWER_BYTES,
   type Node,
   type Question,
+  SUPERSEDED_HEADER,
   type User,
 } from "../platform.js";
 import { Watchdog } from "../support/watchdog.js";
@@ -50,6 +51,7 @@ class WebNode implements Node {
         node: this.url,
         status: response.status,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
+        superseded: Number(response.headers.get(SUPERSEDED_HEADER)),
         body: await this.#read(response, watchdog),
       };
     } catch (error) {

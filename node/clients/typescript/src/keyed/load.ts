@@ -1,0 +1,167 @@
+/**
+ * Loads rows. The node judges them, so no journal is needed, and repeating is safe.
+ *
+ * ```text
+ * compare all ─ a fault? ─▶ BadRows
+ *      ▲      └───────────▶ submit or propose in parts ─ conflicts? ─┐
+ *      └──────────────────────────── the rows of those parts ◀───────┘
+ * ```
+ */
+
+import type { Member } from "../encoding/transaction.js";
+import { BadRows, LedgerError } from "../errors.js";
+import { OversizedTransaction, PayloadTooLarge } from "../refusals.js";
+import { Draft } from "../submissions/draft.js";
+import type { Submission } from "../submissions/submission.js";
+import {
+  type Change,
+  type CompareOptions,
+  type Comparison,
+  type Row,
+  changeOf,
+  faultsOf,
+  partsOf,
+  peopleFor,
+} from "./sheet.js";
+import { type Table, isConflict } from "./table.js";
+
+/** Limit: rows are compared again after conflicts until so many rounds have settled none of them. */
+const IDLE_ROUNDS = 4;
+/** Limit: most transactions with private records that are on their way. Public ones go in turn: they may name others. */
+const PRIVATE_AT_ONCE = 100;
+
+export interface LoadOptions extends CompareOptions {
+  /** Amend the records that differ from their rows. Default: such a row is a fault. */
+  readonly amend?: boolean;
+  /** Propose the public records that other people must sign. Default: they are faults, unless there are `endorsers`. */
+  readonly propose?: boolean;
+  /** Users who sign what other people must sign. */
+  readonly endorsers?: readonly Member[];
+  /** Gets the report so far, after each transaction. */
+  readonly onProgress?: (report: Readonly<LoadReport>) => void;
+}
+
+/** What became of the rows. Each is counted once. */
+export interface LoadReport {
+  new: number;
+  changed: number;
+  unchanged: number;
+  /** Passed over: the row is as it was exported, and its record has changed since. */
+  outdated: number;
+  /** Passed over: the record had this content when it was cancelled. */
+  cancelled: number;
+  /** New or changed, but not on the ledger until people have signed. */
+  proposed: number;
+  /** The ids of what was committed. */
+  transactions: string[];
+  /** The ids of what was proposed. */
+  proposals: string[];
+}
+
+/** The changes of one transaction. */
+type Part = readonly Change[];
+
+export class Load {
+  readonly #report: LoadReport = {
+    new: 0,
+    changed: 0,
+    unchanged: 0,
+    outdated: 0,
+    cancelled: 0,
+    proposed: 0,
+    transactions: [],
+    proposals: [],
+  };
+  readonly #sent: [Part, Submission][] = [];
+  /** The rows of this round that have met a conflict, and the last of these. */
+  #again: Row[] = [];
+  #conflict: unknown = new LedgerError("the node does not have the holders' secret yet; load the rows again");
+
+  constructor(
+    readonly table: Table,
+    readonly options: LoadOptions,
+  ) {}
+
+  async run(rows: readonly Row[]): Promise<LoadReport> {
+    const { fields, insist, amend = false, propose = false, endorsers = [] } = this.options;
+    for (let left = rows, idle = 0; left.length > 0; left = this.#again) {
+      const compared = await this.table.compare(left, { fields, insist });
+      const faults = faultsOf(compared, { amend, askPeople: propose || endorsers.length > 0 });
+      if (faults.length > 0) throw new BadRows(faults, this.table.holders !== undefined);
+      this.#again = [];
+      await this.#round(this.#plan(compared));
+      if (this.#again.length === left.length && ++idle === IDLE_ROUNDS) throw this.#conflict;
+    }
+    return this.#report;
+  }
+
+  /** Counts the rows that are passed over, and returns the others. Rows that need different signatures are apart. */
+  #plan(compared: readonly Comparison[]): Part[] {
+    const groups = new Map<string, Change[]>();
+    for (const one of compared) {
+      const { status, needs = [] } = one.verdict;
+      if (status === "new" || status === "changed") {
+        const signers = JSON.stringify(needs);
+        const group = groups.get(signers) ?? [];
+        groups.set(signers, group);
+        group.push(changeOf(this.table.type, one, this.options.fields));
+      } else if (status !== "refused") this.#report[status]++;
+    }
+    const cut = (group: Change[]) =>
+      this.table.holders ? group.map((one) => [one]) : partsOf(group, ({ edit }) => edit);
+    return [...groups.values()].flatMap((group) => [...cut(group)]);
+  }
+
+  async #round(parts: readonly Part[]): Promise<void> {
+    const { holders } = this.table;
+    if (holders && parts.flat().some(({ verdict }) => !("private" in verdict))) {
+      this.#again = parts.flat();
+      return this.table.makeSecret(holders);
+    }
+    // One part may name records of a later one, so a conflict does not end the round.
+    for (const part of parts) await this.#send(part);
+    await this.#settle();
+  }
+
+  async #send(part: Part): Promise<void> {
+    const needsPeople = part.some(({ verdict }) => peopleFor(verdict).length > 0);
+    const endorsers = needsPeople ? (this.options.endorsers ?? []) : [];
+    try {
+      if (needsPeople && this.options.propose) await this.#propose(part, endorsers);
+      else this.#sent.push([part, await this.table.start(part, { endorsers })]);
+    } catch (error) {
+      const isLarge = error instanceof OversizedTransaction || error instanceof PayloadTooLarge;
+      if (!isLarge || part.length === 1) return this.#putOff(part, error);
+      await this.#send(part.slice(0, part.length >> 1));
+      await this.#send(part.slice(part.length >> 1));
+    }
+    if (this.#sent.length >= (this.table.holders ? PRIVATE_AT_ONCE : 1)) await this.#settle();
+  }
+
+  async #propose(part: Part, endorsers: readonly Member[]): Promise<void> {
+    const { session } = this.table;
+    const draft = await Draft.sign(session.user, { revise: part.map(({ edit }) => edit) });
+    await session.propose(await draft.endorse(...endorsers));
+    this.#report.proposals.push(draft.id);
+    this.#report.proposed += part.length;
+    this.options.onProgress?.(this.#report);
+  }
+
+  /** Waits for all that was sent. */
+  async #settle(): Promise<void> {
+    for (const [part, submission] of this.#sent.splice(0)) {
+      const committed = await submission.committed().catch((error: unknown) => this.#putOff(part, error));
+      if (!committed) continue;
+      this.#report.transactions.push(committed.id);
+      for (const { edit } of part) this.#report[edit.replaces ? "changed" : "new"]++;
+      this.options.onProgress?.(this.#report);
+    }
+  }
+
+  /** Leaves rows for the next round if they have met a conflict. Throws any other error. */
+  #putOff(part: Part, error: unknown): undefined {
+    if (!isConflict(error)) throw error;
+    this.#conflict = error;
+    this.#again.push(...part);
+  }
+}

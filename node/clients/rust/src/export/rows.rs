@@ -131,27 +131,42 @@ pub fn found(mut found: Value) -> Vec<Value> {
     rows.into_iter().filter(is_wanted).collect()
 }
 
-/// The records of a transaction. A private one is there if the node shows it to this user.
+/// The records of a transaction. A private one is there if the node shows it to this user. Of records with a key, each new
+/// content is one; a cancellation has none, and edits that failed have left none.
 fn records(place: &Value, mut transaction: Value, result: &Value) -> Vec<Value> {
-    let (mut record, contents) = match transaction["content"].take() {
-        Value::Null => (transaction["operation"]["record"].take(), None),
-        private => (transaction["operation"]["private"].take(), Some(vec![private])),
+    let mut operation = transaction["operation"].take();
+    let (holders, contents): (_, Vec<_>) = match (transaction["content"].take(), operation["revise"].take()) {
+        (_, Value::Array(_)) if result["status"] == "failed" => return Vec::new(),
+        (_, Value::Array(edits)) => {
+            let content =
+                |(index, mut edit): (usize, Value)| Some((index, edit["type"].take(), edit.get_mut("content")?.take()));
+            (Value::Null, edits.into_iter().enumerate().filter_map(content).collect())
+        }
+        (Value::Null, _) => {
+            let mut record = operation["record"].take();
+            let contents: Vec<Value> = serde_json::from_value(record["contents"].take()).unwrap_or_default();
+            let typed =
+                contents.into_iter().enumerate().map(|(index, content)| (index, record["type"].clone(), content));
+            (Value::Null, typed.collect())
+        }
+        (private, _) => {
+            (operation["private"]["holders"].take(), vec![(0, operation["private"]["type"].take(), private)])
+        }
     };
-    let contents = contents.or_else(|| serde_json::from_value(record["contents"].take()).ok()).unwrap_or_default();
-    let row = |(index, content)| {
+    let row = |(index, record_type, content): (usize, Value, Value)| {
         let mut row = place.clone();
         row["index"] = json!(index);
         row["id"] = transaction["id"].clone();
         row["author"] = transaction["author"].clone();
-        row["type"] = record["type"].clone();
-        if record["holders"].is_array() {
-            row["holders"] = record["holders"].clone();
+        row["type"] = record_type;
+        if holders.is_array() {
+            row["holders"] = holders.clone();
         }
         row["result"] = result.clone();
         row["content"] = content;
         row
     };
-    contents.into_iter().enumerate().map(row).collect()
+    contents.into_iter().map(row).collect()
 }
 
 /// A block, transaction or record as a row, with a value for each column.
@@ -246,6 +261,15 @@ mod tests {
         assert_eq!(rows[2], ["7", "3", "0", "5", "dd", "x@O", "secret", "ok", "B", "", ""]);
         assert_eq!(rows.len(), 3, "a change is no record, and of a private one there is only what the node shows");
         assert!(table(What::Records, &[])[1].last().unwrap().contains("\"ISIN\":null"));
+    }
+
+    #[test]
+    fn exported_records_with_a_key_are_the_new_contents() {
+        let edits = json!([{"type": "lot", "before": {"kg": 1}}, {"type": "box", "before": {}, "content": {"kg": 2}}]);
+        let rows = |status| records(&json!({}), json!({"operation": {"revise": edits}}), &json!({"status": status}));
+        let told = |row: &Value| json!([row["index"], row["type"], row["content"]]);
+        assert_eq!(rows("ok").iter().map(told).collect::<Vec<_>>(), [json!([1, "box", {"kg": 2}])]);
+        assert!(rows("failed").is_empty());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `minidlt bench` runs and settles trades, with a node down. The long run (`long/speed/`) checks its performance targets.
+//! `minidlt bench` runs: it settles trades with a node down, and makes records with a key. The long run (`long/speed/`) checks its performance targets.
 
 use std::fs;
 
@@ -11,18 +11,34 @@ fn bench_settles_trades() {
     alone(settles);
 }
 
+#[test]
+fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
+    alone(|| {
+        let figures = bench(&["--nodes", "1", "--duration", "1s", "--keyed", "--fill", "2500", "--random-keys"]);
+        assert!(figures["record_keys"] == "random" && figures["filled_records"] == 2500, "{figures}");
+        assert!(figures["read_count"].as_u64() > Some(1000) && figures["read_p99_ms"].is_f64(), "{figures}");
+    });
+}
+
 fn settles() {
+    let modules = built().to_str().expect("a path of text");
+    let figures = bench(&["--duration", "3s", "--down", "1", "--contract", "settlement", "--modules", modules]);
+    assert_eq!(figures["down"], 1, "{figures}");
+}
+
+/// The figures of a bench in which transactions were committed, and none was refused or failed.
+fn bench(arguments: &[&str]) -> Value {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("bench.json");
     let mut bench = program(&[]);
-    bench.args(["bench", "--duration", "3s", "--rate", "50", "--down", "1", "--contract", "settlement", "--modules"]);
-    run(bench.arg(built()).arg("--json").arg(&file).current_dir(directory.path()));
+    run(bench.args(["bench", "--rate", "50"]).args(arguments).arg("--json").arg(&file).current_dir(directory.path()));
     let figures: Value = serde_json::from_slice(&fs::read(&file).expect("its figures")).expect("JSON");
     assert_eq!((figures["failed"].as_f64(), figures["refused"].as_f64()), (Some(0.0), Some(0.0)), "{figures}");
-    assert_eq!((figures["down"].as_u64(), figures["unanswered"].as_u64()), (Some(1), Some(0)), "{figures}");
+    assert_eq!(figures["unanswered"], 0, "{figures}");
     let committed = figures["committed_per_s"].as_f64().expect("a figure");
     // The rate is not checked here, since other tests use the same cores.
     assert!(committed > 0.0, "{figures}");
+    figures
 }
 
 #[test]

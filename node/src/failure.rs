@@ -248,6 +248,7 @@ impl From<BenchError> for Failure {
             | BenchError::NotReady { .. }
             | BenchError::NoPorts { .. }
             | BenchError::Preparing { .. }
+            | BenchError::Unread { .. }
             | BenchError::Signals(_) => Self::failed(error),
         }
     }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use minidlt_client::{block_on, time::parse_duration};
-use minidlt_networks::bench::{self, Contract, Plan};
+use minidlt_networks::bench::{self, Contract, Keyed, Plan};
 use minidlt_protocol::{crypto::KeyKind, limits::MAX_VALIDATORS, types::Name, vote::ConsensusMode};
 use thiserror::Error;
 
@@ -44,6 +44,15 @@ pub struct Bench {
     /// Put this many records into each transaction, which has one signature
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count)]
     records_per_transaction: usize,
+    /// Give each record a new key, such as T1-00000123, and afterwards measure how long it takes to read one
+    #[arg(long, conflicts_with = "contract")]
+    keyed: bool,
+    /// Commit this many records with a key before the load
+    #[arg(long, value_name = "N", default_value_t = 0, requires = "keyed")]
+    fill: u32,
+    /// Use random keys for the records, in place of counted ones
+    #[arg(long, requires = "keyed")]
+    random_keys: bool,
     /// Call this contract in place of submitting records: its files are NAME.wasm and NAME.bench.json
     #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction")]
     contract: Option<Name>,
@@ -127,6 +136,7 @@ impl Bench {
             records_per_transaction: self.records_per_transaction,
             network: self.network,
             contract,
+            keyed: self.keyed.then_some(Keyed { fill: self.fill as usize, random_keys: self.random_keys }),
         };
         let report = block_on(bench::run(plan, &say::notices()))?;
         // The result took long to measure, so it is printed even if the file cannot be written.

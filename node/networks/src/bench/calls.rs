@@ -5,27 +5,24 @@
 //! own. Users are named like their directories in the network. The first signs as the author, the others endorse. In
 //! strings of the load's arguments, `#` is replaced by a value that no other call has, in any run on the network.
 
-use std::{fmt::Display, path::Path, time::Duration};
+use std::{fmt::Display, path::Path};
 
 use minidlt_client::{
     ClientError, Notices,
     api::simulation::CallSimulation,
-    changes::{decide, result_of},
     files::{read_module, read_text},
     time::now,
 };
 use minidlt_protocol::{
     contract::{ContractChange, Deploy, Invoke, MAX_FUEL, ModuleBytes},
     registry::Policy,
-    state::ExecutionResult,
     transaction::{Content, Operation},
     types::Name,
 };
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::time::{sleep, timeout};
 
-use super::{error::BenchError, users::Users};
+use super::{commit::commit, error::BenchError, users::Users};
 
 const MAX_FILE_BYTES: usize = 1 << 20;
 /// The version that the bench gives to its contracts, to recognise them.
@@ -95,7 +92,7 @@ impl Contract {
         if is_new {
             let deploy = Deploy { name: name.clone(), version, module, policy, invokers, in_force: true };
             let deploy = Operation::Contract(ContractChange::Deploy(deploy).into());
-            done(&mut users, &deployed_by, deploy, "deploying it").await?;
+            commit(&mut users, &deployed_by, deploy, "deploying it").await?;
         }
         let mut calls = Calls { contract: name, run: now().millis(), each: Vec::new() };
         // A contract from an earlier run is ready, unless that run was interrupted before it had made the calls of
@@ -108,7 +105,7 @@ impl Contract {
         if !ready {
             for call in before {
                 let (by, function) = (call.by.clone(), call.function.clone());
-                match done(&mut users, &by, call.invoke(&calls.contract, MAX_FUEL), function.as_str()).await {
+                match commit(&mut users, &by, call.invoke(&calls.contract, MAX_FUEL), function.as_str()).await {
                     // The earlier run may have made this call, and some calls succeed only once.
                     Err(BenchError::Preparing { .. }) if !is_new => {}
                     other => other?,
@@ -145,34 +142,6 @@ impl Calls {
 
     fn once(&self, what: impl Display) -> String {
         format!("{}-{what}", self.run)
-    }
-}
-
-/// How long the bench waits until all nodes have the block that one node reported. Then it goes on without the others.
-const BEHIND: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(50);
-
-/// Commits a transaction that must succeed, and waits until all nodes have its block: the next one may go to another
-/// node.
-async fn done(users: &mut Users, by: &[String], operation: Operation, what: &str) -> Result<(), BenchError> {
-    let (id, bytes) = users.sign(by, operation, now())?;
-    let nodes = users.session(by)?.nodes;
-    let outcome = result_of(decide(&nodes, &id, &bytes).await?);
-    if let Ok((height, _)) = outcome {
-        let all = async {
-            for node in &nodes {
-                while node.status().await.is_ok_and(|status| status.height < height) {
-                    sleep(PAUSE).await;
-                }
-            }
-        };
-        let _ = timeout(BEHIND, all).await;
-    }
-    match outcome {
-        Ok((_, ExecutionResult::Ok | ExecutionResult::Returned(_))) => Ok(()),
-        Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => {
-            Err(BenchError::Preparing { what: what.to_owned(), reason })
-        }
     }
 }
 

@@ -29,10 +29,12 @@ pub enum BenchError {
     Transaction(Refusal),
     #[error("a transaction of the load is signed by nobody, or by who may use no node")]
     Unsigned,
-    #[error("the contract cannot be called: {what}: {reason}")]
+    #[error("the load cannot be prepared: {what}: {reason}")]
     Preparing { what: String, reason: String },
     #[error("the network has another contract {0}; give this one's files another name")]
     AnotherContract(Name),
+    #[error("{url} does not have the record {key} as it was committed; check its ledger with `minidlt verify`")]
+    Unread { url: String, key: String },
     #[error("signals cannot be caught: {0}")]
     Signals(io::Error),
     #[error("interrupted by {signal} while {reached}{}", ending(*throwaway))]

@@ -56,6 +56,8 @@ pub struct Measurement {
     pub client: UsageSamples,
     /// The counters of all nodes of a throwaway cluster together, over the measured time.
     pub counted: Option<Counters>,
+    /// How long it took to read each of some records by its key, after the load.
+    pub reads: Vec<Duration>,
     /// The first reason why a request failed or a transaction was refused.
     pub complaint: Option<String>,
     /// All signed transactions were sent before the end, though more were due.

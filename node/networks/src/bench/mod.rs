@@ -8,8 +8,10 @@
 //! |---|---|
 //! | `verify` | the time that one signature check takes |
 //! | `cluster` | a throwaway cluster of real node processes, which never outlives the bench |
-//! | `workload`, `users` | transactions signed beforehand, so that signing is not measured |
+//! | `workload`, `trade`, `users` | transactions signed beforehand, so that signing is not measured |
 //! | `calls` | calls of a contract as the load |
+//! | `keyed` | records with a key as the load, and reading them |
+//! | `commit` | commits what the load needs to be there |
 //! | `pace` | when each transaction is due |
 //! | `load` | sends what is due, and notes when it was committed |
 //! | `process`, `counters` | CPU time and memory of the nodes and of the bench itself; the nodes' own counters |
@@ -22,8 +24,10 @@
 
 mod calls;
 mod cluster;
+mod commit;
 mod counters;
 mod error;
+mod keyed;
 mod load;
 mod pace;
 mod plan;
@@ -31,6 +35,7 @@ mod process;
 mod progress;
 mod report;
 mod statistics;
+mod trade;
 mod users;
 mod verify;
 mod workload;
@@ -41,11 +46,17 @@ use futures_util::future::join_all;
 use minidlt_client::{ClientError, NodeClient, Notices, Session};
 use minidlt_config::user;
 
-pub use self::{calls::Contract, error::BenchError, plan::Plan, report::Report};
+pub use self::{
+    calls::Contract,
+    error::BenchError,
+    plan::{Keyed, Plan},
+    report::Report,
+};
 use self::{
     cluster::Cluster,
+    keyed::Series,
     pace::Pace,
-    plan::WARM_UP,
+    plan::{TRADER, WARM_UP},
     progress::{Stage, Tracker},
     workload::{Work, Workload},
 };
@@ -73,7 +84,7 @@ pub async fn run(plan: Plan, notices: &Notices) -> Result<Report, BenchError> {
 async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<Report, BenchError> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     if let Some(network) = &plan.network {
-        let trader = user::load(&network.join("users/trader")).and_then(|trader| trader.signing_key());
+        let trader = user::load(&network.join("users").join(TRADER)).and_then(|trader| trader.signing_key());
         plan.keys = trader.map_err(ClientError::from)?.0.public_key().kind();
     }
     let verify_time = verify::median_time(plan.keys);
@@ -89,14 +100,20 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         notices.note(format_args!("waiting for {} nodes to be ready", plan.nodes));
         cluster.ready().await?;
     }
-    let session = Session::open(&users.join("trader"), None, &[], notices.clone())?;
-    let (_, status) = session.first_alive().await?;
+    let session = Session::open(&users.join(TRADER), None, &[], notices.clone())?;
+    let (node, _) = session.first_alive().await?;
     let nodes = session.nodes.len();
     let running = answering(&session.nodes).await;
     let running = &running[..running.len().saturating_sub(plan.down)];
-    let work = match plan.contract.clone() {
-        None => Work::Records(plan.records_per_transaction),
-        Some(contract) => {
+    let work = match (plan.contract.clone(), plan.keyed) {
+        (None, None) => Work::Records(plan.records_per_transaction),
+        (None, Some(keyed)) => {
+            let series = Series::begin(keyed, &users, &node, notices).await?;
+            tracker.enter(Stage::Filling);
+            series.fill(&users, &session.nodes, notices).await?;
+            Work::Keyed(plan.records_per_transaction, series)
+        }
+        (Some(contract), _) => {
             notices.note(format_args!("preparing contract {}", contract.name));
             Work::Calls(contract.deploy(&users, notices).await?)
         }
@@ -109,20 +126,25 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let wanted = plan.rate_per_s.unwrap_or(bound_per_s * RESERVE) * seconds;
     tracker.enter(Stage::Signing);
     notices.note(format_args!("signing up to {wanted:.0} transactions beforehand"));
-    let presigned = Workload::sign(&users, wanted.ceil() as usize, work, cores).await?;
+    let presigned = Workload::sign(&users, wanted.ceil() as usize, work.clone(), cores).await?;
 
     tracker.enter(Stage::Loading);
     notices.note(format_args!("loading {} nodes for {seconds} s", running.len()));
     // Nodes close idle connections, and the first ones were idle while transactions were signed.
-    let session = Session::open(&users.join("trader"), None, running, notices.clone())?;
+    let session = Session::open(&users.join(TRADER), None, running, notices.clone())?;
     if let Some(cluster) = &mut cluster {
         cluster.keep_first(plan.nodes - plan.down);
     }
+    let (_, status) = session.first_alive().await?;
     let processes = cluster.as_ref().map(Cluster::processes).unwrap_or_default();
     let load = load::Load { presigned, pace, duration: plan.duration, tracker, processes };
-    let measured = load::run(session.nodes, status.height, load).await?;
+    let mut measured = load::run(session.nodes.clone(), status.height, load).await?;
     if let Some(cluster) = &mut cluster {
         cluster.check_alive()?;
+    }
+    if let Work::Keyed(records, series) = &work {
+        notices.note("reading records by their keys");
+        measured.reads = series.read(&session.nodes, &measured.sent, *records).await?;
     }
     if let Some(complaint) = &measured.complaint {
         notices.note(format_args!("not all were taken: {complaint}"));

@@ -9,6 +9,9 @@ use super::calls::Contract;
 /// Load before the measured time, so that connections are open and caches are warm.
 pub const WARM_UP: Duration = Duration::from_secs(2);
 
+/// The user who submits records.
+pub const TRADER: &str = "trader";
+
 /// What to measure.
 #[derive(Debug, Clone)]
 pub struct Plan {
@@ -25,4 +28,15 @@ pub struct Plan {
     pub network: Option<PathBuf>,
     /// The contract to call, in place of submitting records.
     pub contract: Option<Contract>,
+    /// Gives each record a key.
+    pub keyed: Option<Keyed>,
+}
+
+/// A load of records with a key.
+#[derive(Debug, Clone, Copy)]
+pub struct Keyed {
+    /// How many such records are committed before the load.
+    pub fill: usize,
+    /// Otherwise they are counted, as the numbers of invoices are.
+    pub random_keys: bool,
 }

@@ -6,6 +6,7 @@ use std::{cell::RefCell, fmt, rc::Rc};
 pub enum Stage {
     #[default]
     Starting,
+    Filling,
     Signing,
     Loading,
 }
@@ -24,6 +25,7 @@ impl fmt::Display for Position {
         let Self { stage, submitted, committed, refused } = *self;
         match stage {
             Stage::Starting => f.write_str("starting: nothing was submitted"),
+            Stage::Filling => f.write_str("filling the ledger: nothing was measured"),
             Stage::Signing => f.write_str("signing beforehand: nothing was submitted"),
             Stage::Loading => {
                 let unknown = submitted.saturating_sub(committed + refused);

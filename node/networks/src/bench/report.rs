@@ -43,12 +43,16 @@ impl Report {
         let Plan { records_per_transaction: records, contract, .. } = facts.plan;
         report.add("contract", json!(contract.as_ref().map(|contract| &contract.name)));
         report.add("records_per_transaction", json!(if contract.is_some() { 0 } else { *records }));
+        let keyed = facts.plan.keyed;
+        report.add("record_keys", json!(keyed.map(|keyed| if keyed.random_keys { "random" } else { "counted" })));
+        report.add("filled_records", json!(keyed.map_or(0, |keyed| keyed.fill)));
         report.add("keys", json!(facts.plan.keys.to_string()));
         report.add("signatures_per_transaction", rounded(facts.signatures));
         report.add("verify_us", rounded(facts.verify_time.as_secs_f64() * 1e6));
         report.add("bound_per_s", rounded(facts.bound_per_s));
         report.add_counts(facts, measured);
         report.add_latency(measured);
+        report.add_reads(measured);
         report.add_blocks(measured);
         report.add_commits(measured);
         report.add_usage(measured);
@@ -84,11 +88,22 @@ impl Report {
             Fate::Committed(at) => Some(at.saturating_sub(sent.from)),
             _ => None,
         });
-        let mut latencies: Vec<Duration> = latency.collect();
-        latencies.sort_unstable();
+        self.add_times("latency", latency.collect());
+    }
+
+    /// Only records with a key are read.
+    fn add_reads(&mut self, measured: &Measurement) {
+        if !measured.reads.is_empty() {
+            self.add("read_count", json!(measured.reads.len()));
+            self.add_times("read", measured.reads.clone());
+        }
+    }
+
+    fn add_times(&mut self, what: &str, mut times: Vec<Duration>) {
+        times.sort_unstable();
         for (name, percent) in [("p50", 50.0), ("p90", 90.0), ("p99", 99.0), ("max", 100.0)] {
-            let value = percentile(&latencies, percent).map(|latency| rounded(latency.as_secs_f64() * 1e3));
-            self.add(format!("latency_{name}_ms"), value.unwrap_or_default());
+            let value = percentile(&times, percent).map(|time| rounded(time.as_secs_f64() * 1e3));
+            self.add(format!("{what}_{name}_ms"), value.unwrap_or_default());
         }
     }
 
@@ -182,6 +197,7 @@ mod tests {
             records_per_transaction: 10,
             network: None,
             contract: None,
+            keyed: None,
         };
         let facts = Facts {
             consensus: ConsensusMode::Bft,

@@ -17,9 +17,8 @@ use minidlt_protocol::{
     transaction::{Content, Operation, TransactionBytes},
     types::{Hash, Timestamp},
 };
-use serde_json::{Value, json};
 
-use super::{calls::Calls, error::BenchError, users::Users};
+use super::{calls::Calls, error::BenchError, keyed::Series, plan::TRADER, trade::trade, users::Users};
 
 /// Most memory that signed transactions may take. If more are wanted, fewer are made, and the load ends when they run
 /// out.
@@ -36,6 +35,8 @@ pub struct Workload {
 pub enum Work {
     /// Each submits this many records, as the user `trader`.
     Records(usize),
+    /// The same, and each record has a new key.
+    Keyed(usize, Series),
     Calls(Calls),
 }
 
@@ -43,7 +44,7 @@ impl Work {
     /// Signatures of a transaction, on average.
     pub fn signatures(&self) -> f64 {
         match self {
-            Self::Records(_) => 1.0,
+            Self::Records(_) | Self::Keyed(..) => 1.0,
             Self::Calls(calls) => calls.signatures(),
         }
     }
@@ -52,8 +53,9 @@ impl Work {
         match self {
             Self::Records(count) => {
                 let records = (0..*count).map(|record| Content::from_json(&trade(number * count + record)));
-                users.sign(&["trader".to_owned()], Operation::records(records.collect()), now)
+                users.sign(&[TRADER.into()], Operation::records(records.collect()), now)
             }
+            Self::Keyed(count, series) => users.sign(&[TRADER.into()], series.operation(number, *count), now),
             Self::Calls(calls) => {
                 let (by, call) = calls.call(number);
                 users.sign(by, call, now)
@@ -114,46 +116,4 @@ impl Workload {
 fn sign_range(users: &Path, range: Range<usize>, work: &Work, stop: &AtomicBool) -> Result<Batch, BenchError> {
     let (mut users, now) = (Users::of(users.to_owned(), Notices::default()), time::now());
     range.take_while(|_| !stop.load(Ordering::Relaxed)).map(|number| work.sign(&mut users, number, now)).collect()
-}
-
-const ISINS: [&str; 4] = ["US5949181045", "DE0007164600", "GB0002374006", "FR0000120271"];
-const PARTIES: [&str; 6] = [
-    "Larkspur Capital",
-    "Quayside Brokers",
-    "Harbour Securities",
-    "Meridian Custody",
-    "Fjord Asset Management",
-    "Baltic Clearing",
-];
-
-/// A record in the shape of the sample data: a trade of a security between two parties.
-fn trade(number: usize) -> Value {
-    let pick = |salt: usize| number.wrapping_add(salt).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33;
-    let seller = pick(1) % PARTIES.len();
-    let buyer = (seller + 1 + pick(2) % (PARTIES.len() - 1)) % PARTIES.len();
-    json!({
-        "date": format!("20{:02}-{:02}-01", pick(3) % 26, 1 + pick(4) % 12),
-        "ISIN": ISINS[pick(5) % ISINS.len()],
-        "price": (1_000 + pick(6) % 9_000) as f64 / 100.0,
-        "volume": (1 + pick(7) % 100) * 100,
-        "seller": PARTIES[seller],
-        "buyer": PARTIES[buyer],
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn generated_trades_have_one_shape_and_differ() {
-        let trades: std::collections::BTreeSet<String> = (0..1000).map(|number| trade(number).to_string()).collect();
-        assert!(trades.len() > 900);
-        for number in 0..1000 {
-            let trade = trade(number);
-            assert_eq!(trade.as_object().unwrap().len(), 6);
-            assert_ne!(trade["seller"], trade["buyer"]);
-            assert!(trade["price"].as_f64().unwrap() >= 10.0 && trade["volume"].as_u64().unwrap() >= 100);
-        }
-    }
 }

@@ -1,0 +1,57 @@
+//! Commits what the load needs to be there, such as a contract or a record type.
+
+use std::time::Duration;
+
+use minidlt_client::{
+    NodeClient,
+    changes::{decide, result_of},
+    time::now,
+};
+use minidlt_protocol::{
+    state::ExecutionResult,
+    transaction::{Operation, TransactionBytes},
+    types::{Hash, Height},
+};
+use tokio::time::{sleep, timeout};
+
+use super::{error::BenchError, users::Users};
+
+/// How long the bench waits until all nodes have the block that one node reported. Then it goes on without the others.
+const BEHIND: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Commits a transaction that must succeed, and waits until all nodes have its block: the next one may go to another
+/// node.
+pub async fn commit(users: &mut Users, by: &[String], operation: Operation, what: &str) -> Result<(), BenchError> {
+    let (id, bytes) = users.sign(by, operation, now())?;
+    let nodes = users.session(by)?.nodes;
+    all_reach(&nodes, succeed(&nodes, &id, &bytes, what).await?).await;
+    Ok(())
+}
+
+/// Submits a transaction that must succeed. Returns the height of its block.
+pub async fn succeed(
+    nodes: &[NodeClient],
+    id: &Hash,
+    bytes: &TransactionBytes,
+    what: &str,
+) -> Result<Height, BenchError> {
+    match result_of(decide(nodes, id, bytes).await?) {
+        Ok((height, ExecutionResult::Ok | ExecutionResult::Returned(_))) => Ok(height),
+        Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => {
+            Err(BenchError::Preparing { what: what.to_owned(), reason })
+        }
+    }
+}
+
+/// Waits until the nodes that answer have the block at this height.
+pub async fn all_reach(nodes: &[NodeClient], height: Height) {
+    let all = async {
+        for node in nodes {
+            while node.status().await.is_ok_and(|status| status.height < height) {
+                sleep(PAUSE).await;
+            }
+        }
+    };
+    let _ = timeout(BEHIND, all).await;
+}

@@ -1,0 +1,166 @@
+//! Records with a key as the load of the bench: `--keyed`.
+//!
+//! Each record is new. Its key is made from its number and from a series that no earlier run on the network has used.
+
+use std::{
+    fs,
+    path::Path,
+    pin::pin,
+    time::{Duration, Instant},
+};
+
+use futures_util::{StreamExt as _, stream};
+use minidlt_client::{NodeClient, Notices, time::now};
+use minidlt_protocol::{
+    governance::{Change, SetRecordType},
+    keyed::Edit,
+    registry::KeyRules,
+    transaction::{Content, Operation},
+    types::{Height, Name},
+};
+use serde_json::{Value, json};
+
+use super::{
+    commit::{all_reach, commit, succeed},
+    error::BenchError,
+    load::{Fate, Sample},
+    plan::{Keyed, TRADER},
+    trade::trade,
+    users::Users,
+};
+
+const TYPE: &str = "bench-trade";
+const KEY_FIELD: &str = "reference";
+/// Records in one transaction that fills the ledger, and such transactions under way.
+const FILL_RECORDS: usize = 2_000;
+const FILL_UNDER_WAY: usize = 8;
+const PROGRESS_EVERY: Duration = Duration::from_secs(5);
+/// Records that are read after the load.
+const READS: usize = 2_000;
+
+/// The records of one run. Those that fill the ledger have the first numbers.
+#[derive(Debug, Clone)]
+pub struct Series {
+    record_type: Name,
+    id: usize,
+    keyed: Keyed,
+}
+
+impl Series {
+    /// Sets the record type, unless an earlier run on this network did, and finds a series that is free.
+    pub async fn begin(
+        keyed: Keyed,
+        directory: &Path,
+        node: &NodeClient,
+        notices: &Notices,
+    ) -> Result<Self, BenchError> {
+        let mut series = Self { record_type: TYPE.parse().expect("it is a name"), id: 1, keyed };
+        if node.listed_type(&series.record_type).await?.is_none() {
+            let schema = Content::from_json(&json!({"type": "object"}));
+            let keyed = Some(KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() });
+            let set = SetRecordType { keyed, ..SetRecordType::new(series.record_type.clone(), schema) };
+            let (change, what) = (Operation::Change(Change::SetRecordType(set).into()), format!("setting type {TYPE}"));
+            commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what).await?;
+        }
+        while node.keyed_record(&series.record_type, &series.key(0)).await?.is_some() {
+            series.id += 1;
+        }
+        Ok(series)
+    }
+
+    /// Commits the records that the ledger is to have before the load.
+    pub async fn fill(&self, directory: &Path, nodes: &[NodeClient], notices: &Notices) -> Result<(), BenchError> {
+        let (mut users, total) = (Users::of(directory.to_owned(), notices.clone()), self.keyed.fill);
+        let send = |first: usize| {
+            let numbers = first..(first + FILL_RECORDS).min(total);
+            let signed = users.sign(&[TRADER.into()], self.create(numbers.clone()), now());
+            async move {
+                let (id, bytes) = signed?;
+                Ok::<_, BenchError>((numbers.len(), succeed(nodes, &id, &bytes, "filling the ledger").await?))
+            }
+        };
+        let mut commits = pin!(stream::iter((0..total).step_by(FILL_RECORDS)).map(send).buffered(FILL_UNDER_WAY));
+        let (began, mut told, mut done, mut head) = (Instant::now(), Instant::now(), 0, Height::GENESIS);
+        while let Some((count, height)) = commits.next().await.transpose()? {
+            (done, head) = (done + count, head.max(height));
+            if told.elapsed() >= PROGRESS_EVERY || done == total {
+                let per_s = done as f64 / began.elapsed().as_secs_f64();
+                notices.note(format_args!("filling the ledger: {done} of {total} records, {per_s:.0} a second"));
+                told = Instant::now();
+            }
+        }
+        all_reach(nodes, head).await;
+        Ok(())
+    }
+
+    /// The operation of the load's transaction with this number.
+    pub fn operation(&self, number: usize, records: usize) -> Operation {
+        let first = self.keyed.fill + number * records;
+        self.create(first..first + records)
+    }
+
+    /// Reads records from all over the series, one after another and from each node in turn, and checks their contents.
+    /// Returns how long each took. `sent` are the transactions of the load, each with so many `records`.
+    pub async fn read(
+        &self,
+        nodes: &[NodeClient],
+        sent: &[Sample],
+        records: usize,
+    ) -> Result<Vec<Duration>, BenchError> {
+        let mut head = Height::GENESIS;
+        for node in nodes {
+            head = head.max(node.status().await?.height);
+        }
+        all_reach(nodes, head).await;
+        let is_committed = |number: &usize| {
+            let of_load = number.checked_sub(self.keyed.fill).map(|number| sent[number / records].fate);
+            matches!(of_load, None | Some(Fate::Committed(_)))
+        };
+        let count = (self.keyed.fill + sent.len() * records) as u64;
+        let numbers = (0..READS).filter_map(|read| scattered(read).checked_rem(count)).map(|number| number as usize);
+        let mut times = Vec::new();
+        for (number, node) in numbers.filter(is_committed).zip(nodes.iter().cycle()) {
+            let (key, began) = (self.key(number), Instant::now());
+            let found = node.keyed_record(&self.record_type, &key).await?;
+            times.push(began.elapsed());
+            if found.is_none_or(|found| found.content != Content::from_json(&self.content(number))) {
+                return Err(BenchError::Unread { url: node.url().to_string(), key });
+            }
+        }
+        Ok(times)
+    }
+
+    fn create(&self, numbers: impl Iterator<Item = usize>) -> Operation {
+        let edit = |number| Edit::create(self.record_type.clone(), Content::from_json(&self.content(number)));
+        Operation::Revise(numbers.map(edit).collect())
+    }
+
+    fn content(&self, number: usize) -> Value {
+        let mut content = trade(number);
+        content[KEY_FIELD] = self.key(number).into();
+        content
+    }
+
+    fn key(&self, number: usize) -> String {
+        match self.keyed.random_keys {
+            true => format!("T{}-{:016x}", self.id, scattered(number)),
+            false => format!("T{}-{number:08}", self.id),
+        }
+    }
+}
+
+/// A number that looks random. Each step can be undone, so no two numbers give the same.
+fn scattered(number: usize) -> u64 {
+    let step = |bits: u64| (bits ^ bits >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    step(step(step(number as u64 + 1)))
+}
+
+/// The users that `minidlt init` makes to administer the organisations, in the order of their names.
+fn admins(directory: &Path) -> Result<Vec<String>, BenchError> {
+    let unreadable = |reason| BenchError::File { path: directory.to_owned(), action: "be read", reason };
+    let names =
+        fs::read_dir(directory).map_err(unreadable)?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let mut admins: Vec<String> = names.filter(|name| name == "admin" || name.starts_with("admin-")).collect();
+    admins.sort_unstable();
+    Ok(admins)
+}

@@ -22,7 +22,7 @@ use crate::{
     contract::{Invocation, explain_call},
     crypto::{PublicKey, Signature},
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES, MAX_REFUSAL_BYTES},
-    private::WithContent,
+    private::{PrivateRefused, WithContent},
     registry::{NodeRole, Registry},
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes},
     types::{Hash, Identity, Name},
@@ -75,7 +75,13 @@ impl Reason {
 
 impl From<&Refusal> for Reason {
     fn from(refusal: &Refusal) -> Self {
-        Self::new(refusal.kind(), &refusal.to_string())
+        match refusal {
+            // These quote keys and contents, and the gateway may not be a holder's.
+            Refusal::Private(PrivateRefused::Edit(_)) => {
+                Self::new(refusal.kind(), "the rules of its type do not allow this content of the private record")
+            }
+            _ => Self::new(refusal.kind(), &refusal.to_string()),
+        }
     }
 }
 
@@ -409,14 +415,16 @@ fn as_if_signed(endorser: Identity) -> Endorsement {
 
 /// Whether a node may refuse for this reason only because it lacks a block that the gateway has.
 fn is_by_ledger(kind: &str) -> bool {
-    const KINDS: [&str; 17] = [
+    const KINDS: [&str; 19] = [
         "bad-endorsement",
+        "bad-reference",
         "bad-signature",
         "contract-not-active",
         "endorsement-not-needed",
         "gateway-not-permitted",
         "key-replaced",
         "not-an-invoker",
+        "private-not-here",
         "record-does-not-fit",
         "record-type-suspended",
         "role-missing",

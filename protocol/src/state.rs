@@ -24,8 +24,9 @@ use minidlt_rules::{
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
     governance::{self, Change},
     keyed::{self, Moment, Origin},
-    private::CustodyChange,
+    private::{CustodyChange, PrivateRecord},
     registry::{EntryKey, Registry},
+    tagged::TagTable,
     transaction::{Effect, Transaction, private_record},
 };
 
@@ -85,7 +86,8 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
     for (transaction, position) in transactions.zip(0..) {
         let outcome = match &transaction.effect {
             // Records do not change the state. Being in the block is their effect.
-            Effect::Records { .. } | Effect::Private(_) => ExecutionResult::Ok,
+            Effect::Records { .. } => ExecutionResult::Ok,
+            Effect::Private(private) => state.private(private, transaction)?,
             Effect::Revise(_) => state.revise(transaction)?,
             Effect::Custody(change) => state.custody(change, transaction)?,
             Effect::Evidence(accusation) => state.record(accusation, head.height.next(), transaction.id)?,
@@ -157,22 +159,23 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     /// does not depend on which endorsements the transaction has.
     fn revise(&mut self, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         let edits = transaction.edits().map_err(|error| StateError(error.to_string()))?;
-        let origin = Origin {
-            author: &transaction.author,
-            transaction: transaction.id,
-            head: Moment { created: self.head.created, height: self.head.height },
-            block: Moment { created: self.created, height: self.head.height.next() },
-            registry: self.before,
-        };
+        let origin = origin(transaction, self.head, self.created, self.before);
         Ok(match keyed::apply(&edits, &origin, &**self.reader, &mut self.writes)? {
             Ok(()) => ExecutionResult::Ok,
             Err(conflict) => ExecutionResult::Failed { reason: conflict.to_string() },
         })
     }
 
+    /// Makes the next revision of a private record with a key. Its holders have checked all that needs the content.
+    fn private(&mut self, private: &PrivateRecord, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
+        let origin = origin(transaction, self.head, self.created, self.before);
+        let written = TagTable::at(&**self.reader, origin.head).with(&self.writes).execute(private, &origin)?;
+        Ok(self.write(written))
+    }
+
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has
-    /// nothing of it.
-    fn custody(&self, change: &CustodyChange, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
+    /// nothing of it, except that a purge ends a record with a key.
+    fn custody(&mut self, change: &CustodyChange, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         // When a ledger is checked, the reader also has blocks that come later.
         let found = self.reader.committed(change.record())?.filter(|found| found.height <= self.head.height);
         let private = found.and_then(|found| private_record(&found.transaction));
@@ -180,7 +183,24 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             None => Err("its author may not sign any more"),
             Some(_) => change.check_record(private.as_ref(), &transaction.author),
         };
-        Ok(checked.map_or_else(|reason| ExecutionResult::Failed { reason: reason.into() }, |()| ExecutionResult::Ok))
+        let written = match (checked, change, &private) {
+            (Ok(()), CustodyChange::Purge(purge), Some(private)) => {
+                let origin = origin(transaction, self.head, self.created, self.before);
+                TagTable::at(&**self.reader, origin.head).with(&self.writes).purge((&purge.record, private), &origin)?
+            }
+            _ => checked.map(|()| None),
+        };
+        Ok(self.write(written))
+    }
+
+    fn write(&mut self, written: Result<Option<Row>, impl ToString>) -> ExecutionResult {
+        match written {
+            Ok(row) => {
+                self.writes.extend(row);
+                ExecutionResult::Ok
+            }
+            Err(reason) => ExecutionResult::Failed { reason: reason.to_string() },
+        }
     }
 
     /// Completes the block after its last transaction: updates the validator set, disables contracts that nobody can
@@ -217,6 +237,17 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         known.push(accusation.entry(transaction));
         self.writes.insert(key, Some(codec::encode(&known)));
         Ok(ExecutionResult::Ok)
+    }
+}
+
+/// Where a transaction stands whose block follows `head`, and was created at this time.
+fn origin<'a>(transaction: &'a Transaction, head: &Head, created: Timestamp, registry: &'a Registry) -> Origin<'a> {
+    Origin {
+        author: &transaction.author,
+        transaction: transaction.id,
+        head: Moment { created: head.created, height: head.height },
+        block: Moment { created, height: head.height.next() },
+        registry,
     }
 }
 

@@ -32,7 +32,7 @@ pub struct TransactionView {
     /// Signatures of others over the id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endorsements: Vec<Endorsement>,
-    /// In blocks: what came of it. Records cannot fail, so they have it only on request.
+    /// In blocks: what came of it. Records without a key cannot fail, so they have it only on request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub result: Option<ExecutionResult>,
 }

@@ -253,7 +253,7 @@ fn private_content() -> PrivateContent {
 
 fn private_record() -> PrivateRecord {
     let root = private_content().root().expect("it has fields");
-    PrivateRecord { root, holders: vec![name("Org01"), name("Org03")], record_type: None, until: None }
+    PrivateRecord::new(root, vec![name("Org01"), name("Org03")])
 }
 
 fn private(vectors: &mut Vectors, network: &Network) {

@@ -7,8 +7,10 @@ use std::{
 
 use minidlt_protocol::{
     block::Head,
+    keyed::Moment,
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, check_root},
+    tagged::TagTable,
     transaction::{Kind, Operation, id_of, open},
     types::{Hash, Height, Identity, Name, Timestamp},
 };
@@ -152,12 +154,22 @@ impl Worker {
         Ok(events)
     }
 
-    fn event_of(&self, id: impl FnOnce() -> Hash, kind: Kind<'_>, head: &Head) -> Result<Option<Event>, Trouble> {
+    fn event_of(&self, id: impl FnOnce() -> Hash, kind: Kind<'_>, head: &Head) -> Result<Vec<Event>, Trouble> {
         match kind {
-            Kind::Private(private) => Ok(self.held(id(), private, head)),
+            Kind::Private(private) => Ok(match self.held(id(), private, head) {
+                // No purge would find the content of one that lost a race.
+                Some(Event::Held { id, .. }) if private.keyed.is_some() && self.has_failed(&id.record)? => {
+                    vec![Event::Purged(id.record)]
+                }
+                held => Vec::from_iter(held),
+            }),
             Kind::Custody(change) => self.changed(id(), change, head),
-            _ => Ok(None),
+            _ => Ok(vec![]),
         }
+    }
+
+    fn has_failed(&self, id: &Hash) -> Result<bool, Trouble> {
+        Ok(self.reader.locate(id)?.is_none_or(|located| !located.outcome.is_ok()))
     }
 
     fn held(&self, id: Hash, private: &PrivateRecord, head: &Head) -> Option<Event> {
@@ -167,23 +179,27 @@ impl Worker {
     }
 
     /// Changes that failed say nothing.
-    fn changed(&self, id: Hash, change: &CustodyChange, head: &Head) -> Result<Option<Event>, Trouble> {
-        let has_failed = self.reader.locate(&id)?.is_none_or(|located| !located.outcome.is_ok());
+    fn changed(&self, id: Hash, change: &CustodyChange, head: &Head) -> Result<Vec<Event>, Trouble> {
+        let has_failed = self.has_failed(&id)?;
         let committed = self.committed(change.record())?.filter(|_| !has_failed);
-        let Some(CommittedRecord { private, .. }) = committed else { return Ok(None) };
+        let Some(CommittedRecord { private, .. }) = committed else { return Ok(vec![]) };
         Ok(match change {
-            CustodyChange::Purge(purge) => Some(Event::Purged(purge.record)),
+            CustodyChange::Purge(purge) if private.keyed.is_none() => vec![Event::Purged(purge.record)],
+            CustodyChange::Purge(_) => {
+                let revisions = TagTable::at(&self.reader.state(), Moment::LATEST).revisions_of(&private);
+                revisions.map_err(ReadError::from)?.into_iter().map(Event::Purged).collect()
+            }
             CustodyChange::Share(share) if share.with == self.organisation => {
                 let holders = vec![share.with.clone()];
-                self.held(*change.record(), &PrivateRecord { holders, ..private }, head)
+                Vec::from_iter(self.held(*change.record(), &PrivateRecord { holders, ..private }, head))
             }
             CustodyChange::Share(share) => {
                 let (record, with) = (share.record, share.with.clone());
-                Some(if self.is_countersigned(&id)? {
+                vec![if self.is_countersigned(&id)? {
                     Event::Shared { record, with }
                 } else {
                     Event::Claimed { record, by: with }
-                })
+                }]
             }
         })
     }

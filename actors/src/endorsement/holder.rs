@@ -7,6 +7,7 @@ use actix::Recipient;
 use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
     block::SharedTransaction,
+    contract::SharedReader,
     endorsement::Reason,
     private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused, private_record},
     registry::Registry,
@@ -48,6 +49,8 @@ pub fn find_record(reader: Reader) -> FindRecord {
 pub struct Keeper {
     pub vault: Arc<Vault>,
     pub find_record: FindRecord,
+    /// It has the revisions of private records with a key.
+    pub state: SharedReader,
     pub custody: Recipient<FetchAttachments>,
 }
 
@@ -65,8 +68,8 @@ impl Keeper {
         if holding.is_empty() {
             return Vec::new();
         }
-        let (vault, is_alone) = (self.vault.clone(), holding.len() == 1);
-        let kept = blocking(move || keep(&vault, &registry, holding)).await;
+        let (vault, state, is_alone) = (self.vault.clone(), self.state.clone(), holding.len() == 1);
+        let kept = blocking(move || keep(&vault, &state, &registry, holding)).await;
         let mut held = Vec::new();
         for (id, transaction, mut result) in kept {
             if result.as_ref().is_err_and(is_attachment_missing) {
@@ -94,7 +97,12 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, VaultError
     spawn_blocking(work).await.unwrap_or_else(|error| fatal::stop(error)).unwrap_or_else(|error| fatal::stop(error))
 }
 
-fn keep(vault: &Vault, registry: &Registry, holding: Vec<HoldRequest>) -> Result<Vec<ContentResult>, VaultError> {
+fn keep(
+    vault: &Vault,
+    state: &SharedReader,
+    registry: &Registry,
+    holding: Vec<HoldRequest>,
+) -> Result<Vec<ContentResult>, VaultError> {
     let not_here = || Reason::new("private-not-held", "the content of the private record is not here");
     let (mut new, mut checked) = (Vec::new(), Vec::new());
     for (id, transaction, content) in holding {
@@ -104,8 +112,9 @@ fn keep(vault: &Vault, registry: &Registry, holding: Vec<HoldRequest>) -> Result
             checked.push((id, transaction, Err(not_here())));
             continue;
         };
-        let fits = refuse_on_panic(|| transaction.check_content(&id, &content, registry));
-        let fits = fits.and_then(|()| Ok(vault.check_attachments(&content)?));
+        let fits = refuse_on_panic(|| {
+            vault.check(&transaction, (&id, &content), state, registry).unwrap_or_else(|error| fatal::stop(error))
+        });
         let fits = fits.map(|()| new.push(New::of(&transaction, id, content)));
         checked.push((id, transaction, fits.map_err(|refusal| Reason::from(&refusal))));
     }

@@ -113,6 +113,7 @@ fn start_endorsement(
         keeper: endorsement::Keeper {
             vault: node.vault.clone(),
             find_record: endorsement::find_record(node.reader.clone()),
+            state: node.reader.state(),
             custody: custody.clone().recipient(),
         },
     };

@@ -32,7 +32,7 @@ fn record((author, _): (&str, usize)) -> (PrivateContent, PrivateRecord) {
     let content = PrivateContent::new(author.parse().unwrap(), [7; 32], Content::from_json(&json!({"price": "low"})));
     let holders = ["Org0", "Org1"].map(|name| name.parse().unwrap()).into();
     let root = content.root().unwrap();
-    (content, PrivateRecord { root, holders, record_type: None, until: None })
+    (content, PrivateRecord::new(root, holders))
 }
 
 fn share(world: &mut World, author: (&str, usize), (record, root): (Hash, Hash), with: &str) -> TransactionBytes {

@@ -239,6 +239,7 @@ impl World {
             keeper: Keeper {
                 vault: vault.clone(),
                 find_record: Arc::new(move |_| Ok(record.clone())),
+                state: Arc::new(minidlt_protocol::state::Empty),
                 custody: mock.recipient(),
             },
         };

@@ -155,7 +155,7 @@ kinds! {
     BadRecordKey("bad-record-key", 422, REFUSED) => "Correct the record.",
     /// There is a record with this key already.
     RecordExists("record-exists", 409, REFUSED) => "Compare the two. Amend it, or use another key.",
-    /// The record is cancelled, which is for ever.
+    /// The record is cancelled or purged, which is for ever.
     RecordCancelled("record-cancelled", 409, REFUSED) => "Make a new one with another key.",
     /// A row would bring back an earlier revision of its record.
     EarlierRevision("earlier-revision", 409, REFUSED) => "Use a newer sheet, or insist.",
@@ -230,10 +230,12 @@ kinds! {
         => "Submit it with its content, to a node of the author's organisation.",
     /// The policy of the record type cannot be met for a private record with these holders.
     TypeNotPrivate("type-not-private", 409, REFUSED) => "The detail says what it needs.",
-    /// The content is not the one that the transaction names.
+    /// The content is not the one that the transaction names, or has another tag or other `needs`.
     BadPrivateContent("bad-private-content", 422, REFUSED) => "Correct the program that made it.",
     /// A holder has not confirmed that it has the content, or people have not agreed to destroy it.
     PrivateNotHeld("private-not-held", 403, REFUSED) => "See whether the holders' nodes are connected.",
+    /// The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced.
+    PrivateNotHere("private-not-here", 503, REFUSED) => "Try again in a moment. Else see whether any holder has it.",
     /// A share or purge does not fit its private record.
     BadCustody("bad-custody", 409, REFUSED) => "The detail says why.",
     /// The private records of the author's organisation take all the room that they may, or the disk is nearly full.

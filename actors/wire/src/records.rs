@@ -2,8 +2,9 @@
 
 use minidlt_protocol::{
     keyed::{FieldChange, RecordId, Revision},
+    private::{Keyed, is_false},
     record_proof::RecordProof,
-    registry::SignerRole,
+    registry::{Policy, SignerRole},
     transaction::Content,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
@@ -33,7 +34,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     };
     let endpoints = [
         of_one("getRecord", "", "A record by its key, as it is or as it was")
-            .query::<RecordQuery>()
+            .query::<OneRecordQuery>()
             .answers::<Record>(200, "Its revision at that moment. That may be a cancellation."),
         of_one("getRecordHistory", "/history", "Its revisions, with who signed each and what it changed")
             .query::<RevisionsQuery>()
@@ -63,9 +64,22 @@ pub struct RecordQuery {
     pub time: Option<Timestamp>,
 }
 
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OneRecordQuery {
+    /// As it was after this block.
+    pub height: Option<Height>,
+    /// As it was at this time. Not with `height`.
+    pub time: Option<Timestamp>,
+    /// For a private record: all its holders, with commas between them. The caller's organisation may be left out.
+    pub holders: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevisionsQuery {
+    /// For a private record: all its holders, with commas between them. The caller's organisation may be left out.
+    pub holders: Option<String>,
     /// Only revisions after this one.
     pub after: Option<u64>,
     /// Most revisions of a page.
@@ -144,11 +158,12 @@ pub struct HistoricRecord {
 pub struct RevisionStatus {
     #[serde(rename = "type")]
     pub record_type: Name,
+    /// For a private record, its tag.
     pub name: String,
     pub revision: u64,
     /// The record's latest revision. If it is higher, this one is superseded.
     pub current: u64,
-    /// Whether the record is cancelled now.
+    /// Whether the record is cancelled or purged now.
     pub cancelled: bool,
 }
 
@@ -165,6 +180,13 @@ pub struct Rows {
     /// Allow a row to bring an earlier revision back.
     #[serde(default)]
     pub insist: bool,
+    /// The rows name records that are to be cancelled. Those that can be are `changed`.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub cancel: bool,
+    /// Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no
+    /// key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holders: Vec<Name>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -183,6 +205,9 @@ pub struct SheetRow {
 pub struct ComparedRows {
     pub height: Height,
     pub rows: Vec<ComparedRow>,
+    /// The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub secret_missing: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -203,6 +228,18 @@ pub struct ComparedRow {
     /// For `refused`: why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<Objection>,
+    /// With `holders`, for `new` and `changed`: what the operation `private` must have for this row.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private: Option<PrivateFields>,
+}
+
+/// The fields of the operation `private` that only a holder's node can tell.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PrivateFields {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyed: Option<Keyed>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needs: Option<Policy>,
 }
 
 /// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are

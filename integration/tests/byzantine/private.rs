@@ -46,7 +46,7 @@ fn network() -> (Cluster, ByzantineNode) {
 fn record(cluster: &Cluster, nonce: u64, content: &PrivateContent) -> (Hash, Vec<u8>) {
     let author = Author::of(cluster, "trader");
     let root = content.root().expect("it has fields");
-    let private = PrivateRecord { root, holders: vec![name("Org01"), name("Org03")], record_type: None, until: None };
+    let private = PrivateRecord::new(root, vec![name("Org01"), name("Org03")]);
     let body = Body { operation: Operation::Private(private.into()), ..author.body(nonce, &json!(null)) };
     (author.id(&body).parse().expect("an id"), author.sign(&body))
 }

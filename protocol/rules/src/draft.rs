@@ -298,7 +298,7 @@ mod tests {
             let content = PrivateContent::new(author.clone(), [5; 32], Content::from_json(&record));
             let content = content.with_attachments(attachments);
             let (root, holders) = (content.root().unwrap(), vec![author.organisation.clone()]);
-            let operation = Operation::Private(PrivateRecord { root, holders, record_type: None, until: None }.into());
+            let operation = Operation::Private(PrivateRecord::new(root, holders).into());
             let [created, expires] = [1, 2].map(Timestamp::from_millis);
             let body = Body { network: NETWORK, author: author.clone(), created, expires, nonce: 3, operation };
             let signed = SignedTransaction::sign(&body, &SecretKey::from_bytes(&[9; 32]).unwrap());

@@ -3,8 +3,8 @@
 //! and of the state.
 //!
 //! ```text
-//! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence, private ◀─ transaction ◀─ load ◀─ block
-//! transaction ◀─ draft
+//! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
+//! transaction ◀─ draft, load ◀─ block
 //! ```
 
 #![forbid(unsafe_code)]
@@ -21,4 +21,5 @@ pub mod record_type;
 pub mod registry;
 pub mod result;
 pub mod schema;
+pub mod tagged;
 pub mod transaction;

@@ -5,10 +5,11 @@
 //! holders lack it.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 
 use crate::{
+    keyed::{self, EditRefusal},
     record_type::{self, TypeRefused},
     registry::{NodeRole, Policy, Registry, Role, SignerRole, policies},
 };
@@ -32,6 +33,52 @@ pub struct PrivateRecord {
     /// When the holders destroy the content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
+    /// What it does, if its type has a key.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    #[schemars(with = "Keyed")]
+    pub keyed: Option<Keyed>,
+    /// The signatures that its type asks for because of its content. The holders check this before they endorse.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    #[schemars(with = "Policy")]
+    pub needs: Option<Policy>,
+}
+
+/// Programs that know only earlier rules refuse these fields even if they are null.
+fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(deserializer).map(Some)
+}
+
+/// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A
+/// `secret` is what the holders make the tags of this type with; nobody is shown its content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[schemars(rename = "PrivateEdit")]
+pub enum Keyed {
+    Secret,
+    Create { tag: Hash },
+    Amend { tag: Hash, replaces: u64 },
+    Cancel { tag: Hash, replaces: u64 },
+}
+
+impl Keyed {
+    pub fn tag(&self) -> Option<&Hash> {
+        match self {
+            Self::Secret => None,
+            Self::Create { tag } | Self::Amend { tag, .. } | Self::Cancel { tag, .. } => Some(tag),
+        }
+    }
+
+    pub fn replaces(&self) -> Option<u64> {
+        match self {
+            Self::Secret | Self::Create { .. } => None,
+            Self::Amend { replaces, .. } | Self::Cancel { replaces, .. } => Some(*replaces),
+        }
+    }
+
+    /// The revision that it makes.
+    pub fn revision(&self) -> u64 {
+        self.replaces().unwrap_or_default().saturating_add(1)
+    }
 }
 
 /// Names the content of a private record. With the record, because two records may have equal contents, and one of them
@@ -78,7 +125,7 @@ pub struct Share {
     pub with: Name,
 }
 
-/// Has all who hold the content destroy it. A peer of each holder endorses this, and promises to do so.
+/// Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
@@ -106,7 +153,15 @@ pub enum PrivateRefused {
     Gateway(Identity),
     #[error("only nodes of {0} know who of its users may share a private record; submit this through one of them")]
     ShareGateway(Name),
-    #[error("the policy of record type '{0}' looks into records, so no record of it can be private")]
+    #[error(
+        "{0} may not read private records at this node, so it cannot submit one with a key here; use a node of its \
+         organisation, and see the setting `private.readers` there"
+    )]
+    Reader(Identity),
+    #[error(
+        "the policy of record type '{0}' looks into records; such records can be private from version 3 of the rules on \
+         (minidlt rules adopt 3)"
+    )]
     TypePolicy(Name),
     #[error(
         "record type '{name}' needs signatures that the holders of this private record cannot give: {missing}; others \
@@ -136,6 +191,24 @@ pub enum PrivateRefused {
     ContentAuthor(Identity),
     #[error(transparent)]
     Content(#[from] PrivateError),
+    #[error("the private record does not fit its content: {0}")]
+    Claim(&'static str),
+    #[error(
+        "this node lacks the holders' secret, or an earlier revision. If it is still getting that, try again in a moment. \
+         If all holders have lost it, or it is from before a recovery, make a type with another name"
+    )]
+    NotHere,
+    /// The texts of this and of the conflicts in [`Self::Edit`] are in results: do not change them.
+    #[error("these holders have a secret for this type already")]
+    SecretTaken,
+    #[error("the private record: {0}")]
+    Edit(Box<EditRefusal>),
+}
+
+impl From<EditRefusal> for PrivateRefused {
+    fn from(refusal: EditRefusal) -> Self {
+        Self::Edit(refusal.into())
+    }
 }
 
 impl PrivateRefused {
@@ -148,14 +221,17 @@ impl PrivateRefused {
             Self::Rules { .. } => "rules-too-old",
             Self::Holder(..) => "unfit-holder",
             Self::Author(_) => "author-no-holder",
-            Self::Gateway(_) | Self::ShareGateway(_) => "gateway-no-holder",
+            Self::Gateway(_) | Self::ShareGateway(_) | Self::Reader(_) => "gateway-no-holder",
             Self::TypePolicy(_) | Self::TypeHolders { .. } => "type-not-private",
             Self::NotHeld { .. } => "private-not-held",
             Self::Custody(_) => "bad-custody",
             Self::Full(_) | Self::DiskFull => "private-share-full",
             Self::Attachments(_) => Self::ATTACHMENTS,
             Self::LargeAttachment { .. } | Self::ManyAttachments { .. } => "attachment-too-large",
-            Self::Root | Self::ContentAuthor(_) | Self::Content(_) => "bad-private-content",
+            Self::Root | Self::ContentAuthor(_) | Self::Content(_) | Self::Claim(_) => "bad-private-content",
+            Self::NotHere => "private-not-here",
+            Self::SecretTaken => "record-exists",
+            Self::Edit(refusal) => refusal.kind(),
         }
     }
 }
@@ -164,9 +240,35 @@ impl PrivateRecord {
     /// The first version of the rules with private records.
     pub const SINCE: RulesVersion = RulesVersion::SECOND;
 
+    /// One without a type or a term.
+    pub fn new(root: Hash, holders: Vec<Name>) -> Self {
+        Self { root, holders, record_type: None, until: None, keyed: None, needs: None }
+    }
+
     /// Checks what needs no registry.
     pub fn check_form(&self) -> Result<(), String> {
-        check_holders(&self.holders)
+        check_holders(&self.holders)?;
+        match (self.keyed, &self.needs) {
+            (None, None) => Ok(()),
+            _ if self.record_type.is_none() => Err("`keyed` and `needs` need a type".into()),
+            // Holders check each revision against the one before.
+            (Some(_), _) if self.until.is_some() => {
+                Err("a private record with a key is kept until it is purged, so it has no `until`".into())
+            }
+            (Some(keyed), _) if keyed.replaces() == Some(0) => Err("`replaces` counts from 1".into()),
+            (_, needs) => needs.iter().try_for_each(|it| it.check(false)).map_err(|error| format!("`needs`: {error}")),
+        }
+    }
+
+    pub fn is_secret(&self) -> bool {
+        self.keyed == Some(Keyed::Secret)
+    }
+
+    /// The policy of its type, if a rule of blocks can apply that as it is. Otherwise `needs` stands for it.
+    pub fn type_policy<'a>(&self, registry: &'a Registry) -> Option<&'a Policy> {
+        let policy = registry.record_types.get(self.record_type.as_ref()?)?.policy.as_ref()?;
+        let holders_judge = self.keyed.is_some() || (registry.rules >= keyed::SINCE && policy.looks_into_records());
+        (!holders_judge).then_some(policy)
     }
 
     /// Checks that the holders can hold it, and that its type allows it.
@@ -176,14 +278,14 @@ impl PrivateRecord {
             return Err(PrivateRefused::Author(author.clone()));
         }
         self.holders.iter().try_for_each(|holder| check_holder(holder, registry))?;
-        let record_type = self.record_type.as_ref().and_then(|name| registry.record_types.get(name));
-        let policy = record_type.and_then(|record_type| record_type.policy.as_ref());
-        let Some((name, policy)) = self.record_type.as_ref().zip(policy) else { return Ok(()) };
-        if policy.looks_into_records() {
-            return Err(PrivateRefused::TypePolicy(name.clone()));
-        }
-        let missing = policy.check_meetable_by(&self.holders, registry);
-        missing.map_err(|missing| PrivateRefused::TypeHolders { name: name.clone(), missing })
+        let Some(name) = &self.record_type else { return Ok(()) };
+        self.type_policy(registry).into_iter().chain(&self.needs).try_for_each(|policy| {
+            if policy.looks_into_records() {
+                return Err(PrivateRefused::TypePolicy(name.clone()));
+            }
+            let missing = policy.check_meetable_by(&self.holders, registry);
+            missing.map_err(|missing| PrivateRefused::TypeHolders { name: name.clone(), missing })
+        })
     }
 
     /// The policy that a peer of each holder endorses it.
@@ -197,10 +299,13 @@ impl PrivateRecord {
         if content.author == *author { Ok(()) } else { Err(PrivateRefused::ContentAuthor(content.author.clone())) }
     }
 
-    /// Checks that the content fits the type.
+    /// Checks that the content fits the type. That of a cancellation may be of an earlier schema.
     pub fn check_type(&self, content: &PrivateContent, registry: &Registry) -> Result<(), TypeRefused> {
         let Some(name) = &self.record_type else { return Ok(()) };
         let schema = &record_type::active(name, registry)?.schema;
+        if matches!(self.keyed, Some(Keyed::Secret | Keyed::Cancel { .. })) {
+            return Ok(());
+        }
         let misfit = |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
         schema.check_exactly(std::slice::from_ref(&content.record)).map_err(misfit)
     }
@@ -311,6 +416,7 @@ impl CustodyChange {
             _ if !private.holders.contains(&author.organisation) => {
                 Err("only organisations that the record names as holders can do this")
             }
+            _ if private.is_secret() => Err("it is the secret of its holders' keys, which is never shared or purged"),
             Self::Share(share) if private.holders.contains(&share.with) => {
                 Err("the organisation holds the record already")
             }

@@ -161,8 +161,17 @@ impl Transaction {
         match &self.effect {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
             Effect::Private(private) => {
+                if registry.rules < keyed::SINCE && (private.keyed.is_some() || private.needs.is_some()) {
+                    return Err(EditRefused::Rules(registry.rules).into());
+                }
                 private.permit(&self.author, registry)?;
-                private.record_type.as_ref().map(|name| without_key(name, registry)).transpose()?;
+                match &private.record_type {
+                    Some(name) if private.keyed.is_none() => drop(without_key(name, registry)?),
+                    Some(name) if record_type::active(name, registry)?.keyed.is_none() => {
+                        return Err(EditRefused::NoKey(name.clone()).into());
+                    }
+                    _ => {}
+                }
             }
             Effect::Revise(edits) => revise::permit(edits, registry)?,
             Effect::Change(change) if registry.rules < keyed::SINCE => {

@@ -19,7 +19,7 @@ fn change_of_custody_fails_unless_it_fits_a_record_that_is_on_the_ledger() {
     let network = Network::bft();
     let mut ledger = network.ledger();
     let holders = vec![name("Org01"), name("Org03")];
-    let private = PrivateRecord { root: ROOT, holders: holders.clone(), record_type: None, until: None };
+    let private = PrivateRecord::new(ROOT, holders.clone());
     let sign = |(author, seed): (&str, u8), operation| {
         SignedTransaction::sign(&Body { operation, ..network.body(author, 1) }, &key(seed))
     };

@@ -31,7 +31,7 @@ use crate::{
 /// Which transactions are shown with their execution results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Results {
-    /// Those that can fail although their block is valid. Records cannot.
+    /// Those that can fail although their block is valid. Records without a key cannot.
     OfFallible,
     OfAll,
 }
@@ -68,7 +68,10 @@ fn view(
         access.add_contents(&mut view.content, room)?;
     }
     let is_shown = |transaction: &&mut TransactionView| {
-        let is_record = matches!(transaction.body.operation, Operation::Record { .. } | Operation::Private(_));
+        let is_record = match &transaction.body.operation {
+            Operation::Private(private) => private.keyed.is_none(),
+            other => matches!(other, Operation::Record { .. }),
+        };
         !is_record || results == Results::OfAll
     };
     let shown: Vec<&mut TransactionView> = view.content.iter_mut().filter(is_shown).collect();

@@ -9,6 +9,7 @@ use actix_web::{
 };
 use minidlt_protocol::{
     private::PrivateRefused,
+    tagged::HoldingsError,
     transaction::Refusal,
     types::{Hash, Height, Identity},
 };
@@ -242,6 +243,16 @@ impl From<AccessRefusal> for Problem {
 impl From<Absence> for Problem {
     fn from(absence: Absence) -> Self {
         Self::new(if absence.is_final() { Kind::NotFound } else { Kind::NotReady }, absence.to_string())
+    }
+}
+
+impl From<HoldingsError> for Problem {
+    fn from(error: HoldingsError) -> Self {
+        match error {
+            HoldingsError::State(error) => ReadError::from(error).into(),
+            HoldingsError::Refused(refused @ PrivateRefused::NotHere) => Self::not_ready(refused.to_string()),
+            HoldingsError::Refused(refused) => Self::not_found(refused.to_string()),
+        }
     }
 }
 

@@ -64,7 +64,7 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
     for (nonce, price, expected) in [(1, json!("low"), "record-does-not-fit"), (2, json!(1), "private-not-held")] {
         let content = PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({ "price": price })));
         let (root, record_type) = (content.root().unwrap(), Some("trade".parse().unwrap()));
-        let private = PrivateRecord { root, holders: holders.clone().into(), record_type, until: None };
+        let private = PrivateRecord { record_type, ..PrivateRecord::new(root, holders.clone().into()) };
         let body = Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, nonce) };
         let signed = SignedTransaction::sign(&body, &key_of(TRADER));
         let id = ContentId { record: id_of(&node.network.genesis.id(), &signed.body), root };
@@ -92,7 +92,7 @@ async fn private_record_is_waited_for_until_its_block_comes() {
 async fn private_record_of_others_is_denied_only_when_the_last_block_is_searched() {
     let node = Node::start();
     let holders = vec!["Org02".parse().unwrap()];
-    let private = PrivateRecord { root: Hash::ZERO, holders, record_type: None, until: None };
+    let private = PrivateRecord::new(Hash::ZERO, holders);
     let body = Body { operation: Operation::Private(private.into()), ..node.network.body(TRADER, 1) };
     let signed = SignedTransaction::sign(&body, &key_of(TRADER));
     let path = format!("/v1/transactions/{}/private", id_of(&node.network.genesis.id(), &signed.body));

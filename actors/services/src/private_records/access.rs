@@ -4,7 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use minidlt_config::Readers;
 use minidlt_protocol::{
+    contract::SharedReader,
+    keyed::Moment,
     private::{ContentId, PrivateRecord},
+    tagged::{Holdings, HoldingsError, Scope},
     transaction::Operation,
     types::{Hash, Height, Identity, Name, Timestamp},
     view::TransactionView,
@@ -39,6 +42,8 @@ pub enum AccessRefusal {
 pub enum Absence {
     #[error("the private record of transaction {0} was destroyed by its holders")]
     Destroyed(Hash),
+    #[error("transaction {0} has the secret with which its holders hide keys, and nobody is shown that")]
+    Secret(Hash),
     #[error("{own} does not hold the private record of transaction {id}")]
     NotHeld { id: Hash, own: Name },
     /// Those blocks may share it with this organisation.
@@ -56,7 +61,7 @@ pub enum Absence {
 impl Absence {
     /// Whether asking again is of no use.
     pub fn is_final(&self) -> bool {
-        matches!(self, Self::Destroyed(_) | Self::NotHeld { .. })
+        matches!(self, Self::Destroyed(_) | Self::Secret(_) | Self::NotHeld { .. })
     }
 }
 
@@ -90,6 +95,9 @@ impl PrivateRecords {
 
     fn absence(&self, id: Hash, record: PrivateRecord, is_searched: bool) -> Result<Absence, VaultError> {
         let (vault, own) = (&self.vault, self.me.organisation.clone());
+        if record.is_secret() {
+            return Ok(Absence::Secret(id));
+        }
         let is_over = record.until.is_some_and(|until| until < self.members.ledger_clock().now);
         if is_over || vault.is_purged(&id)? {
             return Ok(Absence::Destroyed(id));
@@ -107,6 +115,16 @@ impl PrivateRecords {
 impl Access {
     pub fn view(&self) -> MemberView<'_> {
         MemberView { vault: &self.records.vault, now: self.now }
+    }
+
+    /// The private records with a key of one type and set of holders, among which this organisation is.
+    pub fn holdings<'a>(
+        &'a self,
+        state: &'a SharedReader,
+        scope: Scope,
+        moment: Moment,
+    ) -> Result<Holdings<'a, SharedReader>, HoldingsError> {
+        Holdings::at(state, &*self.records.vault, scope, moment)
     }
 
     /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.

@@ -103,7 +103,7 @@ impl PrivateRecords {
 
     /// Checks a new private record. Returns its content.
     fn check(
-        &self,
+        self: &Arc<Self>,
         transaction: &Transaction,
         content: Option<PrivateContent>,
         registry: &Registry,
@@ -113,8 +113,12 @@ impl PrivateRecords {
         // What is here already is checked, too: it may have come with a share, which says nothing about its type.
         let found = content.map_or_else(|| self.vault.get(&id), |content| Ok(Some(content)))?;
         let Some(content) = found else { return not_here() };
-        let fits = transaction.check_content(&id, &content, registry);
-        let fits = fits.and_then(|()| Ok(self.vault.check_attachments(&content)?));
+        // Refusals tell whether a key has a tag, and what the revision before has.
+        let is_keyed = matches!(&transaction.effect, Effect::Private(private) if private.keyed.is_some());
+        if is_keyed && self.access(&transaction.author).is_err() {
+            return Ok(Err(PrivateRefused::Reader(transaction.author.clone()).into()));
+        }
+        let fits = self.vault.check(transaction, (&id, &content), &self.ledger.state(), registry)?;
         Ok(fits.map(|()| Some(New::of(transaction, id, content))))
     }
 

@@ -25,7 +25,7 @@ pub enum Visibility {
     Content(Box<PrivateContent>),
     /// This organisation holds it, and this node is still fetching it.
     NotHere,
-    /// Others hold it, or it was destroyed.
+    /// Others hold it, or it was destroyed, or it is the secret of their keys.
     Nothing,
 }
 
@@ -33,7 +33,7 @@ impl MemberView<'_> {
     /// The content of a committed record.
     pub fn content(&self, record: &Hash, private: &PrivateRecord) -> Result<Visibility, VaultError> {
         let (vault, id) = (self.vault, ContentId { record: *record, root: private.root });
-        if private.until.is_some_and(|until| until < self.now) {
+        if private.is_secret() || private.until.is_some_and(|until| until < self.now) {
             return Ok(Visibility::Nothing);
         }
         // The vault learns of a new block a moment after its readers.

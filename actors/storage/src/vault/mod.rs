@@ -13,6 +13,7 @@
 
 mod access;
 mod attachments;
+mod check;
 mod cipher;
 mod disk_space;
 mod keys;

@@ -125,7 +125,8 @@ impl Signer {
         let refused = |reason: &dyn Display| ClientError::Usage(format!("it would not be accepted: {reason}"));
         let root = content.root().map_err(|error| refused(&error))?;
         let until = keep_for.map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
-        let operation = Operation::Private(PrivateRecord { root, holders, record_type, until }.into());
+        let operation =
+            Operation::Private(PrivateRecord { record_type, until, ..PrivateRecord::new(root, holders) }.into());
         let prepared = self.sign_operation(operation, now).map_err(|refusal| refused(&refusal))?;
         let item = codec::encode(&WithContent { transaction: prepared.bytes, content });
         if item.len() > MAX_BULK_TRANSACTION_BYTES {

@@ -13,7 +13,7 @@ fn disclosed(network: &Network, fields: &[&str]) -> (PrivateContent, Result<Disc
     let record = json!({"ISIN": "CH0012005267", "price": 27.18, "quantity": 100, "till": "2026-12-21"});
     let content = PrivateContent::new(identity(TRADER.0), [3; 32], Content::from_json(&record));
     let root = content.root().expect("it has fields");
-    let private = PrivateRecord { root, holders: vec![name("Org01"), name("Org03")], record_type: None, until: None };
+    let private = PrivateRecord::new(root, vec![name("Org01"), name("Org03")]);
     let committed = network.shared(&network.private(private));
     let receipt = network.receipt(&network.chain(&[vec![committed], vec![]]), 0, 0);
     let fields: Vec<String> = fields.iter().map(|field| (*field).to_owned()).collect();
@@ -45,7 +45,7 @@ fn root_of_another_author_proves_nothing() {
     let (own, copied) = (by(TRADER.0), by(BROKER.0));
     let disclose = |content: &PrivateContent| {
         let (root, holders) = (content.root().expect("it has fields"), vec![name("Org01")]);
-        let private = PrivateRecord { root, holders, record_type: None, until: None };
+        let private = PrivateRecord::new(root, holders);
         let committed = network.shared(&network.private(private));
         let receipt = network.receipt(&network.chain(&[vec![committed], vec![]]), 0, 0);
         Disclosure::new(receipt, content, &["bid".to_owned()]).expect("made").verify(&network.genesis).map(drop)

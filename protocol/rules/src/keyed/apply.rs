@@ -158,7 +158,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
     }
 }
 
-fn are_same(one: &Content, other: &Content) -> bool {
+pub(crate) fn are_same(one: &Content, other: &Content) -> bool {
     one == other || one.to_json().ok().zip(other.to_json().ok()).is_some_and(|(one, other)| is_same(&one, &other))
 }
 
@@ -176,10 +176,10 @@ fn links<R: StateReader + ?Sized>(
 }
 
 /// A name in a content: its field, the type that it is of, and the name.
-pub(super) type Reference<'a> = (&'a String, &'a Name, String);
+pub type Reference<'a> = (&'a String, &'a Name, String);
 
 /// The names in a content's references. An empty field names nothing.
-pub(super) fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
+pub(crate) fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
     let (content, mut named) = (in_place(content)?, BTreeSet::new());
     for (field, target) in &rules.references {
         for value in content.at(field).into_iter().flat_map(Json::flattened) {
@@ -198,7 +198,7 @@ pub(super) fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<B
 
 /// Finds the records that `owner`'s record names. Those among `kept`, its links so far, stay what they were, even if
 /// they have been cancelled since or their key has become ambiguous.
-pub(super) fn resolve<'a, R: StateReader + ?Sized>(
+pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
     table: &RecordTable<'_, R>,
     named: impl IntoIterator<Item = Reference<'a>>,
     (owner, kept): (&Name, &[RecordId]),

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::{
-    apply::{references, resolve},
+    apply::{Reference, references, resolve},
     changes::{FieldChange, changes, is_same},
     consent::{Demand, demands},
-    edit::{Edit, MAX_KEYED_RECORD_BYTES},
+    edit::{Edit, check_size},
     id::RecordId,
     refusal::EditRefusal,
     revision::Revision,
@@ -22,9 +22,49 @@ use minidlt_state::{StateError, StateReader};
 /// Limit: a row is compared with so many of its record's latest revisions, to see whether it would bring one back.
 pub const MAX_COMPARED_REVISIONS: u64 = 100;
 
+/// Records with their contents: the public ones, or private ones at a holder.
+pub trait Revisions {
+    type Error;
+
+    /// `None` if there is no such record.
+    fn current(&self, id: &RecordId) -> Result<Option<Revision>, Self::Error>;
+    /// A revision that a later one has replaced.
+    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, Self::Error>;
+    /// Checks that an edit may name these records. `of` has the owner of its record, and the links so far.
+    fn check_references(
+        &self,
+        named: Vec<Reference<'_>>,
+        edit: &Edit,
+        of: (&Name, &[RecordId]),
+        registry: &Registry,
+    ) -> Result<Result<(), EditRefusal>, Self::Error>;
+}
+
+impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
+    type Error = StateError;
+
+    fn current(&self, id: &RecordId) -> Result<Option<Revision>, StateError> {
+        self.get(id)
+    }
+
+    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, StateError> {
+        self.replaced(id, revision)
+    }
+
+    fn check_references(
+        &self,
+        named: Vec<Reference<'_>>,
+        _: &Edit,
+        of: (&Name, &[RecordId]),
+        registry: &Registry,
+    ) -> Result<Result<(), EditRefusal>, StateError> {
+        Ok(resolve(self, named, of, registry)?.map(drop))
+    }
+}
+
 /// How the rows of a sheet are to be read.
-pub struct Sheet<'a, R: ?Sized> {
-    pub table: RecordTable<'a, R>,
+pub struct Sheet<'a, T> {
+    pub table: T,
     pub registry: &'a Registry,
     pub record_type: (&'a Name, &'a RecordType, &'a KeyRules),
     /// The organisation of whoever loads it.
@@ -33,6 +73,8 @@ pub struct Sheet<'a, R: ?Sized> {
     pub fields: Option<BTreeSet<String>>,
     /// Whether a row may bring an earlier revision back.
     pub insist: bool,
+    /// Whether the rows name records to be cancelled.
+    pub cancel: bool,
 }
 
 pub struct Row {
@@ -66,8 +108,8 @@ pub struct Comparison {
     pub verdict: Verdict,
 }
 
-impl<R: StateReader + ?Sized> Sheet<'_, R> {
-    pub fn compare(&self, row: &Row) -> Result<Comparison, StateError> {
+impl<T: Revisions> Sheet<'_, T> {
+    pub fn compare(&self, row: &Row) -> Result<Comparison, T::Error> {
         let (name, _, rules) = self.record_type;
         let creation = Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) };
         let id = match creation.id(rules, self.author) {
@@ -76,22 +118,33 @@ impl<R: StateReader + ?Sized> Sheet<'_, R> {
                 return Ok(Comparison { id: None, current: None, changes: vec![], verdict: Verdict::Refused(error) });
             }
         };
-        let current = self.table.get(&id)?;
+        let current = self.table.current(&id)?;
         let (changes, verdict) = match &current {
-            None if row.revision.is_some() => (vec![], Verdict::Refused(EditRefusal::Missing)),
+            None if row.revision.is_some() || self.cancel => (vec![], Verdict::Refused(EditRefusal::Missing)),
             None => (vec![], self.check(&creation, &[])?.map_or_else(Verdict::Refused, Verdict::New)),
+            Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
             Some(current) => self.against(row, &id, current)?,
         };
         Ok(Comparison { id: Some(id), current, changes, verdict })
     }
 
-    fn against(&self, row: &Row, id: &RecordId, current: &Revision) -> Result<(Vec<FieldChange>, Verdict), StateError> {
+    fn cancellation(&self, row: &Row, current: &Revision) -> Verdict {
+        let (name, record_type, rules) = self.record_type;
+        match row.revision.filter(|named| *named != current.revision) {
+            _ if current.cancelled => Verdict::Cancelled,
+            Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
+            None => demands(&current.edit(name.clone(), None), record_type, rules, self.author)
+                .map_or_else(Verdict::Refused, Verdict::Changed),
+        }
+    }
+
+    fn against(&self, row: &Row, id: &RecordId, current: &Revision) -> Result<(Vec<FieldChange>, Verdict), T::Error> {
         let (given, before) = (json(&row.content), json(&current.content));
         let content = self.merged(&before, &given);
         let changes = changes(&before, &content);
         let is_as = |revision: u64| {
-            let then = json(&self.table.replaced(id, revision)?.content);
-            Ok::<_, StateError>(is_same(&then, &self.merged(&then, &given)))
+            let then = json(&self.table.earlier(id, revision)?.content);
+            Ok::<_, T::Error>(is_same(&then, &self.merged(&then, &given)))
         };
         let earlier = || {
             let mut latest = (1..current.revision).rev().take(MAX_COMPARED_REVISIONS as usize);
@@ -124,13 +177,10 @@ impl<R: StateReader + ?Sized> Sheet<'_, R> {
     }
 
     /// Makes the checks of the rules, except for references to the sheet's own type: other rows may bring those records.
-    fn check(&self, edit: &Edit, kept: &[RecordId]) -> Result<Result<Vec<Demand>, EditRefusal>, StateError> {
+    fn check(&self, edit: &Edit, kept: &[RecordId]) -> Result<Result<Vec<Demand>, EditRefusal>, T::Error> {
         let (name, record_type, rules) = self.record_type;
         let checked = edit.content.as_ref().ok_or(EditRefusal::Nothing).and_then(|content| {
-            let size = content.as_bytes().len();
-            if size > MAX_KEYED_RECORD_BYTES {
-                return Err(EditRefusal::Misfit(format!("it has {size} bytes, and may have {MAX_KEYED_RECORD_BYTES}")));
-            }
+            check_size(content)?;
             let fits = record_type.schema.check_exactly(std::slice::from_ref(content));
             fits.map_err(|(_, misfit)| EditRefusal::Misfit(misfit.to_string()))?;
             Ok((demands(edit, record_type, rules, self.author)?, references(rules, content)?))
@@ -139,8 +189,8 @@ impl<R: StateReader + ?Sized> Sheet<'_, R> {
             Ok(checked) => checked,
             Err(error) => return Ok(Err(error)),
         };
-        let named = named.into_iter().filter(|(_, target, _)| *target != name);
-        Ok(resolve(&self.table, named, (edit.owner(self.author), kept), self.registry)?.map(|_| demands))
+        let named = named.into_iter().filter(|(_, target, _)| *target != name).collect();
+        Ok(self.table.check_references(named, edit, (edit.owner(self.author), kept), self.registry)?.map(|()| demands))
     }
 }
 

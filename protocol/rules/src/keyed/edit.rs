@@ -72,6 +72,13 @@ pub(super) fn key(rules: &KeyRules, content: Json<'_>) -> Result<String, EditRef
     key_of(rules, content).map_err(|(field, reason)| EditRefusal::Key { field: field.into(), reason })
 }
 
+pub(crate) fn check_size(content: &Content) -> Result<(), EditRefusal> {
+    match content.as_bytes().len() {
+        ..=MAX_KEYED_RECORD_BYTES => Ok(()),
+        size => Err(EditRefusal::Misfit(format!("it has {size} bytes, and may have {MAX_KEYED_RECORD_BYTES}"))),
+    }
+}
+
 pub(super) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
     content.in_place().map_err(|error| EditRefusal::Misfit(error.to_string()))
 }

@@ -17,6 +17,9 @@ use minidlt_state::{RECORDS, REVISIONS};
 /// Limit: most bytes of a record's key, with all its fields.
 pub const MAX_RECORD_KEY_BYTES: usize = 200;
 
+/// What the keys of private records in the state begin with. They are in the tree of records, and no type has such a name.
+pub(crate) const TAGS: &str = "record/~";
+
 /// What tells a record from all others.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

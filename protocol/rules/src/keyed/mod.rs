@@ -30,13 +30,18 @@ mod revision;
 mod table;
 
 pub use self::{
-    apply::{MAX_LINKS, Origin, apply},
+    apply::{MAX_LINKS, Origin, Reference, apply},
     changes::{FieldChange, changes, is_same},
-    compare::{Comparison, MAX_COMPARED_REVISIONS, Row, Sheet, Verdict},
+    compare::{Comparison, MAX_COMPARED_REVISIONS, Revisions, Row, Sheet, Verdict},
     consent::{Consent, Demand, MAX_DEMANDS, demands},
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     refusal::{EditRefusal, EditRefused},
     revision::{Moment, Revision},
     table::{Lookup, RecordTable, check_histories, split_name},
+};
+pub(crate) use self::{
+    apply::{are_same, references, resolve},
+    edit::check_size,
+    id::TAGS,
 };

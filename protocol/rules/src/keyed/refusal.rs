@@ -58,6 +58,8 @@ pub enum EditRefusal {
     Missing,
     #[error("it was cancelled, which is for ever; its key stays taken")]
     Cancelled,
+    #[error("its holders have destroyed it; its key stays taken")]
+    Purged,
     #[error("it has revision {found}, and this is made from revision {named}; look at it and sign anew")]
     Stale { named: u64, found: u64 },
     #[error("`before` or `owner` is not that of revision {0}; read the record and sign anew")]
@@ -98,7 +100,7 @@ impl EditRefusal {
             Self::FirstState { .. } | Self::Step { .. } => "bad-step",
             Self::Taken(_) => "record-exists",
             Self::Missing => "not-there",
-            Self::Cancelled => "record-cancelled",
+            Self::Cancelled | Self::Purged => "record-cancelled",
             Self::Stale { .. } | Self::OtherContent(_) => "stale-revision",
             Self::Earlier { .. } => "earlier-revision",
             Self::ReferenceKey { .. }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    id::RecordId,
+    id::{RecordId, TAGS},
     revision::{Moment, Revision, digest},
 };
 use crate::registry::{KeyRules, Registry};
@@ -156,10 +156,11 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         Ok(all)
     }
 
-    /// All entries of the state that hold records and their histories. A recovery genesis carries them over.
+    /// All entries of the state that hold public records and their histories. A recovery genesis carries them over.
     pub fn entries(&self) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
         let (mut latest, mut entries) = (Vec::new(), BTreeMap::new());
         state::for_each_with_prefix(self.reader, u64::MAX, RECORDS.as_bytes(), |key, value| latest.push((key, value)))?;
+        latest.retain(|(key, _)| !key.starts_with(TAGS.as_bytes()));
         for (key, bytes) in latest {
             let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
             let Some(current) = self.back_from(&id, &bytes)? else { continue };

@@ -14,6 +14,7 @@ use super::{
 use crate::schema::{MAX_CHECKS, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
     codec::MAX_DEPTH,
+    content::Content,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_NAMED_PARTS, MAX_RECORDS},
     types::Name,
 };
@@ -84,6 +85,12 @@ impl RecordType {
     /// All its policies.
     pub fn policies(&self) -> impl Iterator<Item = &Policy> {
         self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies))
+    }
+
+    /// For a type without a key: its policy for a private content, if only the holders can tell what that is.
+    pub fn policy_for_private(&self, content: &Content) -> Option<Policy> {
+        let policy = self.policy.as_ref().filter(|policy| policy.looks_into_records())?;
+        Some(policy.for_content(&content.to_json().unwrap_or_default()))
     }
 
     /// Checks its policies. A type that is not active may have one that cannot be met. Otherwise, an unused type could

@@ -7,6 +7,8 @@ use crate::{contract, governance::Change, record_type::SCHEMA_CHECK_COST, regist
 const CUSTODY_COST: u64 = 1 << 16;
 /// The cost of a change of members or policies, in looks: all policies are checked against all members.
 const CHANGE_COST: u64 = 1 << 16;
+/// The cost of a private record with a key or with `needs`, in looks: its entries are read, and a policy is evaluated.
+const TAGGED_COST: u64 = 1 << 11;
 
 impl Transaction {
     /// The size of the module that it contains.
@@ -61,6 +63,7 @@ impl Transaction {
             Effect::Change(_) if registry.rules.is_first() => 0,
             Effect::Change(_) => CHANGE_COST,
             Effect::Custody(_) => CUSTODY_COST,
+            Effect::Private(private) if private.keyed.is_some() || private.needs.is_some() => TAGGED_COST,
             Effect::Records { record_type: None, .. } | Effect::Private(_) | Effect::Evidence(_) => 0,
             Effect::Contract(_) | Effect::Invoke(_) => 0,
         }

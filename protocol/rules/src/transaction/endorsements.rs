@@ -132,9 +132,9 @@ impl Transaction {
     /// Explains which holders have confirmed that they hold a private record, and which parts of its type's policy are
     /// met. For both, only signatures of holders count: others cannot see the content.
     fn explain_private(&self, private: &PrivateRecord, registry: &Registry) -> Vec<(String, Explanation)> {
-        let record_type = private.record_type.as_ref().and_then(|name| Some((name, registry.record_types.get(name)?)));
+        let policies = private.type_policy(registry).into_iter().chain(&private.needs);
         let of_type =
-            record_type.and_then(|(name, found)| Some((format!("record type '{name}'"), found.policy.clone()?)));
+            policies.filter_map(|it| Some((format!("record type '{}'", private.record_type.as_ref()?), it.clone())));
         let mut signers = self.signers(registry);
         signers.retain(|signer| private.holders.contains(&signer.organisation));
         explain_each([("holders".to_owned(), private.policy())].into_iter().chain(of_type), &signers, registry)

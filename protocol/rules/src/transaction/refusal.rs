@@ -123,7 +123,7 @@ impl Refusal {
                 | Self::CollectingFull
                 | Self::CollectingShareFull(_)
                 | Self::FarFuture { .. }
-                | Self::Private(PrivateRefused::Full(_) | PrivateRefused::DiskFull)
+                | Self::Private(PrivateRefused::Full(_) | PrivateRefused::DiskFull | PrivateRefused::NotHere)
         )
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     keyed::{self, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin},
     record_type::{self, MAX_BLOCK_CHECK_COST},
     registry::Registry,
+    tagged::TagTable,
 };
 use minidlt_core::types::Name;
 use minidlt_state::{StateError, StateReader, Writes};
@@ -33,15 +34,18 @@ impl Transaction {
         Ok(Some(Consent::of(&edits, sizes, author, registry)?.into()))
     }
 
-    /// Why its edits would fail if they were executed now, so that the submitter learns of it at once.
+    /// Why its edits, or its private record, would fail if they were executed now, so that the submitter learns of it at once.
     pub fn conflict(
         &self,
         reader: &(impl StateReader + ?Sized),
         registry: &Registry,
     ) -> Result<Option<Refusal>, StateError> {
-        let Effect::Revise(_) = &self.effect else { return Ok(None) };
         let (head, block) = (Moment::LATEST, Moment::LATEST);
         let origin = Origin { author: &self.author, transaction: self.id, head, block, registry };
+        if let Effect::Private(private) = &self.effect {
+            return Ok(TagTable::at(reader, head).execute(private, &origin)?.err().map(Refusal::from));
+        }
+        let Effect::Revise(_) = &self.effect else { return Ok(None) };
         match self.edits() {
             Ok(edits) => Ok(keyed::apply(&edits, &origin, reader, &mut Writes::new())?.err().map(Refusal::from)),
             Err(refusal) => Ok(Some(refusal)),

@@ -22,7 +22,7 @@ fn names(holders: &[&str]) -> Vec<Name> {
 }
 
 fn private(holders: &[&str]) -> PrivateRecord {
-    PrivateRecord { root: ROOT, holders: names(holders), record_type: None, until: None }
+    PrivateRecord::new(ROOT, names(holders))
 }
 
 fn registry() -> Registry {

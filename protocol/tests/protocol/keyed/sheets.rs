@@ -25,6 +25,7 @@ fn judge(
         author: &name("Org01"),
         fields: fields.map(|fields| fields.iter().map(|field| field.to_string()).collect()),
         insist,
+        cancel: false,
     };
     let compared = sheet.compare(&Row { content: Content::from_json(&row), revision, owner: None }).unwrap();
     let changed: Vec<_> = compared.changes.into_iter().map(|change| change.field).collect();

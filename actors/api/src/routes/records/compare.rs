@@ -6,16 +6,21 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_import::exact;
 use minidlt_protocol::{
     keyed::{Comparison, Demand, RecordId, RecordTable, Row, Sheet, Verdict},
-    registry::Registry,
-    types::{Identity, Name},
+    private::{Keyed, PrivateRecord, PrivateRefused},
+    registry::{Policy, PolicyContext, RecordType, Registry},
+    tagged::{HoldingsError, Scope, needs},
+    transaction::Content,
+    types::{Hash, Identity, Name},
 };
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
-    ComparedRow, ComparedRows, NeededSigner, Objection, Record, RecordQuery, RowStatus, Rows, SheetRow,
+    ComparedRow, ComparedRows, NeededSigner, Objection, PrivateFields, ProblemKind, Record, RecordQuery, RowStatus,
+    Rows, SheetRow,
     limits::{COMPARED_ROWS, PAGE_BYTES, PREPARATION_BYTES},
 };
+use serde_json::Value;
 
-use super::{moment, type_named};
+use super::{holders::Holders, moment, type_named};
 use crate::{
     State, blocking,
     routes::{prepare::Turn, submit::is_up_to_date},
@@ -50,70 +55,147 @@ pub async fn post(
 }
 
 fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result<ComparedRows, Problem> {
-    let Rows { rows, fields, insist } = asked;
+    let Rows { rows, fields, insist, cancel, holders } = asked;
     if rows.len() > COMPARED_ROWS {
         return Err(Problem::payload_too_large(format!("{} rows; at most {COMPARED_ROWS} are compared", rows.len())));
     }
-    let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
-    let (record_type, rules) = type_named(name, &registry)?;
+    let (registry, reader) = (&*state.api.members.registry(), state.api.ledger.state());
     let (moment, height) = moment(state, RecordQuery::default())?;
-    let sheet = Sheet {
-        table: RecordTable::at(&*reader, moment),
-        registry: &registry,
-        record_type: (name, record_type, rules),
-        author: &caller.organisation,
-        fields: fields.map(BTreeSet::from_iter),
-        insist,
+    let holders = (!holders.is_empty()).then(|| Holders::new(state, caller, name, holders)).transpose()?;
+    let judge = Judge { caller, registry };
+    let unkeyed = registry.record_types.get(name).filter(|found| found.keyed.is_none() && !cancel);
+    if let Some((holders, record_type)) = holders.as_ref().zip(unkeyed) {
+        let rows = rows.iter().map(|row| judge.without_key(&row.content, record_type, &holders.scope)).collect();
+        return Ok(ComparedRows { height, rows, secret_missing: false });
+    }
+    let (record_type, rules) = type_named(name, registry)?;
+    let (record_type, author) = ((name, record_type, rules), &caller.organisation);
+    let fields = fields.map(BTreeSet::from_iter);
+    let Some(holders) = holders else {
+        let table = RecordTable::at(&*reader, moment);
+        let sheet = Sheet { table, registry, record_type, author, fields, insist, cancel };
+        let rows = each(rows, |row| {
+            let comparison = sheet.compare(row).map_err(ReadError::from)?;
+            Ok((size(&comparison), shown(comparison, |demands| judge.public(demands))))
+        });
+        return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
     };
+    let sheet = Sheet { table: holders.at(&reader, moment)?, registry, record_type, author, fields, insist, cancel };
+    let rows = each(rows, |row| {
+        let comparison = match sheet.compare(row) {
+            Err(HoldingsError::Refused(PrivateRefused::Edit(purged))) => {
+                return Ok((0, row_of(RowStatus::Refused, Err(objection(purged.kind(), &purged)))));
+            }
+            compared => compared?,
+        };
+        comparison.current.iter().for_each(|current| holders.log(current));
+        let replaces = comparison.current.as_ref().map(|current| current.revision);
+        let keyed = comparison.id.as_ref().and_then(|id| sheet.table.tag(id)).map(|tag| match replaces {
+            None => Keyed::Create { tag },
+            Some(replaces) if cancel => Keyed::Cancel { tag, replaces },
+            Some(replaces) => Keyed::Amend { tag, replaces },
+        });
+        let signing = |demands: &[Demand]| {
+            let policies = demands.iter().map(|demand| demand.policy.clone());
+            let (signers, fields) = judge.private(policies, &holders.scope, keyed)?;
+            Ok((signers, fields.filter(|_| keyed.is_some())))
+        };
+        Ok((size(&comparison), shown(comparison, signing)))
+    });
+    Ok(ComparedRows { height, rows: rows?, secret_missing: !sheet.table.has_secret() })
+}
+
+/// Compares rows until their records fill the answer. `compare` also returns the size of the record.
+fn each(
+    rows: Vec<SheetRow>,
+    compare: impl Fn(&Row) -> Result<(usize, ComparedRow), Problem>,
+) -> Result<Vec<ComparedRow>, Problem> {
     let (mut compared, mut bytes) = (Vec::new(), 0);
     for SheetRow { content, revision, owner } in rows {
         if bytes >= PAGE_BYTES / 2 {
             break;
         }
-        let comparison = sheet.compare(&Row { content, revision, owner }).map_err(ReadError::from)?;
-        bytes += comparison.current.as_ref().map_or(0, |current| current.content.as_bytes().len());
-        compared.push(shown(comparison, caller, &registry));
+        let (size, row) = compare(&Row { content, revision, owner })?;
+        bytes += size;
+        compared.push(row);
     }
-    Ok(ComparedRows { height, rows: compared })
+    Ok(compared)
 }
 
-fn shown(
-    Comparison { id, current, changes, verdict }: Comparison,
-    caller: &Identity,
-    registry: &Registry,
-) -> ComparedRow {
-    let name = id.as_ref().map(RecordId::name);
-    let (status, needs, refusal) = match verdict {
-        Verdict::New(demands) => judged(RowStatus::New, &demands, caller, registry),
-        Verdict::Changed(demands) => judged(RowStatus::Changed, &demands, caller, registry),
-        Verdict::Unchanged => (RowStatus::Unchanged, vec![], None),
-        Verdict::Outdated => (RowStatus::Outdated, vec![], None),
-        Verdict::Cancelled => (RowStatus::Cancelled, vec![], None),
-        Verdict::Refused(error) => {
-            (RowStatus::Refused, vec![], Some(Objection { kind: error.kind().into(), detail: error.to_string() }))
-        }
+fn size(comparison: &Comparison) -> usize {
+    comparison.current.as_ref().map_or(0, |current| current.content.as_bytes().len())
+}
+
+/// Who must sign a row besides the caller, and its fields if it is private; or why it is refused.
+type Signing = Result<(Vec<NeededSigner>, Option<PrivateFields>), Objection>;
+
+fn shown(Comparison { id, current, changes, verdict }: Comparison, sign: impl Fn(&[Demand]) -> Signing) -> ComparedRow {
+    let passed = |status| row_of(status, Ok((vec![], None)));
+    let row = match verdict {
+        Verdict::New(demands) => row_of(RowStatus::New, sign(&demands)),
+        Verdict::Changed(demands) => row_of(RowStatus::Changed, sign(&demands)),
+        Verdict::Unchanged => passed(RowStatus::Unchanged),
+        Verdict::Outdated => passed(RowStatus::Outdated),
+        Verdict::Cancelled => passed(RowStatus::Cancelled),
+        Verdict::Refused(error) => row_of(RowStatus::Refused, Err(objection(error.kind(), &error))),
     };
-    let current =
-        id.zip(current).filter(|_| status == RowStatus::Changed).map(|(id, current)| Record::new(id, current));
-    ComparedRow { status, name, current, changes, needs, refusal }
+    let name = id.as_ref().map(RecordId::name);
+    let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
+    ComparedRow { name, current: current.map(|(id, current)| Record::new(id, current)), changes, ..row }
 }
 
-/// A row that nobody could sign is refused.
-fn judged(
-    status: RowStatus,
-    demands: &[Demand],
-    caller: &Identity,
-    registry: &Registry,
-) -> (RowStatus, Vec<NeededSigner>, Option<Objection>) {
-    if let Some(refusal) = demands.iter().find_map(|demand| demand.check_meetable(registry).err()) {
-        return (
-            RowStatus::Refused,
-            vec![],
-            Some(Objection { kind: refusal.kind().into(), detail: refusal.to_string() }),
-        );
+fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
+    let (status, (needs, private), refusal) = match signing {
+        Ok(signing) => (status, signing, None),
+        Err(objection) => (RowStatus::Refused, (vec![], None), Some(objection)),
+    };
+    ComparedRow { status, name: None, current: None, changes: vec![], needs, refusal, private }
+}
+
+fn objection(kind: &str, detail: &impl ToString) -> Objection {
+    Objection { kind: kind.into(), detail: detail.to_string() }
+}
+
+/// Tells who must sign a row. One that nobody could sign is refused.
+struct Judge<'a> {
+    caller: &'a Identity,
+    registry: &'a Registry,
+}
+
+impl Judge<'_> {
+    fn public(&self, demands: &[Demand]) -> Signing {
+        let meetable = demands.iter().try_for_each(|demand| demand.check_meetable(self.registry));
+        meetable.map_err(|refusal| objection(refusal.kind(), &refusal))?;
+        Ok((self.missing(demands.iter().map(|demand| &demand.policy)), None))
     }
-    let missing = demands.iter().flat_map(|demand| demand.explain(slice::from_ref(caller), registry).missing_signers());
-    let needs =
-        missing.collect::<BTreeSet<_>>().into_iter().map(|(organisation, role)| NeededSigner { organisation, role });
-    (status, needs.collect(), None)
+
+    fn private(&self, policies: impl IntoIterator<Item = Policy>, scope: &Scope, keyed: Option<Keyed>) -> Signing {
+        let refused = |refusal: PrivateRefused| objection(refusal.kind(), &refusal);
+        let Scope { record_type, holders } = scope.clone();
+        let needs = needs(&record_type, policies, &holders, &self.caller.organisation).map_err(refused)?;
+        let is_keyed = self.registry.record_types.get(&record_type).is_some_and(|found| found.keyed.is_some());
+        // Before the holders have a secret, there is no tag. What is checked here needs none.
+        let stand_in = keyed.or(is_keyed.then_some(Keyed::Secret));
+        let record_type = Some(record_type);
+        let record = PrivateRecord { record_type, keyed: stand_in, needs, ..PrivateRecord::new(Hash::ZERO, holders) };
+        record.permit(self.caller, self.registry).map_err(refused)?;
+        let peers = record.policy();
+        let mut missing =
+            self.missing(record.type_policy(self.registry).into_iter().chain(&record.needs).chain([&peers]));
+        missing.retain(|signer| scope.holders.contains(&signer.organisation));
+        Ok((missing, Some(PrivateFields { keyed, needs: record.needs })))
+    }
+
+    fn without_key(&self, content: &Content, record_type: &RecordType, scope: &Scope) -> ComparedRow {
+        let fits = record_type.schema.check_exactly(slice::from_ref(content));
+        let fits = fits.map_err(|(_, misfit)| objection(ProblemKind::RecordDoesNotFit.name(), &misfit));
+        row_of(RowStatus::New, fits.and_then(|()| self.private(record_type.policy_for_private(content), scope, None)))
+    }
+
+    fn missing<'a>(&self, policies: impl Iterator<Item = &'a Policy>) -> Vec<NeededSigner> {
+        let context =
+            PolicyContext { registry: self.registry, signers: slice::from_ref(self.caller), contents: &[Value::Null] };
+        let missing: BTreeSet<_> = policies.flat_map(|policy| policy.explain(&context).missing_signers()).collect();
+        missing.into_iter().map(|(organisation, role)| NeededSigner { organisation, role }).collect()
+    }
 }

@@ -3,6 +3,8 @@
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
     keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
+    private::PrivateRecord,
+    tagged::{Scope, Standing, TagTable},
     transaction::{Body, Operation, open},
     types::Identity,
 };
@@ -31,16 +33,16 @@ pub async fn get(
     Query(query): Query<RevisionsQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = target.held_by(&state, &caller.identity, query.holders.as_deref())?;
     let (after, limit) = (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
     in_turn(&state.pages, &caller.identity, move || encode(&page(&reading, &target, after, limit)?)).await
 }
 
 fn page(state: &State, target: &Target, after: u64, limit: usize) -> Result<RecordHistory, Problem> {
     let (id, current) = target.find(state, RecordQuery::default())?;
-    let reader = state.api.ledger.state();
     let revision = |number: u64| match number == current.revision {
         true => Ok(current.clone()),
-        false => RecordTable::at(&*reader, Moment::LATEST).replaced(&id, number).map_err(ReadError::from),
+        false => target.earlier(state, &id, number),
     };
     let json = |revision: &Revision| revision.content.to_json().unwrap_or_default();
     let mut before = (1..current.revision).contains(&after).then(|| revision(after)).transpose()?.as_ref().map(json);
@@ -53,8 +55,8 @@ fn page(state: &State, target: &Target, after: u64, limit: usize) -> Result<Reco
         let content = json(&revision);
         let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
         let (endorsers, read) = endorsers(state, &revision)?.unzip();
-        // The transaction has the content, so this bounds the answer, too.
-        bytes += read.unwrap_or(revision.content.as_bytes().len());
+        // This bounds the work, and the answer.
+        bytes += read.unwrap_or_default().max(revision.content.as_bytes().len());
         revisions.push(HistoricRecord { record: Record::new(id.clone(), revision), endorsers, changes });
         before = Some(content);
     }
@@ -71,7 +73,11 @@ fn endorsers(state: &State, revision: &Revision) -> Result<Option<(Vec<Identity>
 
 /// The revisions that a successful transaction made, in the order of its edits.
 pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadError> {
-    let Operation::Revise(edits) = &body.operation else { return Ok(vec![]) };
+    let edits = match &body.operation {
+        Operation::Revise(edits) => edits,
+        Operation::Private(private) => return private_status(state, private).map(Vec::from_iter),
+        _ => return Ok(vec![]),
+    };
     let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
     let status = |edit: &Edit| {
         // A type is never removed, and its key never changes.
@@ -89,4 +95,17 @@ pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadEr
         })
     };
     edits.iter().map(status).collect()
+}
+
+/// The same for a private record, as far as all members see it. `None` if it is no revision.
+fn private_status(state: &State, private: &PrivateRecord) -> Result<Option<RevisionStatus>, ReadError> {
+    let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(None) };
+    let last = TagTable::at(&state.api.ledger.state(), Moment::LATEST).last(&scope, keyed.tag())?;
+    Ok(keyed.tag().zip(last).map(|(tag, last)| RevisionStatus {
+        record_type: scope.record_type,
+        name: tag.to_string(),
+        revision: keyed.revision(),
+        current: last.revision,
+        cancelled: last.standing != Standing::Active,
+    }))
 }

@@ -2,18 +2,20 @@
 
 pub mod compare;
 pub mod history;
+mod holders;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
-    keyed::{Lookup, Moment, RecordId, RecordTable, Revision, check_key, keyed_type, split_name},
+    keyed::{Lookup, Moment, RecordId, RecordTable, Revision, Revisions as _, check_key, keyed_type, split_name},
     record_proof::MAX_PROVEN_OWNERS,
     registry::{KeyRules, RecordType, Registry},
     transaction::Refusal,
     types::{Height, Identity, Name},
 };
 use minidlt_storage::ledger::reader::ReadError;
-use minidlt_wire::{ProblemKind, Record, RecordQuery};
+use minidlt_wire::{OneRecordQuery, ProblemKind, Record, RecordQuery};
 
+use self::holders::Holders;
 use super::wait;
 use crate::{
     State,
@@ -50,22 +52,50 @@ struct Target {
     record_type: Name,
     name: String,
     own: Name,
+    /// `None` if the record is public.
+    holders: Option<Holders>,
 }
 
 impl Target {
     fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
-        Ok(Self { record_type: part("type", &record_type)?, name, own: caller.organisation.clone() })
+        Ok(Self { record_type: part("type", &record_type)?, name, own: caller.organisation.clone(), holders: None })
+    }
+
+    /// The private record of this name, if the query names holders.
+    fn held_by(self, state: &State, caller: &Identity, holders: Option<&str>) -> Result<Self, Problem> {
+        let Some(holders) = holders else { return Ok(self) };
+        let names = holders.split(',').map(|name| part("holders", name)).collect::<Result<_, _>>()?;
+        Ok(Self { holders: Some(Holders::new(state, caller, &self.record_type, names)?), ..self })
+    }
+
+    /// A revision that a later one has replaced.
+    fn earlier(&self, state: &State, id: &RecordId, revision: u64) -> Result<Revision, Problem> {
+        let reader = state.api.ledger.state();
+        let Some(holders) = &self.holders else {
+            return Ok(RecordTable::at(&*reader, Moment::LATEST).replaced(id, revision).map_err(ReadError::from)?);
+        };
+        let found = holders.at(&reader, Moment::LATEST)?.earlier(id, revision)?;
+        holders.log(&found);
+        Ok(found)
     }
 
     /// `None` if there is no such record at this moment.
     fn look_up(&self, state: &State, moment: Moment) -> Result<Option<(RecordId, Revision)>, Problem> {
-        let (Self { record_type, name, own }, registry) = (self, state.api.members.registry());
+        let (Self { record_type, name, own, holders }, registry) = (self, state.api.members.registry());
         let (_, rules) = type_named(record_type, &registry)?;
         check_key(split_name(name, rules, &registry).0).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
         let reader = state.api.ledger.state();
-        let found = RecordTable::at(&*reader, moment).find((record_type, rules), name, own, &registry);
-        match found.map_err(ReadError::from)? {
-            Lookup::Found(id, revision) => Ok(Some((id, *revision))),
+        let found = match holders {
+            Some(holders) => holders.at(&reader, moment)?.find(rules, name, own, &registry)?,
+            None => RecordTable::at(&*reader, moment)
+                .find((record_type, rules), name, own, &registry)
+                .map_err(ReadError::from)?,
+        };
+        match found {
+            Lookup::Found(id, revision) => {
+                holders.iter().for_each(|holders| holders.log(&revision));
+                Ok(Some((id, *revision)))
+            }
             Lookup::Missing => Ok(None),
             Lookup::Ambiguous(ids) => {
                 let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
@@ -79,7 +109,8 @@ impl Target {
         let (moment, height) = moment(state, asked)?;
         let absent = || {
             let when = asked.time.map_or_else(|| format!("as of block {height}"), |_| "at that time".into());
-            Problem::not_found(format!("there is no {} {} {when}", self.record_type, self.name)).at(height)
+            let held = self.holders.as_ref().map(|holders| format!(" that exactly {holders} hold")).unwrap_or_default();
+            Problem::not_found(format!("there is no {} {}{held} {when}", self.record_type, self.name)).at(height)
         };
         self.look_up(state, moment)?.ok_or_else(absent)
     }
@@ -103,11 +134,12 @@ pub async fn get(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<(String, String)>,
-    Query(query): Query<RecordQuery>,
+    Query(OneRecordQuery { height, time, holders }): Query<OneRecordQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = target.held_by(&state, &caller.identity, holders.as_deref())?;
     in_turn(&state.shown, &caller.identity, move || {
-        let (id, revision) = target.find(&reading, query)?;
+        let (id, revision) = target.find(&reading, RecordQuery { height, time })?;
         encode(&Record::new(id, revision))
     })
     .await

@@ -1,6 +1,6 @@
 //! The end of a chain, from which a recovery genesis continues.
 
-use minidlt_protocol::{block::CertifiedBlock, genesis::ChainSnapshot, keyed::RecordTable, state};
+use minidlt_protocol::{block::CertifiedBlock, genesis::ChainSnapshot, keyed::RecordTable, state, tagged::TagTable};
 
 use super::{ReadError, Reader};
 
@@ -12,6 +12,7 @@ impl Reader {
         let mut state = state::entries(&self.database, head.certified_version)?;
         let before = self.moment(head.height.previous().unwrap_or_default())?;
         state.extend(RecordTable::at(&self.database, before).entries()?);
+        state.extend(TagTable::at(&self.database, before).entries()?);
         let voter_changes = self.voter_changes(head.height)?;
         let last = self.certify(block.header, certificate)?;
         Ok(Some(ChainSnapshot { voter_changes, last, transactions: block.transactions, state }))

@@ -81,7 +81,7 @@ impl World {
         let content = PrivateContent::new(by, [u8::from(is_ours); 32], Content::from_json(record));
         let root = content.root().unwrap();
         let holders = vec![if is_ours { identity(0).organisation } else { "Org02".parse().unwrap() }];
-        let private = PrivateRecord { root, holders, record_type: None, until: None };
+        let private = PrivateRecord::new(root, holders);
         let transaction = self.network.signed(&self.reader.head(), author, Operation::Private(private.into()));
         if is_ours {
             self.private.insert(root, content.record.clone());

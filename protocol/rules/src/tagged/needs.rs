@@ -1,0 +1,117 @@
+//! The signatures that a private content asks for. They stand in the signed body, so that a rule of blocks can judge them,
+//! and all members read them. So they say as little as they can.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    private::PrivateRefused,
+    registry::{NodeRole, Policy, Role},
+};
+use minidlt_core::types::Name;
+
+/// What is left to be signed of a policy.
+enum Rest {
+    Nothing,
+    Policy(Policy),
+    Impossible,
+}
+
+/// One policy for all of these, in which the organisations are filled in. It lacks what each private record has, which is
+/// a peer of each holder and a submitter of its `author`, and all organisations that are no holders. Its parts are sorted,
+/// so their order does not tell which field named whom. `None` if nothing is left.
+pub fn needs(
+    record_type: &Name,
+    policies: impl IntoIterator<Item = Policy>,
+    holders: &[Name],
+    author: &Name,
+) -> Result<Option<Policy>, PrivateRefused> {
+    match rest(&Policy::All { all: policies.into_iter().collect() }, holders, author) {
+        Rest::Nothing => Ok(None),
+        Rest::Policy(policy) => Ok(Some(policy)),
+        // Which one it is would tell of the content.
+        Rest::Impossible => Err(PrivateRefused::TypeHolders {
+            name: record_type.clone(),
+            missing: "each organisation that its policy asks for must be named by the record, and hold it".into(),
+        }),
+    }
+}
+
+fn rest(policy: &Policy, holders: &[Name], author: &Name) -> Rest {
+    match policy {
+        Policy::Named { .. } => Rest::Impossible,
+        Policy::Leaf { organisation, .. } if !holders.contains(organisation) => Rest::Impossible,
+        Policy::Leaf { role, .. } if *role == NodeRole::Peer.into() => Rest::Nothing,
+        Policy::Leaf { organisation, role } if organisation == author && *role == Role::Submitter.into() => {
+            Rest::Nothing
+        }
+        Policy::Leaf { .. } | Policy::Majority { .. } => Rest::Policy(policy.clone()),
+        Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
+            let (mut least, mut parts) = (policy.least(), Vec::new());
+            for part in policy.parts() {
+                match rest(part, holders, author) {
+                    Rest::Nothing => least = least.saturating_sub(1),
+                    Rest::Policy(part) => parts.push(part),
+                    Rest::Impossible => {}
+                }
+            }
+            match least {
+                0 => Rest::Nothing,
+                _ if least > parts.len() => Rest::Impossible,
+                _ => Rest::Policy(at_least(least, parts)),
+            }
+        }
+    }
+}
+
+/// The shortest form of a policy that asks for so many of these parts.
+fn at_least(least: usize, mut parts: Vec<Policy>) -> Policy {
+    let is_all = least == parts.len();
+    if !is_all && least > 1 {
+        parts.sort_unstable();
+        return Policy::AtLeast { at_least: least, of: parts };
+    }
+    let flat = parts.into_iter().flat_map(|part| match part {
+        Policy::All { all } if is_all => all,
+        Policy::Any { any } if !is_all => any,
+        part => vec![part],
+    });
+    match <[Policy; 1]>::try_from(Vec::from_iter(flat.collect::<BTreeSet<_>>())) {
+        Ok([only]) => only,
+        Err(all) if is_all => Policy::All { all },
+        Err(any) => Policy::Any { any },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn needs_say_only_what_holders_must_still_sign() {
+        let holders = ["A", "B", "C"].map(|name| name.parse::<Name>().unwrap());
+        let of = |policies: Value| {
+            let policies: Vec<Policy> = serde_json::from_value(policies).unwrap();
+            needs(&holders[0], policies, &holders, &holders[0]).map(|needs| json!(needs)).ok()
+        };
+        let by = |organisation: &str, role: &str| json!({"organisation": organisation, "role": role});
+        let (a, b, c, outsider) = (by("A", "admin"), by("B", "admin"), by("C", "admin"), by("D", "admin"));
+        let unnamed = json!({"organisation_in": "/agent", "role": "admin"});
+        for (policies, expected) in [
+            (json!([]), Some(Value::Null)),
+            (json!([by("B", "peer"), by("A", "submitter")]), Some(Value::Null)),
+            (json!([{"any": [b, by("C", "peer")]}]), Some(Value::Null)),
+            (json!([by("B", "submitter")]), Some(by("B", "submitter"))),
+            (json!([{"all": [c, b]}, b]), Some(json!({"all": [b, c]}))),
+            (json!([{"any": [outsider, unnamed, b]}]), Some(b.clone())),
+            (json!([{"at_least": 2, "of": [c, by("A", "peer"), b]}]), Some(json!({"any": [b, c]}))),
+            (json!([{"at_least": 2, "of": [c, outsider, b, a]}]), Some(json!({"at_least": 2, "of": [a, b, c]}))),
+            (json!([{"at_least": 2, "of": [b, outsider]}]), None),
+            (json!([by("D", "peer")]), None),
+            (json!([unnamed]), None),
+        ] {
+            assert_eq!(of(policies.clone()), expected, "{policies}");
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! What the state has of private records with a key: one entry for each revision, which never changes. The current
+//! revision is the last one. So an earlier moment needs no earlier version of the tree.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    keyed::{EditRefusal, Moment, Origin, TAGS},
+    private::{ContentId, Keyed, PrivateRecord, PrivateRefused},
+};
+use minidlt_core::{
+    codec,
+    limits::MAX_TRANSACTION_BYTES,
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+use minidlt_state::{self as state, Row, StateError, StateReader, Writes};
+
+/// The records among which a key is unique, and which have one secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope {
+    pub record_type: Name,
+    /// In order.
+    pub holders: Vec<Name>,
+}
+
+impl Scope {
+    /// `None` if the record has no key.
+    pub fn of(private: &PrivateRecord) -> Option<Self> {
+        let record_type = private.keyed.and(private.record_type.clone())?;
+        Some(Self { record_type, holders: private.holders.clone() })
+    }
+
+    /// The key of a revision in the state; without a tag, that of the secret. It covers the holders, so others cannot
+    /// take a tag that they see on its way.
+    fn state_key(&self, tag: Option<&Hash>, revision: u64) -> Vec<u8> {
+        let record = Hash::from_bytes(Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into());
+        format!("{TAGS}{record}/{revision}\0").into_bytes()
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Standing {
+    Active,
+    Cancelled,
+    /// The entry is that of the purge, and has no content.
+    Purged,
+}
+
+/// One revision of a private record, its purge, or a secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TagEntry {
+    /// The first is 1.
+    pub revision: u64,
+    /// The organisation that created the record.
+    pub owner: Name,
+    pub standing: Standing,
+    pub root: Hash,
+    pub author: Identity,
+    pub transaction: Hash,
+    pub height: Height,
+    /// The time of its block.
+    pub created: Timestamp,
+}
+
+impl TagEntry {
+    fn after(before: Option<Self>, standing: Standing, root: Hash, origin: &Origin<'_>) -> Self {
+        let Origin { author, transaction, block: Moment { created, height }, .. } = *origin;
+        let (revision, owner) =
+            before.map_or_else(|| (1, author.organisation.clone()), |it| (it.revision + 1, it.owner));
+        Self { revision, owner, standing, root, author: author.clone(), transaction, height, created }
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, StateError> {
+        codec::decode(bytes, MAX_TRANSACTION_BYTES).map_err(|error| StateError(format!("a private record: {error}")))
+    }
+
+    pub fn content(&self) -> ContentId {
+        ContentId { record: self.transaction, root: self.root }
+    }
+
+    fn moment(&self) -> Moment {
+        Moment { created: self.created, height: self.height }
+    }
+}
+
+/// The entries at one moment.
+pub struct TagTable<'a, R: ?Sized> {
+    reader: &'a R,
+    moment: Moment,
+    /// What the block that is being executed has written.
+    pending: Option<&'a Writes>,
+}
+
+impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
+    pub fn at(reader: &'a R, moment: Moment) -> Self {
+        Self { reader, moment, pending: None }
+    }
+
+    /// With these writes on top.
+    pub fn with(self, pending: &'a Writes) -> Self {
+        Self { pending: Some(pending), ..self }
+    }
+
+    /// One revision of the record with this tag. Without a tag, the first is the secret.
+    pub fn get(&self, scope: &Scope, tag: Option<&Hash>, revision: u64) -> Result<Option<TagEntry>, StateError> {
+        let key = scope.state_key(tag, revision);
+        if let Some(written) = self.pending.and_then(|pending| pending.get(&key)) {
+            return written.as_deref().map(TagEntry::decode).transpose();
+        }
+        let stored = state::value(self.reader, u64::MAX, &key)?.as_deref().map(TagEntry::decode).transpose()?;
+        Ok(stored.filter(|entry| entry.moment() <= self.moment))
+    }
+
+    /// The last entry of the record with this tag. The steps double until they overshoot, and then halve.
+    pub fn last(&self, scope: &Scope, tag: Option<&Hash>) -> Result<Option<TagEntry>, StateError> {
+        let (mut last, mut step, mut grows) = (None::<TagEntry>, 1_u64, true);
+        while step > 0 {
+            let found = self.get(scope, tag, last.as_ref().map_or(0, |last| last.revision).saturating_add(step))?;
+            grows &= found.is_some();
+            step = if grows { step.saturating_mul(2) } else { step / 2 };
+            last = found.or(last);
+        }
+        Ok(last)
+    }
+
+    /// What a private record writes, or why it fails. Nothing if it has no key.
+    pub fn execute(
+        &self,
+        private: &PrivateRecord,
+        origin: &Origin<'_>,
+    ) -> Result<Result<Option<Row>, PrivateRefused>, StateError> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
+        let last = self.last(&scope, keyed.tag())?;
+        let conflict = match (&last, keyed.replaces()) {
+            (Some(_), _) if keyed == Keyed::Secret => return Ok(Err(PrivateRefused::SecretTaken)),
+            (None, None) => None,
+            (None, Some(_)) => Some(EditRefusal::Missing),
+            (Some(last), _) if last.standing == Standing::Purged => Some(EditRefusal::Purged),
+            (Some(last), _) if last.standing == Standing::Cancelled => Some(EditRefusal::Cancelled),
+            (Some(last), None) => Some(EditRefusal::Taken(last.revision)),
+            (Some(last), Some(named)) => {
+                (named != last.revision).then_some(EditRefusal::Stale { named, found: last.revision })
+            }
+        };
+        if let Some(conflict) = conflict {
+            return Ok(Err(conflict.into()));
+        }
+        let standing = if matches!(keyed, Keyed::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
+        Ok(Ok(Some(write(&scope, keyed.tag(), &TagEntry::after(last, standing, private.root, origin)))))
+    }
+
+    /// What the purge of the private record in transaction `id` writes, or why it fails. Nothing if that has no key.
+    pub fn purge(
+        &self,
+        (id, private): (&Hash, &PrivateRecord),
+        origin: &Origin<'_>,
+    ) -> Result<Result<Option<Row>, &'static str>, StateError> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
+        // The loser of a race has the tag of the winner.
+        if self.get(&scope, keyed.tag(), keyed.revision())?.is_none_or(|entry| entry.transaction != *id) {
+            return Ok(Err("that transaction failed, so it is no private record"));
+        }
+        let last = self.last(&scope, keyed.tag())?.filter(|last| last.standing != Standing::Purged);
+        let end = last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
+        Ok(Ok(end.map(|end| write(&scope, keyed.tag(), &end))))
+    }
+
+    /// The transactions of all revisions of the record that this is one of. Empty if it has no key.
+    pub fn revisions_of(&self, private: &PrivateRecord) -> Result<Vec<Hash>, StateError> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(vec![]) };
+        let mut all = Vec::new();
+        while let Some(entry) = self.get(&scope, keyed.tag(), all.len() as u64 + 1)?
+            && entry.standing != Standing::Purged
+        {
+            all.push(entry.transaction);
+        }
+        Ok(all)
+    }
+
+    /// All entries. A recovery genesis carries them over.
+    pub fn entries(&self) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
+        let (mut stored, mut entries) = (Vec::new(), BTreeMap::new());
+        state::for_each_with_prefix(self.reader, u64::MAX, TAGS.as_bytes(), |key, value| stored.push((key, value)))?;
+        for (key, bytes) in stored {
+            if TagEntry::decode(&bytes)?.moment() <= self.moment {
+                entries.insert(key, bytes);
+            }
+        }
+        Ok(entries)
+    }
+}
+
+fn write(scope: &Scope, tag: Option<&Hash>, entry: &TagEntry) -> Row {
+    (scope.state_key(tag, entry.revision), Some(codec::encode(entry)))
+}

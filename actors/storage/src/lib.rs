@@ -4,7 +4,7 @@
 //! | module | in `data_dir` |
 //! |---|---|
 //! | [`ledger`] | `ledger/`: blocks, results and state, in RocksDB |
-//! | [`index`] | `index/`: where transactions are found by their content, in a RocksDB of its own |
+//! | [`index`] | `index/`: where transactions and records are found by their content, in a RocksDB of its own |
 //! | [`contracts`] | `contracts/`: contracts' modules as native code |
 //! | [`vault`] | `private/`, `private.keys`: the contents of private records |
 //! | [`proposals`] | `proposals/`: transactions that wait for the endorsements of people |

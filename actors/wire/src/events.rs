@@ -1,7 +1,9 @@
-//! The stream of blocks, or of a contract's events: `/v1/events`.
+//! The stream of blocks, of a contract's events, or of the revisions of records: `/v1/events`.
 
 use minidlt_protocol::{
     contract::Event,
+    keyed::FieldChange,
+    transaction::Content,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 use schemars::JsonSchema;
@@ -10,19 +12,23 @@ use serde::{Deserialize, Serialize};
 use crate::{Endpoint, ProblemKind, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let stream = Endpoint::new("watch", "GET /v1/events", "Blocks or a contract's events as they come, by websocket")
-        .details(
-            "A frame of a large block has many megabytes, and one with `view=ids` up to 700 kB: most libraries must be \
+    let stream = Endpoint::new(
+        "watch",
+        "GET /v1/events",
+        "Blocks, a contract's events or revisions as they come, by websocket",
+    )
+    .details(
+        "A frame of a large block has many megabytes, and one with `view=ids` up to 700 kB: most libraries must be \
              told to take more than 1 MiB. A reader that is too slow, suspended or revoked is closed with code 1008 \
              and the height to resume from. One that sends anything but control frames is closed with code 1003.",
-        )
-        .query::<EventsQuery>()
-        .answers_nothing(
-            101,
-            "Text frames in order, from the height asked for and then live, none left out and none twice: a `Block` \
-             or `GenesisBlock`, `BlockIds`, `ContractEvents`, or a `ProposalsNotice`.",
-        )
-        .problems([ProblemKind::TooManySubscribers]);
+    )
+    .query::<EventsQuery>()
+    .answers_nothing(
+        101,
+        "Text frames in order, from the height asked for and then live, none left out and none twice: a `Block` \
+             or `GenesisBlock`, `BlockIds`, `ContractEvents`, `RecordEvents`, or a `ProposalsNotice`.",
+    )
+    .problems([ProblemKind::TooManySubscribers]);
     tagged("ledger", [stream])
 }
 
@@ -37,6 +43,9 @@ pub struct EventsQuery {
     pub contract: Option<Name>,
     /// Only its events of this name.
     pub event: Option<Name>,
+    /// Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from`.
+    #[serde(rename = "type")]
+    pub record_type: Option<Name>,
     /// Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`.
     pub proposals: Option<bool>,
 }
@@ -84,6 +93,38 @@ pub struct ContractEvent {
     pub author: Identity,
     #[serde(flatten)]
     pub event: Event,
+}
+
+/// A frame with the revisions that one block made of the records of a type. One without revisions says that there are no
+/// more up to its height, as in `ContractEvents`.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct RecordEvents {
+    pub height: Height,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub created: Option<Timestamp>,
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    pub revisions: Vec<RecordEvent>,
+}
+
+/// A record was created, amended or cancelled.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct RecordEvent {
+    pub transaction: Hash,
+    /// The place of the transaction in its block.
+    pub position: u64,
+    pub author: Identity,
+    pub key: String,
+    /// `KEY@OWNER`, or the key if the type's keys are common.
+    pub name: String,
+    pub owner: Name,
+    /// The first is 1.
+    pub revision: u64,
+    /// A cancellation keeps the content.
+    pub cancelled: bool,
+    pub content: Content,
+    /// What an amendment changed.
+    pub changes: Vec<FieldChange>,
 }
 
 /// A frame which says that `GET /v1/proposals` has changed.

@@ -30,6 +30,7 @@ mod problem;
 mod problem_kind;
 mod proposals;
 mod query;
+mod record_lists;
 mod records;
 mod registry;
 mod submission;
@@ -39,7 +40,7 @@ pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transact
 
 pub use self::{
     admin::*, blocks::*, contracts::*, endpoint::*, events::*, history::*, node::*, problem::*, problem_kind::*,
-    proposals::*, query::*, records::*, registry::*, submission::*, transactions::*,
+    proposals::*, query::*, record_lists::*, records::*, registry::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -55,6 +56,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         query::endpoints,
         transactions::endpoints,
         records::endpoints,
+        record_lists::endpoints,
         proposals::endpoints,
         registry::endpoints,
         contracts::endpoints,

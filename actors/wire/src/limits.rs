@@ -117,22 +117,32 @@ pub const PAGE_CHANGES: usize = 20;
 /// Transactions and private records that are shown at the same time, each by itself. Shared. Others wait for their
 /// turn.
 pub const SHOWN: usize = 8;
-/// Queries for transactions that are answered at the same time. Shared. Others wait for their turn.
+/// Queries for transactions, records and links that are answered at the same time. Shared. Others wait for their turn.
 pub const QUESTIONS: usize = 8;
 /// Most transactions in a page; by default [`DEFAULT_PAGE_TRANSACTIONS`]. A larger `limit` gets 400.
 pub const PAGE_TRANSACTIONS: usize = 100;
 pub const DEFAULT_PAGE_TRANSACTIONS: usize = 20;
-/// Most conditions of a query for transactions. Beyond it: 400.
+/// Most conditions of a query. Beyond it: 400.
 pub const CONDITIONS: usize = 8;
 /// Longest value in a condition. Its field may be as long as one in the setting `indexes`. Beyond it: 400.
 pub const VALUE_BYTES: usize = 1_024;
-/// How long a query waits until the index has reached the last block. Then the answer is partial.
+/// How long a query waits until the index has reached the last block. Then a search is partial, a list of
+/// records does without it, and links get 503.
 pub const INDEX_WAIT: Duration = Duration::from_secs(1);
 /// How long a question for a private record waits for its block. A holder that was just told of the commit may ask a
 /// node that gets the block a moment later. Beyond it: 404.
 pub const COMMITTED_WAIT: Duration = Duration::from_secs(1);
 /// Most revisions in a page of a record's history. A larger `limit` gets 400.
 pub const PAGE_REVISIONS: usize = 100;
+/// Most records with a key in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
+pub const PAGE_RECORDS: usize = 1_000;
+pub const DEFAULT_PAGE_RECORDS: usize = 100;
+/// Most links in a page; by default [`DEFAULT_PAGE_LINKS`]. A larger `limit` gets 400.
+pub const PAGE_LINKS: usize = 10_000;
+pub const DEFAULT_PAGE_LINKS: usize = 1_000;
+/// Most records that a walk along links reads in one direction, unless it has `depth=1`. Each 4 KiB count as one more.
+/// Beyond it: 422.
+pub const WALKED_RECORDS: usize = 100_000;
 /// Most rows that one request compares with the ledger. Beyond it: 413.
 pub const COMPARED_ROWS: usize = 1_000;
 /// Most keys in a page of a contract's state. A larger `limit` gets 400.

@@ -73,6 +73,9 @@ kinds! {
     /// A queried function failed, wrote, trapped or went over a limit.
     ContractFailed("contract-failed", 422, "The contract's function gave no answer")
         => "Check the arguments, or ask the contract's author.",
+    /// A walk along the links of a record would have to read too many records.
+    TooManyLinks("too-many-links", 422, "The links lead too far for one walk")
+        => "Ask with `depth=1`, and again for each record that is found, all as of one `height`.",
     /// The node, or the caller's organisation there, is at a limit that the detail names.
     TooManyRequests("too-many-requests", 429, "The node is busy")
         => "Try again later, or use more nodes. For requests, raise `limits.requests`; for proposals, have old \

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CommittedTag, Endpoint, ProblemKind, Transaction,
+    CommittedTag, Endpoint, ProblemKind, RevisionStatus, Transaction,
     limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS, VALUE_BYTES},
     tagged,
 };
@@ -17,9 +17,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let summary = "Find transactions by what they hold, who made them, and when";
     let search = Endpoint::new("findTransactions", "GET /v1/transactions", summary)
         .details(
-            "All that is asked for must hold. Fields with an index (`indexes` in `/v1/status`) are found at once. For \
-             others, a limited number of transactions is read: those of the blocks, author, organisation, operation, \
-             type or contract asked for. What a node has called committed, it finds.",
+            "All that is asked for must hold. Fields with an index (`indexes` in `/v1/status`) are found at once; with \
+             `type`, so are its key, `references` and `indexes`. For others, a limited number of transactions is read: those \
+             of the blocks, author, organisation, operation, type or contract asked for. What a node has called \
+             committed, it finds; but `where` and `type` find no transaction that failed.",
         )
         .query::<TransactionsQuery>()
         .answers::<FoundTransactions>(200, "Transactions in the order of the chain. A page may end early.")
@@ -34,7 +35,8 @@ pub struct TransactionsQuery {
     /// the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`,
     /// `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with
     /// `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other
-    /// operators, a number is compared only with numbers, and anything else only with text, by code points.
+    /// operators, a number is compared only with numbers, and anything else only with text, by code points. In a list,
+    /// any item may match; the bounds on one field must hold for one item.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,
@@ -113,7 +115,11 @@ pub struct FoundTransaction<T = Transaction> {
     pub result: ExecutionResult,
     /// The time of its block.
     pub created: Timestamp,
-    /// The places of the records that meet the conditions, from 0. Empty without conditions.
+    /// The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those
+    /// of its edits, by their `content`, or a cancellation's `before`.
     pub matches: Vec<usize>,
+    /// For `revise`: the revision that each of `matches` made, and whether it is still current.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub revisions: Vec<RevisionStatus>,
     pub transaction: T,
 }

@@ -1,4 +1,4 @@
-//! Records with a key: their revisions, links and proofs. `/v1/records`.
+//! Records with a key: their revisions and proofs. `/v1/records`.
 
 use minidlt_protocol::{
     keyed::{FieldChange, RecordId, Revision},
@@ -21,8 +21,8 @@ use crate::{
 /// The header of a receipt that says how many of its transaction's revisions later ones have replaced.
 pub const SUPERSEDED_HEADER: &str = "minidlt-superseded";
 
-const TYPE: &str = "A record type with a key.";
-const NAME: &str = "`KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only \
+pub(crate) const TYPE: &str = "A record type with a key.";
+pub(crate) const NAME: &str = "`KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only \
                     one that has it. The fields of a key have `/` between them, which is written `%2F`.";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {

@@ -53,6 +53,8 @@ fn handler(id: &str) -> Route {
         "getPrivateRecord" => web::to(private::get),
         "getAttachment" => web::to(attachments::get),
         "putAttachment" => web::to(attachments::put),
+        "listRecords" => web::to(records::lists::of_type),
+        "getRecordLinks" => web::to(records::lists::links),
         "getRecord" => web::to(records::get),
         "getRecordHistory" => web::to(records::history::get),
         "getRecordProof" => web::to(records::proof),

@@ -43,7 +43,8 @@ impl<T: DeserializeOwned> FromRequest for Query<T> {
     }
 }
 
-fn query<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
+/// Parses a query string.
+pub fn query<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
     let read = web::Query::<T>::from_query(text).map(web::Query::into_inner);
     read.map_err(|error| {
         let pairs = web::Query::<Vec<(String, String)>>::from_query(text).map(web::Query::into_inner);

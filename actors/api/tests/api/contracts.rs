@@ -12,7 +12,7 @@ use minidlt_protocol::{
     registry::{NodeRole, Policy, Role, SignerRole},
     state_proof::StateProof,
     transaction::{Body, Content, Operation, SignedTransaction, Transaction},
-    types::{Height, Round, RulesVersion},
+    types::{Height, Round},
 };
 use minidlt_services::members::Members;
 use minidlt_storage::ledger::{Settings, Writer, open, reader::Reader, verify::verify};
@@ -35,8 +35,8 @@ fn leaf(role: impl Into<SignerRole>, organisation: &str) -> Policy {
 }
 
 /// A node with a real ledger, to which the tests write.
-struct Ledger {
-    node: Node,
+pub struct Ledger {
+    pub node: Node,
     writer: Writer,
     reader: Reader,
     nonce: u64,
@@ -45,7 +45,11 @@ struct Ledger {
 
 impl Ledger {
     fn start() -> Self {
-        let (directory, network) = (TempDir::new().unwrap(), Network::new());
+        Self::of(Network::new())
+    }
+
+    pub fn of(network: Network) -> Self {
+        let directory = TempDir::new().unwrap();
         let genesis = Arc::new(network.genesis.clone());
         let settings = Settings::new(directory.path().to_owned(), genesis, identity(ME));
         let (writer, reader) = open(settings).unwrap();
@@ -90,7 +94,7 @@ impl Ledger {
     }
 
     /// Commits a block, and returns the ids of its transactions.
-    fn commit(&mut self, operations: Vec<(&str, Operation)>) -> Vec<String> {
+    pub fn commit(&mut self, operations: Vec<(&str, Operation)>) -> Vec<String> {
         let (head, registry) = (self.reader.head(), self.reader.registry());
         let network = self.node.network.genesis.id();
         let transactions: Vec<_> = operations
@@ -104,8 +108,7 @@ impl Ledger {
         let validators = registry.validators_at(head.height.next());
         let proposer = validators.proposer(head.height.next(), Round::ZERO).unwrap().identity.clone();
         let header =
-            build(&head, RulesVersion::FIRST, Round::ZERO, proposer, head.created.plus_millis(10), &transactions)
-                .header;
+            build(&head, registry.rules, Round::ZERO, proposer, head.created.plus_millis(10), &transactions).header;
         let (height, hash) = (header.height, header.hash(&network));
         let certificate = self.node.network.certify(height, hash, validators);
         self.writer.commit(&DecidedBlock::decided(header, hash, certificate, transactions)).unwrap();
@@ -116,11 +119,11 @@ impl Ledger {
         self.commit(vec![(TRADER, invoke(function, arguments))]).remove(0)
     }
 
-    async fn get(&self, path: &str) -> Answer {
+    pub async fn get(&self, path: &str) -> Answer {
         self.node.get(TRADER, path).await
     }
 
-    async fn found(&self, path: &str) -> Value {
+    pub async fn found(&self, path: &str) -> Value {
         let answer = self.get(path).await;
         assert_eq!(answer.status, 200, "{path}: {}", answer.text);
         answer.json()

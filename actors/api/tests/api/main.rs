@@ -16,6 +16,7 @@ mod proposals;
 mod questions;
 #[path = "../../../tests/support/random.rs"]
 mod random;
+mod record_lists;
 mod record_types;
 mod refusals;
 mod registry;

@@ -22,7 +22,7 @@ use minidlt_protocol::{
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
     receipt::{CertifiedHeader, Receipt},
     record_proof::RecordProof,
-    registry::{EntryKey, Node, NodeRole, Organisation, Policy, Role, User},
+    registry::{EntryKey, Node, NodeRole, Organisation, Policy, Registry, Role, User},
     state::{ExecutionResult, Memory, Row, genesis_head, prove, range, value},
     state_proof::{Base64, ProvenEntry, STATE_PROOF_VERSION, StateProof},
     transaction::{Body, Content, Effect, Operation, SignedTransaction, Transaction, TransactionBytes, id_of, open},
@@ -227,6 +227,7 @@ impl Network {
 pub struct Chain {
     network: Hash,
     state: Memory,
+    registry: Arc<Registry>,
     blocks: Mutex<Vec<Block>>,
     heads: watch::Sender<Head>,
     /// The height of a block that cannot be read until this is 0.
@@ -244,6 +245,7 @@ impl Chain {
         Arc::new(Self {
             network: genesis.id(),
             state: Memory::of(update.entries),
+            registry: Arc::new(genesis.registry()),
             blocks: Mutex::default(),
             heads,
             stuck: AtomicU64::new(0),
@@ -468,5 +470,17 @@ impl minidlt_storage::index::Chain for Chain {
 
     fn height_of(&self, hash: &Hash) -> Result<Option<Height>, ReadError> {
         Ledger::height_of(self, hash)
+    }
+
+    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
+        Ledger::locate(self, id)
+    }
+
+    fn registry(&self) -> Arc<Registry> {
+        self.registry.clone()
+    }
+
+    fn state(&self) -> minidlt_protocol::contract::SharedReader {
+        Ledger::state(self)
     }
 }

@@ -6,10 +6,11 @@
 //! ```
 //!
 //! Indexes that have reached the same height continue together. The index of a new field is made behind them, one batch
-//! at a time, in turns with theirs, until it has caught up. So meanwhile the other indexes still follow the head.
+//! at a time, in turns with theirs, until it has caught up. So meanwhile the other indexes still follow the head. The
+//! indexes of a record type come and go as the registry says, and pass over the blocks that have none of its records.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     fmt::Display,
     io,
     sync::Arc,
@@ -19,10 +20,10 @@ use std::{
 
 use minidlt_protocol::{
     block::DecidedBlock,
-    transaction::{Content, Kind, open},
-    types::{Height, Identity},
+    registry::Registry,
+    transaction::{Kind, open},
+    types::Height,
 };
-use thiserror::Error;
 use tokio::{
     runtime,
     sync::{
@@ -34,21 +35,14 @@ use tokio::{
 
 use super::{
     Chain, FieldProgress, Pieces, Progress,
-    query::{contents, traits, value_of},
-    table::{
-        Batch, BlockFacts, IndexError, IndexProgress, PART_PLACES, PLACE_BYTES, Table, TransactionPosition, in_part,
-        part_key, places_key, trait_key,
-    },
+    entries::{BATCH_BYTES, Entries, FollowError, Indexes},
+    lists::Rows,
+    query::Attribute,
+    subject::{ALWAYS, Subject},
+    table::{Batch, BlockFacts, IndexError, IndexProgress, PART_PLACES, Table, TransactionPosition, trait_key},
 };
-use crate::{
-    ledger::{Outline, reader::ReadError},
-    observer::Observer,
-};
+use crate::{ledger::Outline, observer::Observer};
 
-/// The name for everything that is always indexed. No field has an empty name.
-const ALWAYS: &str = "";
-/// Limit: a write to the index ends when the blocks that were read, or the entries to write, have this many bytes.
-pub const BATCH_BYTES: usize = 1 << 20;
 /// Limit: most blocks in one write: blocks may be empty.
 const BATCH_BLOCKS: usize = 256;
 /// After so many batches, the rows to which the last one has added are written as a whole. Otherwise a row to which
@@ -72,15 +66,18 @@ pub struct Indexer {
     /// Notified when a query waits for blocks that are not indexed yet.
     asked: Arc<Notify>,
     observer: Arc<dyn Observer>,
-    indexes: Vec<Index>,
+    /// Those that the operator chose.
+    fields: Vec<String>,
+    /// The registry whose types have their indexes.
+    registry: Arc<Registry>,
+    indexes: Indexes,
+    /// How often indexes were removed since the start.
+    removals: u64,
     /// The number of batches since the start.
     batches: u32,
     /// Whether there may be private records among what is indexed.
     has_private: bool,
 }
-
-/// A field, or [`ALWAYS`], and the progress of its index.
-type Index = (String, IndexProgress);
 
 /// A running [`Indexer`]. It ends soon after this is dropped.
 pub struct IndexerHandle {
@@ -97,26 +94,15 @@ impl IndexerHandle {
     }
 }
 
-/// Why no batch was written.
-#[derive(Debug, Error)]
-pub enum FollowError {
-    #[error(transparent)]
-    Index(#[from] IndexError),
-    #[error(transparent)]
-    Read(#[from] ReadError),
-    #[error("block {0} does not read: {1}; nothing after it is indexed")]
-    Block(Height, String),
-}
-
 impl Indexer {
-    /// Continues the indexes of these fields, and removes all others. If they belong to another chain, they are made
-    /// again from the beginning.
+    /// Continues the indexes of these fields and of the types, and removes all others. If they belong to another chain,
+    /// they are made again from the beginning.
     pub(super) fn new(
         table: Arc<Table>,
         chain: Arc<dyn Chain>,
         fields: &[String],
         observer: Arc<dyn Observer>,
-    ) -> Result<Self, IndexError> {
+    ) -> Result<Self, FollowError> {
         let mut kept = table.standings()?;
         let is_of_this_chain = |standing: &IndexProgress| match standing.next.previous() {
             Some(Height::GENESIS) => standing.after == chain.network(),
@@ -136,39 +122,65 @@ impl Indexer {
             table.empty()?;
             kept.clear();
         }
-        let mut batch = Batch::new();
-        let wanted = |field: &str| field == ALWAYS || fields.iter().any(|wanted| wanted == field);
-        kept.retain(|(field, standing)| {
-            let wanted = wanted(field);
-            if !wanted {
-                log::info!("the index of {field:?} is not wanted any more, and removed");
-                batch.remove(field, standing.number);
-            }
-            wanted
-        });
-        for field in [ALWAYS].into_iter().chain(fields.iter().map(String::as_str)) {
-            if kept.iter().all(|(known, _)| known != field) {
-                let number = (0..=u16::MAX).find(|number| kept.iter().all(|(_, other)| other.number != *number));
-                let first = Height::GENESIS.next();
-                let standing = IndexProgress {
-                    number: number.unwrap_or_default(),
-                    next: first,
-                    after: chain.network(),
-                    part: first,
-                    places: 0,
-                };
-                // Removes the entries of a former field with this number, in case their removal was lost in a crash.
-                batch.remove(field, standing.number);
-                batch.put_standing(field, &standing);
-                kept.push((field.to_owned(), standing));
-            }
-        }
-        table.write(batch)?;
+        kept.sort_by(|(one, _), (other, _)| one.cmp(other));
         let progress = watch::Sender::new(Progress { is_being_made: true, ..Progress::default() });
-        let (has_private, asked) = (table.had_private, Arc::default());
-        let follower = Self { table, chain, progress, asked, observer, indexes: kept, batches: 0, has_private };
-        follower.tell(None);
+        let (has_private, registry) = (table.had_private, chain.registry());
+        let mut follower = Self {
+            table,
+            chain,
+            progress,
+            asked: Arc::default(),
+            observer,
+            fields: fields.to_vec(),
+            registry: registry.clone(),
+            indexes: kept,
+            removals: 0,
+            batches: 0,
+            has_private,
+        };
+        follower.adopt(registry)?;
         Ok(follower)
+    }
+
+    /// Removes the indexes that are not wanted with this registry, and begins those that are missing.
+    fn adopt(&mut self, registry: Arc<Registry>) -> Result<(), FollowError> {
+        let mut wanted = Subject::wanted(&self.fields, &registry);
+        let unwanted: Indexes = self.indexes.extract_if(.., |(subject, _)| !wanted.remove(subject)).collect();
+        if !unwanted.is_empty() {
+            // Queries must know before the entries are gone.
+            self.removals += 1;
+            self.tell(None);
+            let mut batch = Batch::new();
+            for (subject, standing) in &unwanted {
+                log::info!("the index of {subject} is not wanted any more, and removed");
+                batch.remove(subject, standing.number);
+            }
+            self.table.write(batch).inspect_err(|_| self.keep(unwanted))?;
+        }
+        let taken: BTreeSet<u16> = self.indexes.iter().map(|(_, standing)| standing.number).collect();
+        let (first, after) = (Height::GENESIS.next(), self.chain.network());
+        let begin = |number| IndexProgress { number, next: first, after, part: first, places: 0 };
+        let new: Indexes = wanted.into_iter().zip((0..).filter(|number| !taken.contains(number)).map(begin)).collect();
+        if !new.is_empty() {
+            let mut entries = Entries::new(&self.table, new, &registry, self.chain.state());
+            for (subject, standing) in &entries.indexes {
+                // Removes the entries of a former index with this number, in case their removal was lost in a crash.
+                entries.pending.batch.remove(subject, standing.number);
+            }
+            if let Some((genesis, records)) = self.chain.inherited() {
+                records.iter().try_for_each(|id| entries.add_inherited(id, genesis))?;
+            }
+            let new = finish(entries)?;
+            self.keep(new);
+        }
+        self.registry = registry;
+        self.tell(None);
+        Ok(())
+    }
+
+    fn keep(&mut self, mut indexes: Indexes) {
+        self.indexes.append(&mut indexes);
+        self.indexes.sort_by(|(one, _), (other, _)| one.cmp(other));
     }
 
     /// The progress, and the means to tell the follower that a query waits.
@@ -218,6 +230,10 @@ impl Indexer {
     /// Indexes one batch for the index that is furthest behind, and one for that which is furthest ahead. Returns
     /// whether there is more to do.
     pub fn step(&mut self, head: Height) -> Result<bool, FollowError> {
+        let registry = self.chain.registry();
+        if !Arc::ptr_eq(&registry, &self.registry) {
+            self.adopt(registry)?;
+        }
         let nexts: BTreeSet<Height> = self.indexes.iter().map(|(_, standing)| standing.next).collect();
         let mut nexts = nexts.into_iter();
         let (last, second) = (nexts.next().unwrap_or_default(), nexts.next());
@@ -236,66 +252,57 @@ impl Indexer {
     /// Indexes blocks for all indexes that have got as far as `from`: as many as fit into a batch, and at most up to
     /// `to`.
     fn batch(&mut self, from: Height, to: Height) -> Result<(), FollowError> {
-        let mut batch = Batch::new();
-        let at = |(_, standing): &&Index| standing.next == from;
-        let mut these: Vec<Index> = self.indexes.iter().filter(at).cloned().collect();
-        let always = these.iter().any(|(field, _)| field == ALWAYS);
-        let with_fields = these.iter().any(|(field, _)| field != ALWAYS);
+        let these = self.indexes.iter().filter(|(_, standing)| standing.next == from).cloned().collect();
+        let mut entries = Entries::new(&self.table, these, &self.registry, self.chain.state());
+        let always = entries.has_always();
         let (mut height, mut read, mut last) = (from, 0, None);
         let before = from.previous().filter(|_| always);
         let mut total = self.table.transactions_up_to(before.unwrap_or_default())?;
-        let (mut known, mut piece_at) = (PendingRows::default(), self.chain.pieces());
+        let (mut piece_at, mut of_types) = (self.chain.pieces(), transactions_of_types(&self.table, &entries.indexes));
         for _ in 0..BATCH_BLOCKS {
-            if height > to || read > BATCH_BYTES || batch.bytes() > BATCH_BYTES {
+            if height > to || read > BATCH_BYTES || entries.pending.batch.bytes() > BATCH_BYTES {
                 break;
             }
-            for (_, standing) in these.iter_mut().filter(|(_, standing)| standing.places >= PART_PLACES) {
+            if let Some(lists) = &mut of_types {
+                let earlier = |first: Height, rows: &mut Rows<'_>| {
+                    Ok::<_, IndexError>(rows.first_block(height)?.map_or(first, |found| found.min(first)))
+                };
+                height = lists.iter_mut().try_fold(to, earlier)?;
+            }
+            for (_, standing) in entries.indexes.iter_mut().filter(|(_, standing)| standing.places >= PART_PLACES) {
                 (standing.part, standing.places) = (height, 0);
             }
-            let mut take = |place, author: &Identity, kind: Kind<'_>, contents: &[Content]| {
-                self.has_private |= matches!(kind, Kind::Private(_));
-                known.add_transaction(&mut these, place, (author, kind, contents));
-                if known.bytes > BATCH_BYTES {
-                    known.put(&mut batch);
-                }
-                if batch.bytes() > BATCH_BYTES {
-                    // The entries of one block may be much larger than the block. If the rest of the batch fails, these
-                    // entries are written again. Nobody reads them before the `IndexProgress` includes this block.
-                    self.table.write(std::mem::replace(&mut batch, Batch::new()))?;
-                }
-                Ok(())
-            };
             let (header, count) = match self.chain.recent(height) {
                 Some(block) => {
-                    read += take_recent(&block, with_fields, &mut take)?;
+                    read += add_recent(&block, &mut entries, &mut self.has_private)?;
                     (block.header.clone(), block.transactions.len() as u32)
                 }
                 None => {
                     let outline = self.chain.outline(height)?;
                     let Outline { header, transactions } = outline.ok_or_else(|| broken(height, &"it is missing"))?;
-                    read += take_stored(&mut piece_at, height, transactions, &mut take)?;
+                    read += add_stored(&mut piece_at, height, transactions, &mut entries, &mut self.has_private)?;
                     (header, transactions)
                 }
             };
             if always {
                 total += u64::from(count);
-                batch.put_block(height, BlockFacts { created: header.created, transactions: total });
+                entries.pending.batch.put_block(height, BlockFacts { created: header.created, transactions: total });
             }
             last = Some(header.hash(&self.chain.network()));
             height = height.next();
         }
+        drop((piece_at, of_types));
         let Some(after) = last else { return Ok(()) };
         self.batches = self.batches.wrapping_add(1);
-        let is_due = self.batches.is_multiple_of(PUT_TOGETHER_EVERY) && known.places.len() <= PUT_TOGETHER_ROWS;
-        let added_to: Option<Vec<Vec<u8>>> = is_due.then(|| known.places.keys().cloned().collect());
-        known.put(&mut batch);
-        for (field, standing) in &mut these {
+        let places = &entries.pending.places;
+        let is_due = self.batches.is_multiple_of(PUT_TOGETHER_EVERY) && places.len() <= PUT_TOGETHER_ROWS;
+        let added_to: Option<Vec<Vec<u8>>> = is_due.then(|| places.keys().cloned().collect());
+        for (_, standing) in &mut entries.indexes {
             (standing.next, standing.after) = (height, after);
-            batch.put_standing(field, standing);
         }
-        self.table.write(batch)?;
+        let these = finish(entries)?;
         self.indexes.retain(|(_, standing)| standing.next != from);
-        self.indexes.append(&mut these);
+        self.keep(these);
         self.tell(None);
         if let Some(Err(error)) = added_to.map(|rows| self.table.put_together(&rows)) {
             // The rows say the same without this.
@@ -306,20 +313,20 @@ impl Indexer {
 
     fn tell(&self, failed: Option<String>) {
         let up_to = |standing: &IndexProgress| standing.next.previous().unwrap_or_default();
-        let mut progress = Progress { failed, has_private: self.has_private, ..Progress::default() };
-        for (field, standing) in &self.indexes {
-            let height = up_to(standing);
-            if field == ALWAYS {
-                progress.height = height;
-            } else {
-                let field = field.clone();
-                progress.fields.push(FieldProgress { field, height, number: standing.number });
+        let Self { has_private, removals, .. } = *self;
+        let mut progress = Progress { failed, has_private, removals, ..Progress::default() };
+        for (subject, standing) in &self.indexes {
+            let index =
+                FieldProgress { field: subject.field.clone(), height: up_to(standing), number: standing.number };
+            match &subject.record_type {
+                None if *subject == ALWAYS => progress.height = index.height,
+                None => progress.fields.push(index),
+                Some(name) => progress.of_types.entry(name.clone()).or_default().push(index),
             }
         }
         // An index counts as complete once it has come near the head.
         progress.is_being_made = self.progress.borrow().is_being_made
             && progress.height.get() + (BATCH_BLOCKS as u64) < self.chain.head().get();
-        progress.fields.sort_by(|a, b| a.field.cmp(&b.field));
         self.observer.indexed(progress.height);
         progress.fields.iter().for_each(|field| self.observer.field_indexed(&field.field, field.height));
         self.progress.send_replace(progress);
@@ -330,31 +337,43 @@ fn broken(height: Height, reason: &dyn Display) -> FollowError {
     FollowError::Block(height, reason.to_string())
 }
 
-/// Passes on the transactions of a block that is in memory. Their records are decoded only if they are needed. Returns
-/// their size.
-fn take_recent(
-    block: &DecidedBlock,
-    with_contents: bool,
-    take: &mut impl FnMut(TransactionPosition, &Identity, Kind<'_>, &[Content]) -> Result<(), FollowError>,
-) -> Result<usize, FollowError> {
+/// Writes the rest of the entries, with the progress of their indexes.
+fn finish(Entries { indexes, mut pending, .. }: Entries<'_>) -> Result<Indexes, IndexError> {
+    indexes.iter().for_each(|(subject, standing)| pending.batch.put_standing(subject, standing));
+    pending.write()?;
+    Ok(indexes)
+}
+
+/// The transactions that these indexes need, if each is of a type. They are then behind what is always indexed.
+fn transactions_of_types<'a>(table: &'a Table, indexes: &Indexes) -> Option<Vec<Rows<'a>>> {
+    let types: Option<BTreeSet<_>> = indexes.iter().map(|(subject, _)| subject.record_type.as_ref()).collect();
+    Some(types?.into_iter().map(|name| Rows::new(table, trait_key(Attribute::RecordType, name.as_str()))).collect())
+}
+
+/// Adds the transactions of a block that is in memory. Their records are decoded only if they are needed. Returns their
+/// size.
+fn add_recent(block: &DecidedBlock, entries: &mut Entries<'_>, has_private: &mut bool) -> Result<usize, FollowError> {
     let (mut place, mut bytes) = (TransactionPosition::first_of(block.header.height), 0);
     for transaction in &block.transactions {
-        let body = with_contents.then(|| transaction.body()).transpose();
-        let body = body.map_err(|error| broken(block.header.height, &error))?;
-        let contents = body.as_ref().map(contents).unwrap_or_default();
-        take(place, &transaction.author, transaction.effect.kind(), contents)?;
+        let kind = transaction.effect.kind();
+        *has_private |= matches!(kind, Kind::Private(_));
+        if entries.wants_records(&kind) {
+            entries.add_records(place, &transaction.body().map_err(|error| broken(place.height, &error))?)?;
+        }
+        entries.add_traits(place, &transaction.author, kind)?;
         bytes += transaction.size();
         place.position += 1;
     }
     Ok(bytes)
 }
 
-/// Passes on the transactions of a block from the ledger. Returns how many bytes were read.
-fn take_stored(
+/// Adds the transactions of a block from the ledger. Returns how many bytes were read.
+fn add_stored(
     piece_at: &mut Pieces<'_>,
     height: Height,
     count: u32,
-    take: &mut impl FnMut(TransactionPosition, &Identity, Kind<'_>, &[Content]) -> Result<(), FollowError>,
+    entries: &mut Entries<'_>,
+    has_private: &mut bool,
 ) -> Result<usize, FollowError> {
     let (mut place, mut read) = (TransactionPosition::first_of(height), 0);
     while place.position < count {
@@ -367,73 +386,14 @@ fn take_stored(
         }
         for transaction in transactions {
             let (_, body) = open(transaction).map_err(|error| broken(height, &error))?;
-            take(place, &body.author, body.operation.kind(), contents(&body))?;
+            let kind = body.operation.kind();
+            *has_private |= matches!(kind, Kind::Private(_));
+            if entries.wants_records(&kind) {
+                entries.add_records(place, &body)?;
+            }
+            entries.add_traits(place, &body.author, kind)?;
             place.position += 1;
         }
     }
     Ok(read)
-}
-
-/// Rows of the index, each with the places to add to it.
-#[derive(Default)]
-struct PendingRows {
-    places: BTreeMap<Vec<u8>, Vec<[u8; PLACE_BYTES]>>,
-    /// The memory that they need, about.
-    bytes: usize,
-}
-
-/// The memory for an entry besides its key.
-const KNOWN_BYTES: usize = 128;
-
-impl PendingRows {
-    /// Adds a transaction by its author and kind, and by the fields of its records.
-    fn add_transaction(
-        &mut self,
-        indexes: &mut [Index],
-        place: TransactionPosition,
-        (author, kind, contents): (&Identity, Kind<'_>, &[Content]),
-    ) {
-        if let Some((_, standing)) = indexes.iter_mut().find(|(field, _)| field == ALWAYS) {
-            for (attribute, name) in traits(author, kind) {
-                self.add(in_part(trait_key(attribute, &name), standing.part), place);
-            }
-            standing.places = standing.places.saturating_add(1);
-        }
-        put_fields(self, indexes, contents, place);
-    }
-
-    fn add(&mut self, key: Vec<u8>, place: TransactionPosition) {
-        self.bytes += key.len() + KNOWN_BYTES;
-        self.places.entry(key).or_default().push(place.to_bytes());
-    }
-
-    /// Moves the places to a batch.
-    fn put(&mut self, batch: &mut Batch) {
-        self.bytes = 0;
-        for (key, places) in std::mem::take(&mut self.places) {
-            batch.add_places(&key, &places);
-        }
-    }
-}
-
-/// Adds the values in the records of a transaction. A value that several records have is added once.
-fn put_fields(known: &mut PendingRows, indexes: &mut [Index], contents: &[Content], place: TransactionPosition) {
-    if indexes.iter().all(|(field, _)| field == ALWAYS) {
-        return;
-    }
-    let mut put = BTreeSet::new();
-    for content in contents {
-        // A record that cannot be decoded cannot be found by its content.
-        let Ok(content) = content.in_place() else { continue };
-        for (field, standing) in indexes.iter_mut().filter(|(field, _)| field != ALWAYS) {
-            let Some(scalar) = value_of(content, field) else { continue };
-            let key = scalar.key();
-            if contents.len() == 1 || put.insert((standing.number, key.clone())) {
-                let IndexProgress { number, part, .. } = *standing;
-                known.add(part_key(number, part, &key), place);
-                known.add(in_part(places_key(number, &key), part), place);
-                standing.places = standing.places.saturating_add(1);
-            }
-        }
-    }
 }

@@ -14,9 +14,9 @@ pub enum List<'a> {
     Any(Vec<Rows<'a>>),
     /// Transactions with a value in a range.
     Range(Range<'a>),
-    /// Transactions with a value in a range, if they are few: all their places, in the order of the chain.
+    /// Transactions of a key, or with a value in a range, if they are few: all their places, in the order of the chain.
     Few(Vec<TransactionPosition>),
-    /// What is in a list, and the places of a trait besides.
+    /// What is in a list, and the places of a trait or a value besides.
     Or(Box<List<'a>>, Rows<'a>),
 }
 
@@ -128,6 +128,11 @@ impl<'a> Rows<'a> {
         Ok(found.and_then(|place| TransactionPosition::from_bytes(&place)))
     }
 
+    /// The first block from `from` on that has a place.
+    pub fn first_block(&mut self, from: Height) -> Result<Option<Height>, IndexError> {
+        Ok(self.seek(TransactionPosition::first_of(from), Order::OldestFirst, &mut 0)?.map(|place| place.height))
+    }
+
     /// The number of places in these blocks. Stops counting at `most`.
     pub fn count(&mut self, from: Height, to: Height, most: u64) -> Result<u64, IndexError> {
         let within = TransactionPosition::first_of(from).to_bytes()..=TransactionPosition::last_of(to).to_bytes();
@@ -236,7 +241,8 @@ impl<'a> List<'a> {
 
     /// Where the list continues from this place on, in this order.
     fn seek(&mut self, from: TransactionPosition, order: Order, cost: &mut usize) -> Result<Option<Next>, IndexError> {
-        *cost += 1;
+        // The list within it counts the look.
+        *cost += usize::from(!matches!(self, Self::Or(..)));
         let place = match self {
             Self::Any(lists) => {
                 let mut nearest = None;

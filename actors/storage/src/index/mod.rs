@@ -1,43 +1,65 @@
-//! Finds transactions by their content, with indexes that each node makes for itself.
+//! Finds transactions, and records with a key, by their content and links, with indexes that each node makes for itself.
 //!
 //! | module | contains |
 //! |---|---|
-//! | [`query`] | queries, and the check whether a transaction matches |
+//! | [`query`] | conditions, and the check whether a record or a transaction matches |
 //! | [`scalar`] | values, and keys that sort like them |
+//! | [`subject`] | what is indexed |
 //! | [`table`] | the database of the index |
+//! | [`entries`] | the entries that a transaction makes |
 //! | [`indexer`] | the thread that writes the index, behind the commits |
 //! | [`lists`] | lists of places in the chain, and what is in several of them |
-//! | [`search`] | answers to queries |
+//! | [`page`] | the bounds and errors of all answers |
+//! | [`search`] | answers to queries for transactions |
+//! | [`records`] | lists of the records of a type |
+//! | [`links`] | walks along the links of records |
 //!
-//! Each node chooses the fields that it indexes (`indexes` in its configuration). The nodes do not agree on this.
+//! Each node indexes the fields that record types name, and those that it chooses (`indexes` in its configuration).
 //! Whatever a node has chosen, it gives the same answers as the others, or refuses. An answer that lacks the latest
 //! blocks says so.
 
+mod entries;
 mod indexer;
+pub mod links;
 mod lists;
+mod page;
 pub mod query;
+pub mod records;
 pub mod scalar;
 mod search;
+mod subject;
 mod table;
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
 use minidlt_protocol::{
     block::{DecidedBlock, Head},
-    types::{Hash, Height},
+    contract::SharedReader,
+    keyed::{Moment, RecordId},
+    registry::Registry,
+    types::{Hash, Height, Name},
 };
 use tokio::sync::{Notify, watch};
 
 pub use self::{
-    indexer::{BATCH_BYTES, FollowError, Indexer, IndexerHandle},
-    search::{COST, Hit, PAGE_BYTES, Page, SCANNED_TRANSACTIONS, SearchError},
+    entries::{BATCH_BYTES, FollowError, MAX_INDEXED_VALUES},
+    indexer::{Indexer, IndexerHandle},
+    page::{COST, PAGE_BYTES, SCANNED_TRANSACTIONS, SearchError},
+    search::{Hit, Page},
     table::{IndexError, MAX_OPEN_FILES, PART_PLACES, TransactionPosition},
 };
-use self::{query::TransactionQuery, search::Search, table::Table};
+use self::{
+    links::{LinkPage, LinkPosition, LinkQuery},
+    lists::Rows,
+    query::{Attribute, TransactionQuery},
+    records::{Listing, RecordPage, RecordQuery},
+    search::Search,
+    table::{Table, trait_key},
+};
 use crate::{
     ledger::{
         Outline, Piece,
-        reader::{ReadError, Reader},
+        reader::{Inclusion, ReadError, Reader},
     },
     observer::Observer,
     vault::MemberView,
@@ -59,6 +81,15 @@ pub trait Chain: Send + Sync + 'static {
     /// Reads pieces of the blocks that exist now.
     fn pieces(&self) -> Pieces<'_>;
     fn height_of(&self, hash: &Hash) -> Result<Option<Height>, ReadError>;
+    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError>;
+    /// As of the head or a later block. It is the same `Arc` until it changes.
+    fn registry(&self) -> Arc<Registry>;
+    /// The tables of the state, from which records with a key are read.
+    fn state(&self) -> SharedReader;
+    /// The moment of a recovery genesis, and the records that it carries on.
+    fn inherited(&self) -> Option<(Moment, Vec<RecordId>)> {
+        None
+    }
     /// A block as it was committed, if it is one of the latest and still in memory.
     fn recent(&self, _height: Height) -> Option<Arc<DecidedBlock>> {
         None
@@ -91,6 +122,22 @@ impl Chain for Reader {
         self.height_of(hash)
     }
 
+    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
+        self.locate(id)
+    }
+
+    fn registry(&self) -> Arc<Registry> {
+        self.registry()
+    }
+
+    fn state(&self) -> SharedReader {
+        self.state()
+    }
+
+    fn inherited(&self) -> Option<(Moment, Vec<RecordId>)> {
+        self.inherited()
+    }
+
     fn recent(&self, height: Height) -> Option<Arc<DecidedBlock>> {
         self.recent(height)
     }
@@ -100,15 +147,19 @@ impl Chain for Reader {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Progress {
     /// The height up to which everything is indexed that always is: times, authors, organisations, operations, record
-    /// types and contracts.
+    /// types, contracts and links.
     pub height: Height,
     /// Whether the indexes are still being made from old blocks: they have not come near the head since the node
     /// started.
     pub is_being_made: bool,
     /// Whether there may be private records. Otherwise no query needs to look for them.
     has_private: bool,
-    /// Ordered by name.
+    /// Those that the operator chose, ordered by name.
     pub fields: Vec<FieldProgress>,
+    /// Those of each record type.
+    pub of_types: BTreeMap<Name, Vec<FieldProgress>>,
+    /// How often indexes were removed since the start.
+    removals: u64,
     /// The error that keeps the indexes from continuing.
     pub failed: Option<String>,
 }
@@ -155,7 +206,11 @@ pub fn open(
     observer: Arc<dyn Observer>,
 ) -> Result<(Index, Indexer), IndexError> {
     let table = Arc::new(Table::open(&settings.directory)?);
-    let follower = Indexer::new(table.clone(), chain.clone(), &settings.fields, observer)?;
+    let follower =
+        Indexer::new(table.clone(), chain.clone(), &settings.fields, observer).map_err(|error| match error {
+            FollowError::Index(error) => error,
+            error => IndexError::Unusable { path: settings.directory.clone(), reason: error.to_string() },
+        })?;
     let (progress, asked) = follower.handles();
     Ok((Index { table, chain, progress, asked }, follower))
 }
@@ -194,8 +249,47 @@ impl Index {
         limit: usize,
         private: Option<MemberView<'_>>,
     ) -> Result<Page, SearchError> {
-        let progress = self.progress();
-        let search = Search { table: &self.table, chain: &*self.chain, progress: &progress, question, private };
-        search.page(begin, limit)
+        let (table, chain) = (&*self.table, &*self.chain);
+        self.answer(|progress| Search { table, chain, progress, question, private }.page(begin, limit))
+    }
+
+    /// Like [`Self::search`], for the records of a type with a key.
+    pub fn records(
+        &self,
+        query: &RecordQuery,
+        begin: Option<&RecordId>,
+        limit: usize,
+    ) -> Result<RecordPage, SearchError> {
+        let (table, chain) = (&*self.table, &*self.chain);
+        self.answer(|progress| Listing { table, chain, progress, query }.page(begin, limit))
+    }
+
+    /// Like [`Self::search`], for the links of a record.
+    pub fn links(
+        &self,
+        query: &LinkQuery,
+        begin: Option<&LinkPosition>,
+        limit: usize,
+    ) -> Result<LinkPage, SearchError> {
+        let indexed = self.progress.borrow().height;
+        links::page((&self.table, &*self.chain, indexed), query, begin, limit)
+    }
+
+    /// The first block from `from` on that may have records of a type. Any may that is not indexed yet.
+    pub fn next_block_of(&self, record_type: &Name, from: Height) -> Result<Height, SearchError> {
+        let unknown = from.max(self.progress.borrow().height.next());
+        let found = Rows::new(&self.table, trait_key(Attribute::RecordType, record_type.as_str())).first_block(from)?;
+        Ok(found.map_or(unknown, |found| found.min(unknown)))
+    }
+
+    /// Answers again if a changed type has lost an index meanwhile: its entries may have been missed.
+    fn answer<T>(&self, by: impl Fn(&Progress) -> T) -> T {
+        loop {
+            let progress = self.progress();
+            let answer = by(&progress);
+            if self.progress.borrow().removals == progress.removals {
+                return answer;
+            }
+        }
     }
 }

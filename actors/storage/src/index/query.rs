@@ -1,14 +1,15 @@
 //! Queries for transactions, and the check whether a transaction matches.
 //!
 //! A field is the name of a member at the top level of a record. If there is no such member, a name with dots is the
-//! path to a member of nested objects. Only text, numbers, `true`, `false` and `null` can be found.
+//! path to a member of nested objects. A list stands for each of its items, on the way and at the end. Only text,
+//! numbers, `true`, `false` and `null` can be found.
 
 use std::borrow::Cow;
 
 use minidlt_protocol::{
     codec::Json,
     transaction::{Body, Content, Kind, Operation},
-    types::{Height, Identity, Timestamp},
+    types::{Height, Identity, Name, Timestamp},
 };
 
 use super::scalar::Scalar;
@@ -43,6 +44,55 @@ impl Test {
 pub struct Condition {
     pub field: String,
     pub test: Test,
+}
+
+/// Whether a record meets all conditions. Each equality may hold for another value of a field. Its bounds must hold for
+/// one, so that they mean a range.
+pub fn meets(conditions: &[Condition], content: &Content) -> bool {
+    let holds = |content, Condition { field, test }: &Condition| {
+        values_of(content, field).any(|value| match test {
+            Test::Equals(_) => test.holds(&value),
+            _ => bounds(conditions, field).all(|bound| bound.holds(&value)),
+        })
+    };
+    conditions.is_empty() || content.in_place().is_ok_and(|content| conditions.iter().all(|one| holds(content, one)))
+}
+
+fn tests<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a Test> {
+    conditions.iter().filter(move |condition| condition.field == field).map(|condition| &condition.test)
+}
+
+/// The values of each equality on a field.
+pub fn equalities<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a [Scalar<'static>]> {
+    tests(conditions, field).filter_map(|test| if let Test::Equals(values) = test { Some(&values[..]) } else { None })
+}
+
+pub fn bounds<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a Test> {
+    tests(conditions, field).filter(|test| !matches!(test, Test::Equals(_)))
+}
+
+/// The range of keys that may meet the bounds on a field, if it has any: the first one, and the first one after it.
+pub fn key_range(conditions: &[Condition], field: &str) -> Option<[Vec<u8>; 2]> {
+    /// Appended to a key, it gives a key after all those that begin in the same way, whatever follows: the rest of a
+    /// long text's key, the height of a part, or a record.
+    const BEHIND: [u8; 32] = [0xff; 32];
+    let behind = |key: Vec<u8>| [key.as_slice(), &BEHIND].concat();
+    // Conditions on values of different kinds give an empty range.
+    let keys = bounds(conditions, field).filter_map(|test| match test {
+        Test::Equals(_) => None,
+        Test::AtLeast { least, inclusive } => {
+            let from = least.least_key();
+            let from = if *inclusive || !least.has_whole_key() { from } else { behind(from) };
+            Some([from, least.kind_keys()[1].clone()])
+        }
+        Test::AtMost { most, inclusive } => {
+            let to = most.least_key();
+            let to = if *inclusive || !most.has_whole_key() { behind(to) } else { to };
+            Some([most.kind_keys()[0].clone(), to])
+        }
+    });
+    let both = |[a, b]: [Vec<u8>; 2], [from, to]: [Vec<u8>; 2]| [a.max(from), b.min(to)];
+    keys.reduce(both)
 }
 
 /// A property of a transaction besides the content of its records. A new kind of operation adds its own here.
@@ -83,22 +133,26 @@ pub fn traits<'a>(author: &'a Identity, kind: Kind<'a>) -> Vec<(Attribute, Cow<'
     traits
 }
 
-/// The records of a transaction.
-pub fn contents(body: &Body) -> &[Content] {
+/// A record in a transaction: its type, and its content.
+pub type TypedContent<'a> = (Option<&'a Name>, Option<&'a Content>);
+
+/// The public records of a transaction. An edit stands for its new content, and a cancellation for the last one.
+pub fn contents(body: &Body) -> Vec<TypedContent<'_>> {
     match &body.operation {
-        Operation::Record { contents, .. } => contents,
-        _ => &[],
+        Operation::Record { record_type, contents } => {
+            contents.iter().map(|content| (record_type.as_ref(), Some(content))).collect()
+        }
+        Operation::Revise(edits) => {
+            edits.iter().map(|edit| (Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))).collect()
+        }
+        _ => Vec::new(),
     }
 }
 
-/// The value of a field in a record. `None` if it has none that can be found.
-pub fn value_of(content: Json<'_>, field: &str) -> Option<Scalar<'static>> {
-    let found = match content.member(field) {
-        Some(found) => Some(found),
-        None if field.contains('.') => field.split('.').try_fold(content, Json::member),
-        None => None,
-    };
-    Scalar::of(&found?.scalar()?).map(Scalar::into_owned)
+/// The values of a field in a record that can be found.
+pub fn values_of<'a>(content: Json<'a>, field: &str) -> impl Iterator<Item = Scalar<'static>> + use<'a> {
+    let values = content.at(field).into_iter().flat_map(Json::flattened);
+    values.filter_map(|value| Scalar::of(&value.scalar()?).map(Scalar::into_owned))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -130,22 +184,24 @@ impl TransactionQuery {
         self.traits.iter().all(wanted)
     }
 
-    /// The positions of the records that meet the conditions. `None` if there are none. Without conditions, the records
-    /// are not read, and the list is empty.
-    pub fn matching(&self, records: &[Content]) -> Option<Vec<usize>> {
+    /// The type that it asks for.
+    pub fn record_type(&self) -> Option<Name> {
+        self.traits.iter().find(|(kind, _)| *kind == Attribute::RecordType)?.1.parse().ok()
+    }
+
+    /// The positions of the records that meet the conditions, and are of the type. `None` if there are none. Without
+    /// conditions, the records are not read, and the list is empty.
+    pub fn matching(&self, records: &[TypedContent<'_>]) -> Option<Vec<usize>> {
         if self.conditions.is_empty() {
             return Some(Vec::new());
         }
-        let meets = |content: &Content| content.in_place().is_ok_and(|content| self.is_met_by(content));
-        let matching: Vec<usize> =
-            records.iter().enumerate().filter(|(_, content)| meets(content)).map(|(at, _)| at).collect();
+        let wanted = self.record_type();
+        let is_met = |(record_type, content): TypedContent<'_>| {
+            (wanted.is_none() || wanted.as_ref() == record_type)
+                && content.is_some_and(|content| meets(&self.conditions, content))
+        };
+        let matching: Vec<usize> = (0..records.len()).filter(|at| is_met(records[*at])).collect();
         (!matching.is_empty()).then_some(matching)
-    }
-
-    fn is_met_by(&self, content: Json<'_>) -> bool {
-        let holds =
-            |Condition { field, test }: &Condition| value_of(content, field).is_some_and(|found| test.holds(&found));
-        self.conditions.iter().all(holds)
     }
 }
 
@@ -160,7 +216,7 @@ mod tests {
     }
 
     fn value_of(content: &Value, field: &str) -> Option<Scalar<'static>> {
-        super::value_of(Content::from_json(content).in_place().unwrap(), field)
+        values_of(Content::from_json(content).in_place().unwrap(), field).next()
     }
 
     #[test]
@@ -170,7 +226,8 @@ mod tests {
         assert_eq!(found("a"), Some(scalar(&json!(1))));
         assert_eq!(found("b.c"), Some(scalar(&json!("whole"))), "a whole name goes before a path");
         assert_eq!(found("b.d.e"), Some(Scalar::Bool(true)));
-        for none in ["", "b", "l", "l.0", "a.b", "b.d.f", "o.p.q", ".a", "a."] {
+        assert_eq!(found("l"), Some(scalar(&json!(1))));
+        for none in ["", "b", "l.0", "a.b", "b.d.f", "o.p.q", ".a", "a."] {
             assert_eq!(found(none), None, "{none}");
         }
         assert_eq!(value_of(&json!("text"), "a"), None);

@@ -2,6 +2,7 @@
 //!
 //! | value | key | order |
 //! |---|---|---|
+//! | too many to index | 0 | |
 //! | null | 1 | |
 //! | false, true | 2, then 0 or 1 | |
 //! | number | 3, the greatest float that is not above it (8 bytes), the difference (2 bytes) | exact |
@@ -13,6 +14,7 @@
 
 use std::borrow::Cow;
 
+use minidlt_protocol::keyed::check_key;
 use openssl::sha::sha256;
 use serde_json::{Number, Value};
 
@@ -20,6 +22,8 @@ use serde_json::{Number, Value};
 pub const KEY_TEXT_BYTES: usize = 96;
 const HASH_BYTES: usize = 8;
 
+/// The key under which a record is that has too many values in a field.
+pub const MANY: &[u8] = &[0];
 const NULL: u8 = 1;
 const BOOL: u8 = 2;
 const NUMBER: u8 = 3;
@@ -109,6 +113,20 @@ impl<'a> Scalar<'a> {
                 key
             }
             _ => self.key(),
+        }
+    }
+
+    /// The key of a record whose key has one field, with this value. `None` if no record can have it there.
+    pub fn record_key(&self) -> Option<String> {
+        match self {
+            Self::Text(text) => check_key(text).ok().map(|()| text.to_string()),
+            Self::Number([float @ .., high, low]) => {
+                let ordered = u64::from_be_bytes(*float);
+                let float = f64::from_bits(if ordered >> 63 == 1 { ordered ^ 1 << 63 } else { !ordered });
+                let whole = (float as i128).saturating_add(u16::from_be_bytes([*high, *low]).into());
+                (float.fract() == 0.0).then(|| whole.to_string())
+            }
+            Self::Null | Self::Bool(_) => None,
         }
     }
 
@@ -222,6 +240,12 @@ mod tests {
         #[test]
         fn number_keys_sort_like_the_numbers(a in number(), b in number()) {
             prop_assert_eq!(number_key(&a).cmp(&number_key(&b)), compare(&a, &b), "{} and {}", a, b);
+        }
+
+        #[test]
+        fn whole_number_is_the_key_of_a_record_as_it_is_written(number in number()) {
+            let key = Scalar::Number(number_key(&number)).record_key();
+            prop_assert!(number.is_f64() || key == Some(number.to_string()), "{:?}", key);
         }
 
         #[test]

@@ -3,7 +3,8 @@
 //! 1. **Blocks.** The answer goes up to the head. If an index that it needs is still being made, it goes as far as
 //!    that.
 //! 2. **Lists.** For each indexed field, there is a list with the places of a value or a range. For author,
-//!    organisation, operation, type and contract, there are lists of their transactions.
+//!    organisation, operation, type and contract, there are lists of their transactions. With a type, the
+//!    indexes of its fields serve, too; and the revisions of a record name the transactions of its key.
 //! 3. **Transactions.** Those that are in all lists are read from the chain, one after another. Each is checked
 //!    completely, because lists may contain too much.
 //!
@@ -17,21 +18,24 @@
 //! [`COST`] limits the work for one page. A page that ends because of it may be empty, and has a place to continue
 //! from.
 
-use std::{collections::BTreeSet, fmt::Display, slice};
+use std::{collections::BTreeSet, fmt::Display};
 
 use minidlt_protocol::{
+    keyed::{Moment, RecordTable},
     private::PrivateContent,
     transaction::{Body, Operation, id_of, open},
-    types::{Hash, Height, Timestamp},
+    types::{Hash, Height, Name, Timestamp},
     view::TransactionView,
 };
-use thiserror::Error;
 
 use super::{
     Chain, Pieces, Progress,
     lists::{List, Rows, SearchOutcome, in_all, next_block},
-    query::{Attribute, Condition, Order, PRIVATE, Test, TransactionQuery, contents},
-    scalar::Scalar,
+    page::{COST, LOOK_BYTES, PAGE_BYTES, SCANNED_TRANSACTIONS, SearchError},
+    query::{Attribute, Order, PRIVATE, TransactionQuery, contents, equalities, key_range},
+    records::with_key,
+    scalar::{MANY, Scalar},
+    subject::sole_key,
     table::{Blocks, IndexError, Table, TransactionPosition, places_key, trait_key},
 };
 use crate::{
@@ -39,38 +43,13 @@ use crate::{
     vault::{MemberView, VaultError, Visibility},
 };
 
-/// Limit: most transactions that are read for a query without an index. Beyond it: 409, with the missing fields.
-pub const SCANNED_TRANSACTIONS: u64 = 20_000;
-/// Limit: most work for a page, in looks of about ten microseconds. A list costs one. So does a transaction, with one
-/// more for each [`LOOK_BYTES`] and each [`LOOK_RECORDS`] records. Then the page ends, with a place to continue from.
-pub const COST: usize = 20_000;
-/// A transaction costs one look, one more for each so many bytes, and one more for each so many records.
-const LOOK_BYTES: usize = 1 << 10;
+/// A transaction costs one more look for each so many records.
 const LOOK_RECORDS: usize = 16;
 /// The whole piece that contains the transaction is read, too. It costs one look for each so many bytes: less, because
 /// its other transactions are not decoded.
 const PIECE_BYTES: usize = 16 << 10;
-/// Limit: a page ends with the transaction with which it reaches this size.
-pub const PAGE_BYTES: usize = 2 << 20;
-
-/// Why a query was not answered.
-#[derive(Debug, Error)]
-pub enum SearchError {
-    #[error(transparent)]
-    Index(#[from] IndexError),
-    #[error(transparent)]
-    Read(#[from] ReadError),
-    #[error(transparent)]
-    Vault(#[from] VaultError),
-    #[error("block {0} does not read: {1}")]
-    Block(Height, String),
-    #[error(
-        "this node has no index of {}, and there are more than {SCANNED_TRANSACTIONS} transactions to look through: have \
-         its operator add one to 'indexes' in its file, ask another node, or ask for fewer blocks ('from' and 'to', \
-         'since' and 'until')", .0.join(" or ")
-    )]
-    NotIndexed(Vec<String>),
-}
+/// Limit: most revisions that are read to find the transactions of a key. With more, all of its type are looked at.
+const KEY_REVISIONS: u64 = 10_000;
 
 /// A transaction that matches a query.
 #[derive(Debug)]
@@ -162,17 +141,20 @@ impl Search<'_> {
         let rows = |(kind, name): &(_, String)| Rows::new(table, trait_key(*kind, name));
         let mut lists: Vec<List<'_>> = question.traits.iter().map(|of| List::Any(vec![rows(of)])).collect();
         let fields: BTreeSet<&str> = question.conditions.iter().map(|condition| condition.field.as_str()).collect();
-        let indexed = progress.fields.iter().filter(|index| fields.contains(index.field.as_str()));
-        let whole: Vec<_> = indexed.clone().filter(|index| index.height >= to).collect();
-        for index in &whole {
-            lists.push(self.list(&index.field, index.number)?);
+        let record_type = question.record_type();
+        let of_type = record_type.as_ref().and_then(|name| progress.of_types.get(name)).into_iter().flatten();
+        let indexed = progress.fields.iter().chain(of_type).filter(|index| fields.contains(index.field.as_str()));
+        let mut has_index = record_type.map_or(Ok(false), |name| self.add_list_of_key(&name, &mut lists))?;
+        for index in indexed.clone().filter(|index| index.height >= to) {
+            lists.extend(self.lists(&index.field, index.number)?);
+            has_index = true;
         }
-        if !fields.is_empty() && whole.is_empty() && !self.can_look_through(from, to)? {
+        if !fields.is_empty() && !has_index && !self.can_look_through(from, to)? {
             let Some(index) = indexed.max_by_key(|index| index.height) else {
                 return Err(SearchError::NotIndexed(fields.into_iter().map(str::to_owned).collect()));
             };
             (to, is_partial) = (index.height, true);
-            lists.push(self.list(&index.field, index.number)?);
+            lists.extend(self.lists(&index.field, index.number)?);
         }
         Ok(Plan { lists, from, to, is_partial })
     }
@@ -207,50 +189,52 @@ impl Search<'_> {
         Ok(false)
     }
 
-    /// The places where a field has a value that the query asks for.
-    fn list(&self, field: &str, number: u16) -> Result<List<'_>, IndexError> {
-        let tests = self.question.conditions.iter().filter(|condition| condition.field == field);
-        let tests: Vec<&Test> = tests.map(|Condition { test, .. }| test).collect();
-        let values = tests.iter().find_map(|test| match test {
-            Test::Equals(these) => Some(these),
-            _ => None,
-        });
-        let places = |scalar: &Scalar<'_>| Rows::new(self.table, places_key(number, &scalar.key()));
-        let list = match values {
-            Some(these) => List::Any(these.iter().map(places).collect()),
-            None => List::of_range(self.table, number, range(&tests))?,
-        };
-        Ok(match self.private {
+    /// The places where a field has what the query asks for: a list for each equality, or else one for the bounds.
+    fn lists(&self, field: &str, number: u16) -> Result<Vec<List<'_>>, IndexError> {
+        let conditions = &self.question.conditions;
+        let places = |key: &[u8]| Rows::new(self.table, places_key(number, key));
+        let any = |values: &[Scalar<'_>]| List::Any(values.iter().map(|value| places(&value.key())).collect());
+        let mut lists: Vec<List<'_>> = equalities(conditions, field).map(any).collect();
+        if let Some(range) = key_range(conditions, field).filter(|_| lists.is_empty()) {
+            lists.push(List::of_range(self.table, number, range)?);
+        }
+        Ok(lists.into_iter().map(|list| self.or_private(List::Or(list.into(), places(MANY)))).collect())
+    }
+
+    fn or_private<'l>(&'l self, list: List<'l>) -> List<'l> {
+        match self.private {
             Some(_) if self.progress.has_private => {
                 List::Or(list.into(), Rows::new(self.table, trait_key(Attribute::Operation, PRIVATE)))
             }
             _ => list,
-        })
+        }
     }
-}
 
-/// The range of keys that may meet these conditions: the first one, and the first one after it.
-fn range(tests: &[&Test]) -> [Vec<u8>; 2] {
-    /// Appended to a key, it gives a key after all those that begin in the same way, whatever follows: the rest of a
-    /// long text's key, or the height of a part.
-    const BEHIND: [u8; 32] = [0xff; 32];
-    let behind = |key: Vec<u8>| [key.as_slice(), &BEHIND].concat();
-    // Conditions on values of different kinds give an empty range.
-    let keys = tests.iter().filter_map(|test| match test {
-        Test::Equals(_) => None,
-        Test::AtLeast { least, inclusive } => {
-            let from = least.least_key();
-            let from = if *inclusive || !least.has_whole_key() { from } else { behind(from) };
-            Some([from, least.kind_keys()[1].clone()])
+    /// Adds the places of a record's revisions, if the query asks for a value of a key with one field. Returns whether
+    /// it does.
+    fn add_list_of_key<'l>(&'l self, record_type: &Name, lists: &mut Vec<List<'l>>) -> Result<bool, ReadError> {
+        let (registry, state) = (self.chain.registry(), self.chain.state());
+        let key = registry.record_types.get(record_type).and_then(sole_key);
+        let Some(values) = key.and_then(|key| equalities(&self.question.conditions, key).next()) else {
+            return Ok(false);
+        };
+        let records = RecordTable::at(&*state, Moment::LATEST);
+        let found = with_key(&records, record_type, values)?;
+        if found.iter().map(|(_, latest)| latest.revision).sum::<u64>() > KEY_REVISIONS {
+            return Ok(true);
         }
-        Test::AtMost { most, inclusive } => {
-            let to = most.least_key();
-            let to = if *inclusive || !most.has_whole_key() { behind(to) } else { to };
-            Some([most.kind_keys()[0].clone(), to])
+        let mut places = BTreeSet::new();
+        for (id, latest) in found {
+            let earlier = (1..latest.revision).map(|number| records.replaced(&id, number));
+            for revision in earlier.chain([Ok(latest)]) {
+                // One from before a recovery is not on this chain.
+                let Some(at) = self.chain.locate(&revision?.transaction)? else { continue };
+                places.insert(TransactionPosition { height: at.height, position: at.position as u32 });
+            }
         }
-    });
-    let both = |[a, b]: [Vec<u8>; 2], [from, to]: [Vec<u8>; 2]| [a.max(from), b.min(to)];
-    keys.reduce(both).unwrap_or_default()
+        lists.push(self.or_private(List::Few(places.into_iter().collect())));
+        Ok(true)
+    }
 }
 
 impl PageBuilder<'_> {
@@ -316,7 +300,8 @@ impl PageBuilder<'_> {
     fn look(&mut self, place: TransactionPosition, bytes: &[u8]) -> Result<(), SearchError> {
         let broken = |reason: &dyn Display| SearchError::Block(place.height, reason.to_string());
         let (signed, body) = open(bytes).map_err(|error| broken(&error))?;
-        self.cost += 1 + bytes.len() / LOOK_BYTES + contents(&body).len() / LOOK_RECORDS;
+        let public = contents(&body);
+        self.cost += 1 + bytes.len() / LOOK_BYTES + public.len() / LOOK_RECORDS;
         self.page.looked_at += 1;
         if !self.search.question.has_traits(&body) {
             return Ok(());
@@ -330,8 +315,10 @@ impl PageBuilder<'_> {
         }
         let private_bytes = content.map_or(0, PrivateContent::size);
         self.cost += private_bytes / LOOK_BYTES;
-        let records = record.map_or_else(|| contents(&body), slice::from_ref);
-        if let Some(contents) = self.search.question.matching(records) {
+        let of_private = |record| vec![(body.operation.kind().record_types().pop(), Some(record))];
+        if let Some(contents) = self.search.question.matching(&record.map_or(public, of_private))
+            && !self.is_failed_record(id, &body)?
+        {
             let created = self.blocks.at(place.height)?.created;
             self.bytes += bytes.len() + private_bytes;
             let (signature, endorsements) = (signed.signature, signed.endorsements);
@@ -344,6 +331,16 @@ impl PageBuilder<'_> {
             self.page.hits.push(Hit { place, created, transaction, contents });
         }
         Ok(())
+    }
+
+    /// Whether the query asks for records, and this transaction failed to make any.
+    fn is_failed_record(&self, id: impl Fn() -> Hash, body: &Body) -> Result<bool, ReadError> {
+        let Search { question, chain, .. } = self.search;
+        let asks_for_records = !question.conditions.is_empty() || question.record_type().is_some();
+        if !asks_for_records || matches!(body.operation, Operation::Record { .. }) {
+            return Ok(false);
+        }
+        Ok(chain.locate(&id())?.is_some_and(|found| !found.outcome.is_ok()))
     }
 
     /// The content of a private record, if the asker may see it: as in [`TransactionView`].

@@ -3,11 +3,13 @@
 //! | key | value |
 //! |---|---|
 //! | 0 | the version of this layout |
-//! | 1, field (empty: everything that is always indexed) | its [`IndexProgress`] |
+//! | 1, a [`Subject`] | its [`IndexProgress`] |
 //! | 2, number of the field (2 bytes), key of a value, first height of a part (8 bytes) | places (12 bytes each) |
 //! | 3, height | time of the block, number of transactions up to it (8 bytes each) |
 //! | 4, a [`Attribute`], name, a zero byte, first height of a part | places |
 //! | 5, number of the field, first height of a part, key of a value | places, the same as in 2 |
+//! | 6, number of a type's field, key of a value, a record's key in the state | the length of the latter (2 bytes) |
+//! | 7, a record's key in the state, a zero byte, the key of a record that names it | likewise |
 //!
 //! **Parts.** The chain is divided into parts with about [`PART_PLACES`] places each. The rows of 2 are for single
 //! values. To find the next place of a range of values, all of its rows there would have to be read. In 5, only those
@@ -34,6 +36,7 @@ use std::{
 
 use minidlt_protocol::{
     codec,
+    keyed::RecordId,
     types::{Hash, Height, Timestamp},
 };
 use rocksdb::{
@@ -43,10 +46,13 @@ use rocksdb::{
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::query::{Attribute, PRIVATE};
+use super::{
+    query::{Attribute, PRIVATE},
+    subject::Subject,
+};
 use crate::ledger::{Trouble, check_list_of_files, table_options};
 
-const LAYOUT: u32 = 6;
+const LAYOUT: u32 = 7;
 
 const LAYOUT_KEY: &[u8] = &[0];
 const STANDINGS: u8 = 1;
@@ -54,6 +60,8 @@ const PLACES: u8 = 2;
 const BLOCKS: u8 = 3;
 const TRAITS: u8 = 4;
 const PARTS: u8 = 5;
+const RECORDS: u8 = 6;
+const LINKS: u8 = 7;
 
 /// A part of the chain ends with the block with which it reaches so many transactions, or places of a field's values.
 pub const PART_PLACES: u32 = 10_000;
@@ -223,15 +231,16 @@ impl Table {
         self.db.get(key).map_err(|error| self.unusable(error))
     }
 
-    /// All indexed fields, with their progress.
-    pub fn standings(&self) -> Result<Vec<(String, IndexProgress)>, IndexError> {
+    /// All indexes, with their progress.
+    pub fn standings(&self) -> Result<Vec<(Subject, IndexProgress)>, IndexError> {
         let mut standings = Vec::new();
         for row in self.db.iterator(IteratorMode::From(&[STANDINGS], Direction::Forward)) {
             let (key, value) = row.map_err(|error| self.unusable(error))?;
-            let Some(field) = key.strip_prefix(&[STANDINGS]) else { break };
-            let field = std::str::from_utf8(field).map_err(|error| self.damaged(error))?;
+            let Some(subject) = key.strip_prefix(&[STANDINGS]) else { break };
+            let subject = std::str::from_utf8(subject).ok().and_then(Subject::from_text);
+            let subject = subject.ok_or_else(|| self.damaged("the name of an index does not read"))?;
             let standing = codec::decode(&value, MAX_STANDING_BYTES).map_err(|error| self.damaged(error))?;
-            standings.push((field.to_owned(), standing));
+            standings.push((subject, standing));
         }
         Ok(standings)
     }
@@ -265,7 +274,7 @@ impl Table {
         self.db.raw_iterator_opt(options)
     }
 
-    /// An iterator over the rows of a value or a trait, one for each part of the chain. All their keys begin with `prefix`.
+    /// An iterator over the rows of a value, a trait or a target of links. All their keys begin with `prefix`.
     pub fn parts(&self, prefix: &[u8]) -> DBRawIterator<'_> {
         self.keys(prefix.to_vec(), [prefix, &[0xff; PLACE_BYTES]].concat())
     }
@@ -275,6 +284,16 @@ impl Table {
         let mut rows = self.parts(&trait_key(kind, name));
         rows.seek_to_first();
         Ok(self.row(&rows)?.is_some())
+    }
+
+    /// The key in the state with which a row of records or links ends.
+    pub fn record_of<'r>(&self, (key, length): Row<'r>) -> Result<&'r [u8], IndexError> {
+        let begin = length.try_into().ok().and_then(|length| key.len().checked_sub(u16::from_be_bytes(length).into()));
+        begin.map(|begin| &key[begin..]).ok_or_else(|| self.damaged("an entry names no record"))
+    }
+
+    pub fn id_of(&self, state_key: &[u8]) -> Result<RecordId, IndexError> {
+        RecordId::of_state_key(state_key).ok_or_else(|| self.damaged("an entry names no record"))
     }
 
     /// The row at which an iterator is. `None` at the end.
@@ -330,13 +349,14 @@ impl Batch {
         self.0.size_in_bytes()
     }
 
-    pub fn put_standing(&mut self, field: &str, standing: &IndexProgress) {
-        self.0.put(standing_key(field), codec::encode(standing));
+    pub fn put_standing(&mut self, subject: &Subject, standing: &IndexProgress) {
+        self.0.put(standing_key(subject), codec::encode(standing));
     }
 
-    /// Removes a field and all its places.
-    pub fn remove(&mut self, field: &str, number: u16) {
-        self.0.delete(standing_key(field));
+    /// Removes an index with all its entries.
+    pub fn remove(&mut self, subject: &Subject, number: u16) {
+        self.0.delete(standing_key(subject));
+        self.0.delete_range(records_key(number, &[]), records_key(number + 1, &[]));
         self.0.delete_range(places_key(number, &[]), places_key(number + 1, &[]));
         self.0.delete_range(part_key(number, Height::GENESIS, &[]), part_key(number + 1, Height::GENESIS, &[]));
     }
@@ -346,14 +366,30 @@ impl Batch {
         self.0.put(block_key(height), value);
     }
 
+    /// Adds a record, by its key in the state, to those with a prefix.
+    pub fn add_record(&mut self, mut prefix: Vec<u8>, record: &[u8]) {
+        prefix.extend_from_slice(record);
+        self.0.put(prefix, (record.len() as u16).to_be_bytes());
+    }
+
     /// Adds places to a row.
     pub fn add_places(&mut self, key: &[u8], places: &[[u8; PLACE_BYTES]]) {
         self.0.merge(key, places.as_flattened());
     }
 }
 
-fn standing_key(field: &str) -> Vec<u8> {
-    [&[STANDINGS], field.as_bytes()].concat()
+fn standing_key(subject: &Subject) -> Vec<u8> {
+    [&[STANDINGS], subject.to_text().as_bytes()].concat()
+}
+
+/// The beginning of all keys for the records that ever had a value.
+pub fn records_key(number: u16, value: &[u8]) -> Vec<u8> {
+    [&[RECORDS][..], &number.to_be_bytes(), value].concat()
+}
+
+/// The beginning of all keys for the records that ever named this one.
+pub fn links_key(target: &RecordId) -> Vec<u8> {
+    [&[LINKS][..], &target.state_key(), &[0]].concat()
 }
 
 /// The beginning of all keys for the places of a value.

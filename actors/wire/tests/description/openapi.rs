@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::schemas::{self, alternatives, never_null, plain};
 use minidlt_wire::{
-    BlockIds, ContractEvents, Endpoint, JSON, PROBLEM_JSON, Payload, Problem, ProblemKind, ProposalsNotice, SchemaOf,
-    endpoints,
+    BlockIds, ContractEvents, Endpoint, JSON, PROBLEM_JSON, Payload, Problem, ProblemKind, ProposalsNotice,
+    RecordEvents, SchemaOf, endpoints,
 };
 
 pub const INTRODUCTION: &str = "\
@@ -33,7 +33,7 @@ pub fn document() -> Value {
         }
     }
     // OpenAPI has no place for the frames of a websocket.
-    generator.subschema_for::<(BlockIds, ContractEvents, ProposalsNotice, Problem)>();
+    generator.subschema_for::<(BlockIds, ContractEvents, RecordEvents, ProposalsNotice, Problem)>();
     let problems = ProblemKind::all().map(|kind| {
         let (name, status, title) = (kind.name(), kind.status(), kind.title());
         json!({ "kind": name, "status": status, "title": title, "meaning": kind.meaning(), "advice": kind.advice() })

@@ -98,7 +98,17 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
     ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
         let from = after.map_or_else(|| prefix.to_vec(), |after| [after.state_key(), vec![0]].concat());
         // UTF-8 never has this byte.
-        let rows = state::range(self.reader, u64::MAX, &from, &[prefix, &[u8::MAX]].concat(), limit)?;
+        self.between(&from, &[prefix, &[u8::MAX]].concat(), limit)
+    }
+
+    /// Like [`Self::page`], for the records whose keys in the state are in `from..to`.
+    pub fn between(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
+        let rows = state::range(self.reader, u64::MAX, from, to, limit)?;
         let row = |(key, bytes): (Vec<u8>, Option<Vec<u8>>)| {
             let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
             let revision = bytes.map_or(Ok(None), |bytes| self.back_from(&id, &bytes))?;
@@ -136,7 +146,7 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
     }
 
     /// The records of all organisations with the key of `bare`. Each organisation has at most one.
-    fn namesakes(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Revision>, StateError> {
+    pub fn namesakes(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Revision>, StateError> {
         let (prefix, mut all, mut after) = (bare.state_key(), BTreeMap::new(), None);
         loop {
             let rows = self.rows(&prefix, after.as_ref(), OWNERS_READ)?;

@@ -1,9 +1,9 @@
-//! The stream of committed blocks, or of the events of one contract, over a websocket.
+//! The stream of committed blocks, of the events of one contract, or of the revisions of one record type, over a websocket.
 //!
 //! Each stream stores the height that it sends next. It reads blocks up to the head, then waits for a new head. So one
 //! loop sends old and new blocks, and none is lost or repeated in between.
 //!
-//! A stream of a contract's events has frames only for blocks with such events. So that the reader knows where to
+//! A stream of events or revisions has frames only for blocks that have some. So that the reader knows where to
 //! resume, a frame without events tells how far the stream has come: when it first reaches the head, and later instead
 //! of pings.
 //!
@@ -14,11 +14,12 @@
 //! which it does only after it has written its buffer to the socket. So a reader that stops reading holds one frame in
 //! memory. After [`crate::Limits::frame_time`] its stream is closed, with the height to resume from. The queue of
 //! actix-ws is not enough for this: it limits only the number of frames, and they are moved from it into an unbounded
-//! buffer. Frames of old blocks, with private records, and of a contract's events are not shared between streams. So a
+//! buffer. Frames of old blocks, with private records, and of events or revisions are not shared between streams. So a
 //! stream makes one of them when it has a turn, and only a few of them are in memory at a time.
 
 mod contract;
 mod frames;
+mod records;
 
 use std::{
     pin::Pin,
@@ -34,7 +35,7 @@ use actix_web::{
 };
 use actix_ws::{CloseCode, CloseReason, Closed, Message, MessageStream, ProtocolError, Session};
 use bytestring::ByteString;
-use minidlt_protocol::types::{Height, Identity};
+use minidlt_protocol::types::{Height, Identity, Name};
 use minidlt_services::metrics;
 use minidlt_wire::{
     ChangeCount, EventsQuery, ProposalsNotice, View,
@@ -52,6 +53,7 @@ use self::{
 };
 use crate::{
     State, blocking,
+    routes::records::type_named,
     server::{
         auth::{self, By, Client},
         integers::{self, Integers},
@@ -66,6 +68,12 @@ pub use self::frames::Frames;
 
 fn subject(query: EventsQuery) -> Result<Subject, Problem> {
     match query {
+        EventsQuery { record_type: Some(name), view: None, contract: None, event: None, proposals: None, .. } => {
+            Ok(Subject::Revisions(name))
+        }
+        EventsQuery { record_type: Some(_), .. } => {
+            Err(Problem::bad_request("type with view, contract, event or proposals: a frame has revisions alone"))
+        }
         EventsQuery { view, contract: None, event: None, .. } => Ok(Subject::Blocks(view.unwrap_or_default())),
         EventsQuery { view: None, contract: Some(contract), event, proposals: None, .. } => {
             Ok(Subject::Events(Filter { contract, event }))
@@ -81,6 +89,7 @@ fn subject(query: EventsQuery) -> Result<Subject, Problem> {
 enum Subject {
     Blocks(View),
     Events(Filter),
+    Revisions(Name),
 }
 
 pub async fn get(
@@ -95,6 +104,9 @@ pub async fn get(
     // The first frame, when the stream has reached the head, tells where the reader begins.
     proposals.iter_mut().for_each(watch::Receiver::mark_changed);
     let subject = subject(query)?;
+    if let Subject::Revisions(name) = &subject {
+        type_named(name, &state.api.members.registry())?;
+    }
     let place = place(&state, &caller.identity)?;
     let (response, session, incoming) = actix_ws::handle(&request, payload)
         .map_err(|error| Problem::bad_request(format!("a websocket over HTTP/1.1 is expected here: {error}")))?;
@@ -299,6 +311,11 @@ impl Stream {
                 let found = blocking(move || contract::next(&node, &filter, from, head)).await;
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
+            Subject::Revisions(name) => {
+                let (node, name, from) = (state.clone(), name.clone(), self.next);
+                let found = blocking(move || records::next(&node, &name, from, head)).await;
+                found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
+            }
         };
         let (upto, frame) = next.map_err(|problem| {
             log::error!(error:% = problem; "API: a stream of events ends: {problem}");
@@ -333,7 +350,7 @@ impl Stream {
     fn shares_frame(&self) -> bool {
         match self.subject {
             Subject::Blocks(view) => private_access(&self.state, self.next, view, &self.reader.identity).is_none(),
-            Subject::Events(_) => false,
+            Subject::Events(_) | Subject::Revisions(_) => false,
         }
     }
 
@@ -348,8 +365,12 @@ impl Stream {
     /// Tells how far the stream has come, unless the reader already knows. Returns whether it did.
     async fn say_how_far(&mut self) -> Result<bool, End> {
         let upto = self.next.previous().filter(|upto| self.reported < Some(*upto));
-        let (Subject::Events(filter), Some(upto)) = (&self.subject, upto) else { return Ok(false) };
-        self.say(&contract::mark(filter, upto)).await?;
+        let Some(upto) = upto else { return Ok(false) };
+        match &self.subject {
+            Subject::Blocks(_) => return Ok(false),
+            Subject::Events(filter) => self.say(&contract::mark(filter, upto)).await?,
+            Subject::Revisions(name) => self.say(&records::mark(name, upto)).await?,
+        }
         self.reported = Some(upto);
         Ok(true)
     }

@@ -78,6 +78,15 @@ pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadEr
         Operation::Private(private) => return private_status(state, private).map(Vec::from_iter),
         _ => return Ok(vec![]),
     };
+    made_by_edits(state, body, edits.iter())
+}
+
+/// The revisions that some of its edits made.
+pub fn made_by_edits<'a>(
+    state: &State,
+    body: &Body,
+    edits: impl Iterator<Item = &'a Edit>,
+) -> Result<Vec<RevisionStatus>, ReadError> {
     let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
     let status = |edit: &Edit| {
         // A type is never removed, and its key never changes.
@@ -94,7 +103,7 @@ pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadEr
             cancelled: now.cancelled,
         })
     };
-    edits.iter().map(status).collect()
+    edits.map(status).collect()
 }
 
 /// The same for a private record, as far as all members see it. `None` if it is no revision.

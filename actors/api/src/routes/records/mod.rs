@@ -1,8 +1,10 @@
 //! Records with a key. What their routes share: finding the type, the moment and the record that a request means.
 
 pub mod compare;
+mod cursor;
 pub mod history;
 mod holders;
+pub mod lists;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
@@ -29,7 +31,7 @@ use crate::{
 };
 
 /// A type with a key.
-fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
+pub fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
     let found =
         keyed_type(name, registry).ok_or_else(|| Problem::not_found(format!("there is no record type '{name}'")));
     found?.map_err(|refused| Problem::refused(&Refusal::from(refused)))
@@ -106,9 +108,17 @@ impl Target {
     }
 
     fn find(&self, state: &State, asked: RecordQuery) -> Result<(RecordId, Revision), Problem> {
-        let (moment, height) = moment(state, asked)?;
+        self.find_at(state, moment(state, asked)?, asked.time.is_some())
+    }
+
+    fn find_at(
+        &self,
+        state: &State,
+        (moment, height): (Moment, Height),
+        is_time: bool,
+    ) -> Result<(RecordId, Revision), Problem> {
         let absent = || {
-            let when = asked.time.map_or_else(|| format!("as of block {height}"), |_| "at that time".into());
+            let when = if is_time { "at that time".into() } else { format!("as of block {height}") };
             let held = self.holders.as_ref().map(|holders| format!(" that exactly {holders} hold")).unwrap_or_default();
             Problem::not_found(format!("there is no {} {}{held} {when}", self.record_type, self.name)).at(height)
         };

@@ -1,6 +1,6 @@
 //! Queries for transactions.
 
-mod query;
+pub mod query;
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{state::ExecutionResult, transaction::Operation, types::Hash};
@@ -9,6 +9,7 @@ use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
 use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
 
 use self::query::PagedQuery;
+use super::records::history::{made_by, made_by_edits};
 use crate::{
     State,
     server::{
@@ -69,7 +70,7 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
         if let Some(access) = access.filter(|_| matches!(hit.transaction.content, Some(Some(_)))) {
             access.log(&hit.transaction.id);
         }
-        transactions.push(&encode(&found(hit, outcome))?);
+        transactions.push(&encode(&found(state, hit, outcome)?)?);
     }
     transactions.within(&FoundTransactions::<()> {
         transactions: Vec::new(),
@@ -82,9 +83,15 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
     })
 }
 
-fn found(Hit { place, created, transaction, contents }: Hit, result: ExecutionResult) -> FoundTransaction {
+fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransaction, Problem> {
+    let Hit { place, created, transaction, contents: matches } = hit;
     let (id, status, height, position) = (transaction.id, CommittedTag::Tag, place.height, place.position);
-    FoundTransaction { id, status, height, position, result, created, matches: contents, transaction }
+    let revisions = match &transaction.body.operation {
+        Operation::Revise(edits) => made_by_edits(state, &transaction.body, matches.iter().map(|at| &edits[*at]))?,
+        _ if matches.is_empty() => Vec::new(),
+        _ => made_by(state, &transaction.body)?,
+    };
+    Ok(FoundTransaction { id, status, height, position, result, created, matches, revisions, transaction })
 }
 
 impl From<SearchError> for Problem {
@@ -92,6 +99,8 @@ impl From<SearchError> for Problem {
         match error {
             SearchError::NotIndexed(ref fields) => Self::new(ProblemKind::NotIndexed, error.to_string())
                 .with(|problem| problem.fields = Some(fields.clone())),
+            SearchError::Behind { .. } => Self::not_ready(error.to_string()),
+            SearchError::TooManyLinks(_) => Self::new(ProblemKind::TooManyLinks, error.to_string()),
             SearchError::Read(error) => error.into(),
             SearchError::Vault(error) => error.into(),
             SearchError::Index(_) | SearchError::Block(..) => {

@@ -29,11 +29,11 @@ pub struct PagedQuery {
     pub question: TransactionQuery,
     pub limit: usize,
     pub begin: Option<TransactionPosition>,
-    /// A digest of all parameters except those of the page. It binds a cursor to its query.
+    /// Binds a cursor to its query.
     digest: [u8; DIGEST_BYTES],
 }
 
-const DIGEST_BYTES: usize = 8;
+pub const DIGEST_BYTES: usize = 8;
 const CURSOR_VERSION: u8 = 1;
 
 impl PagedQuery {
@@ -80,9 +80,7 @@ impl PagedQuery {
             (None, Some(value)) => return Err(wrong("value", value, "it needs a 'field'")),
             (None, None) => {}
         }
-        if question.conditions.len() > CONDITIONS {
-            return Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions")));
-        }
+        check_count(&question.conditions)?;
         let digest = digest(parameters);
         let begin = after.map(|text| read_cursor(text, &digest)).transpose()?;
         if let Some(TransactionPosition { height, .. }) = begin {
@@ -129,7 +127,14 @@ fn operation(text: &str) -> Result<String, Problem> {
     Err(wrong("operation", text, format_args!("one of {}", operations().collect::<Vec<_>>().join(", "))))
 }
 
-fn condition(text: &str) -> Result<Condition, Problem> {
+pub fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
+    match conditions.len() > CONDITIONS {
+        true => Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions"))),
+        false => Ok(()),
+    }
+}
+
+pub fn condition(text: &str) -> Result<Condition, Problem> {
     let found = text.match_indices(':').find_map(|(at, _)| {
         let (operator, value) = text[at + 1..].split_once(':')?;
         let known = matches!(operator, "eq" | "ge" | "gt" | "le" | "lt");
@@ -200,7 +205,8 @@ fn bound(name: &str, value: &str) -> Result<Scalar<'static>, Problem> {
     }
 }
 
-fn digest(parameters: &[(String, String)]) -> [u8; DIGEST_BYTES] {
+/// A digest of all parameters except those of the page.
+pub fn digest(parameters: &[(String, String)]) -> [u8; DIGEST_BYTES] {
     let mut all: Vec<_> = parameters.iter().filter(|(name, _)| name != "after" && name != "limit").collect();
     all.sort_unstable();
     let mut bytes = Vec::new();

@@ -22,6 +22,15 @@ impl Reader {
         Ok(Moment { created, height })
     }
 
+    /// The moment of a recovery genesis, and the records that it carries on.
+    pub fn inherited(&self) -> Option<(Moment, Vec<RecordId>)> {
+        let genesis = &self.database.genesis;
+        let predecessor = genesis.predecessor.as_ref()?;
+        let changed = predecessor.changes.keys().filter(|key| !predecessor.state.contains_key(*key));
+        let records = predecessor.state.keys().chain(changed).filter_map(|key| RecordId::of_state_key(key.as_bytes()));
+        Some((Moment { created: genesis.created, height: Height::GENESIS }, records.collect()))
+    }
+
     /// The proof of one record, or of the absence of several with one key, as this head's header certifies it. `None`
     /// before the first block.
     pub fn record_proof(&self, head: &Head, ids: &[RecordId]) -> Result<Option<RecordProof>, ReadError> {

@@ -42,9 +42,11 @@ pub struct Plain {
 }
 
 impl Plain {
-    fn holds(&self, content: &Value) -> bool {
-        let path = format!("/{}", self.field.replace('.', "/"));
-        let Some(found) = content.pointer(&path) else { return false };
+    pub fn equal(field: &'static str, value: Value) -> Self {
+        Self { field, operator: "eq", value, other: None }
+    }
+
+    fn holds(&self, found: &Value) -> bool {
         let orderings = [Some(&self.value), self.other.as_ref()].into_iter().flatten();
         orderings.filter_map(|value| compare(found, value)).any(|ordering| match self.operator {
             "eq" => ordering.is_eq(),
@@ -55,7 +57,7 @@ impl Plain {
         })
     }
 
-    fn condition(&self) -> Condition {
+    pub fn condition(&self) -> Condition {
         let (bound, inclusive) = (scalar(&self.value), self.operator.ends_with('e'));
         let test = match self.operator {
             "eq" => Test::Equals([Some(bound), self.other.as_ref().map(scalar)].into_iter().flatten().collect()),
@@ -64,6 +66,25 @@ impl Plain {
         };
         Condition { field: self.field.into(), test }
     }
+}
+
+/// The values at the end of a path, which goes through lists.
+fn values<'a>(value: &'a Value, path: &[&str]) -> Vec<&'a Value> {
+    match (value, path) {
+        (Value::Array(items), _) => items.iter().flat_map(|item| values(item, path)).collect(),
+        (_, [name, rest @ ..]) => value.get(name).map(|inner| values(inner, rest)).unwrap_or_default(),
+        (_, []) => vec![value],
+    }
+}
+
+/// All bounds on a field must hold for the same value.
+pub fn meets(conditions: &[Plain], content: &Value) -> bool {
+    conditions.iter().all(|one| {
+        let is_bound = |other: &&Plain| other.field == one.field && other.operator != "eq" && one.operator != "eq";
+        let holds =
+            |found: &Value| one.holds(found) && conditions.iter().filter(is_bound).all(|bound| bound.holds(found));
+        values(content, &one.field.split('.').collect::<Vec<_>>()).into_iter().any(holds)
+    })
 }
 
 const FIELDS: [&str; 3] = ["a", "b", "c.d"];
@@ -79,18 +100,22 @@ fn value(random: &mut Random) -> Value {
     }
 }
 
-fn content(random: &mut Random) -> Value {
+pub fn content(random: &mut Random) -> Value {
     let mut content = json!({});
     for field in ["a", "b"] {
         if random.below(4) > 0 {
-            content[field] = value(random);
+            content[field] = if random.below(4) > 0 { value(random) } else { json!([value(random), [value(random)]]) };
         }
     }
-    content["c"] = if random.below(3) > 0 { json!({"d": value(random)}) } else { json!(["d"]) };
+    content["c"] = match random.below(4) {
+        0 => json!(["d"]),
+        1 => json!([{"d": value(random)}, {"d": [value(random)]}]),
+        _ => json!({"d": value(random)}),
+    };
     content
 }
 
-fn plain(random: &mut Random) -> Plain {
+pub fn plain(random: &mut Random) -> Plain {
     let operator = ["eq", "eq", "ge", "gt", "le", "lt"][random.below(6)];
     let value = loop {
         let value = value(random);
@@ -188,10 +213,7 @@ fn expected_with(
             Operation::Private(record) => private.get(&record.root).map_or(&[][..], std::slice::from_ref),
             _ => &[],
         };
-        let meets = |content: &Content| {
-            let content = content.to_json().unwrap();
-            conditions.iter().all(|condition| condition.holds(&content))
-        };
+        let meets = |content: &Content| meets(conditions, &content.to_json().unwrap());
         let matching: Vec<usize> = (0..contents.len()).filter(|at| meets(&contents[*at])).collect();
         match conditions.is_empty() {
             true => answer.push((*place, vec![])),

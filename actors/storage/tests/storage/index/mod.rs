@@ -2,6 +2,7 @@
 
 mod answers;
 mod long_chain;
+mod records;
 mod recovery;
 
 use std::{
@@ -44,7 +45,11 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        let (directory, network) = (tempdir().unwrap(), Network::new());
+        Self::of(Network::new())
+    }
+
+    fn of(network: Network) -> Self {
+        let directory = tempdir().unwrap();
         let (writer, reader) = network.open(&directory.path().join("ledger")).unwrap();
         let own = identity(0).organisation;
         let vault = Vault::open(&directory.path().join("data"), own, network.id, LIMITS).unwrap();

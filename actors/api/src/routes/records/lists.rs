@@ -1,0 +1,104 @@
+//! The records of a type, and those that the links of one lead to.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_protocol::types::Name;
+use minidlt_storage::index::{
+    links::{self, Link, LinkQuery},
+    query::Condition,
+    records,
+};
+use minidlt_wire::{
+    Direction, Directions, LinksQuery, Record, RecordLink, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
+    limits::{DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS, WALKED_RECORDS},
+};
+
+use super::{Target, cursor::Pages, type_named};
+use crate::{
+    State,
+    routes::search::query::{check_count, condition},
+    server::{
+        auth::By,
+        json::encode,
+        parameters::{Query, page_limit, part, query, wrong},
+        problem::Problem,
+        turns::in_turn,
+    },
+};
+
+pub async fn of_type(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let record_type: Name = part("type", &path)?;
+    type_named(&record_type, &state.api.members.registry())?;
+    let (RecordsQuery { owner, cancelled, height, time, limit, after, .. }, conditions) =
+        parse(request.query_string())?;
+    let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
+    let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let (as_of, reading) = (pages.as_of, state.clone());
+    if !conditions.is_empty() {
+        state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
+    }
+    let asked = records::RecordQuery { record_type, as_of, conditions, owner, with_cancelled: cancelled == Some(true) };
+    in_turn(&state.questions, &caller.identity, move || {
+        let page = reading.api.index.records(&asked, pages.begin.as_ref().map(|(id, _)| id), limit)?;
+        let records = page.records.into_iter().map(|(id, revision)| Record::new(id, revision)).collect();
+        encode(&RecordPage { height: as_of.height, records, next: page.next.map(|id| pages.cursor((id, false))) })
+    })
+    .await
+}
+
+/// The conditions are read apart, because `where` may be repeated.
+fn parse(text: &str) -> Result<(RecordsQuery, Vec<Condition>), Problem> {
+    let (conditions, others): (Vec<_>, Vec<_>) = text.split('&').partition(|pair| pair.starts_with("where="));
+    let conditions: Vec<(String, String)> = query(&conditions.join("&"))?;
+    let conditions = conditions.iter().map(|(_, text)| condition(text)).collect::<Result<Vec<_>, _>>()?;
+    check_count(&conditions)?;
+    Ok((query(&others.join("&"))?, conditions))
+}
+
+pub async fn links(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+    request: HttpRequest,
+    Query(LinksQuery { direction, depth, height, time, limit, after }): Query<LinksQuery>,
+) -> Result<HttpResponse, Problem> {
+    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
+    if depth == Some(0) {
+        return Err(wrong("depth", "0", "from 1 on; leave it out for any depth"));
+    }
+    let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let (as_of, direction) = (pages.as_of, direction.unwrap_or_default());
+    if direction != Directions::Out {
+        state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
+    }
+    let directions = match direction {
+        Directions::Out => [links::Direction::Out].into(),
+        Directions::In => [links::Direction::In].into(),
+        Directions::Both => [links::Direction::Out, links::Direction::In].into(),
+    };
+    in_turn(&state.questions, &caller.identity, move || {
+        let (id, revision) = target.find_at(&reading, (as_of.moment, as_of.height), time.is_some())?;
+        let depth = depth.unwrap_or(u32::MAX);
+        let asked = LinkQuery { record: id.clone(), as_of, directions, depth, most_records: WALKED_RECORDS };
+        let begin = pages.begin.clone();
+        let begin = begin.map(|(id, is_in)| (if is_in { links::Direction::In } else { links::Direction::Out }, id));
+        let page = reading.api.index.links(&asked, begin.as_ref(), limit)?;
+        let next = page.next.map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
+        let links = page.links.into_iter().map(shown).collect();
+        encode(&RecordLinks { height: as_of.height, record: Record::new(id, revision), links, next })
+    })
+    .await
+}
+
+fn shown(Link { direction, depth, via, id, revision }: Link) -> RecordLink {
+    let direction = match direction {
+        links::Direction::Out => Direction::Out,
+        links::Direction::In => Direction::In,
+    };
+    RecordLink { direction, depth, via, record: Record::new(id, revision) }
+}

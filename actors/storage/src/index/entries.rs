@@ -1,0 +1,248 @@
+//! Makes the entries by which transactions and records are found.
+//!
+//! Entries are only added. So they find all that was ever so, and more: what a failed transaction holds, too. Whoever
+//! reads them checks each candidate against the ledger.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minidlt_protocol::{
+    codec::Json,
+    contract::SharedReader,
+    keyed::{Edit, MAX_LINKS, Moment, RecordId, RecordTable, Revision},
+    registry::Registry,
+    transaction::{Body, Kind, Operation},
+    types::{Height, Identity, Name},
+};
+use thiserror::Error;
+
+use super::{
+    query::{contents, traits, values_of},
+    scalar::{MANY, Scalar},
+    subject::{ALWAYS, Subject, may_link},
+    table::{
+        Batch, IndexError, IndexProgress, PLACE_BYTES, Table, TransactionPosition, in_part, links_key, part_key,
+        places_key, records_key, trait_key,
+    },
+};
+use crate::ledger::reader::ReadError;
+
+/// Limit: a write to the index ends when the blocks that were read, or the entries to write, have this many bytes.
+pub const BATCH_BYTES: usize = 1 << 20;
+/// Limit: most values of one field in one record that are indexed. A record with more is read for every query of that
+/// field.
+pub const MAX_INDEXED_VALUES: usize = MAX_LINKS;
+/// The memory for an entry besides its key.
+const ENTRY_BYTES: usize = 128;
+
+/// Why no batch was written.
+#[derive(Debug, Error)]
+pub enum FollowError {
+    #[error(transparent)]
+    Index(#[from] IndexError),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error("block {0} does not read: {1}; nothing after it is indexed")]
+    Block(Height, String),
+}
+
+/// Indexes, ordered by their subjects, each with its progress.
+pub type Indexes = Vec<(Subject, IndexProgress)>;
+
+/// The entries of some indexes that are not written yet.
+pub struct Entries<'a> {
+    pub indexes: Indexes,
+    pub pending: Pending<'a>,
+    /// As of the blocks that are indexed, or later.
+    registry: &'a Registry,
+    state: SharedReader,
+}
+
+impl<'a> Entries<'a> {
+    pub fn new(table: &'a Table, indexes: Indexes, registry: &'a Registry, state: SharedReader) -> Self {
+        let pending = Pending { table, batch: Batch::new(), places: BTreeMap::new(), bytes: 0 };
+        Self { indexes, pending, registry, state }
+    }
+
+    pub fn has_always(&self) -> bool {
+        self.indexes.first().is_some_and(|(subject, _)| *subject == ALWAYS)
+    }
+
+    /// The positions of the indexes that have records of this type, or of none.
+    fn fields_for(&self, record_type: Option<&Name>) -> impl Iterator<Item = usize> + use<> {
+        let end = |of| self.indexes.partition_point(|(subject, _)| subject.record_type.as_ref() <= of);
+        let of_all = usize::from(self.has_always())..end(None);
+        let first = self.indexes.partition_point(|(subject, _)| subject.record_type.as_ref() < record_type);
+        of_all.chain(first.max(end(None))..end(record_type))
+    }
+
+    fn wants_links(&self, record_type: &Name) -> bool {
+        self.has_always() && self.registry.record_types.get(record_type).is_some_and(may_link)
+    }
+
+    /// Whether [`Self::add_records`] has anything to do with such a transaction. Otherwise it need not be decoded.
+    pub fn wants_records(&self, kind: &Kind<'_>) -> bool {
+        let has_fields = |record_type| self.fields_for(record_type).next().is_some();
+        match kind {
+            Kind::Record { record_type } => has_fields(*record_type),
+            Kind::Revise { record_types } => {
+                record_types.iter().any(|name| has_fields(Some(*name)) || self.wants_links(name))
+            }
+            _ => false,
+        }
+    }
+
+    /// Adds a transaction by its author and kind.
+    pub fn add_traits(
+        &mut self,
+        place: TransactionPosition,
+        author: &Identity,
+        kind: Kind<'_>,
+    ) -> Result<(), IndexError> {
+        if let Some((_, standing)) = self.indexes.first_mut().filter(|(subject, _)| *subject == ALWAYS) {
+            for (attribute, name) in traits(author, kind) {
+                self.pending.add(in_part(trait_key(attribute, &name), standing.part), place);
+            }
+            standing.places = standing.places.saturating_add(1);
+        }
+        self.pending.write_if_large()
+    }
+
+    /// Adds a transaction by the values in its records, and records with a key by their values and links.
+    pub fn add_records(&mut self, place: TransactionPosition, body: &Body) -> Result<(), FollowError> {
+        let edits = if let Operation::Revise(edits) = &body.operation { edits.as_slice() } else { &[] };
+        for (at, (record_type, content)) in contents(body).into_iter().enumerate() {
+            // A cancellation keeps the content and the links of a revision that has its entries.
+            let edit = edits.get(at).filter(|edit| edit.content.is_some());
+            let id = edit.and_then(|edit| self.id(edit, &body.author));
+            // A record that cannot be decoded cannot be found by its content.
+            let Some(Ok(content)) = content.map(|content| content.in_place()) else { continue };
+            for index in self.fields_for(record_type) {
+                let (subject, standing) = &mut self.indexes[index];
+                let values = keys(content, &subject.field);
+                values.iter().for_each(|value| self.pending.add_value(standing, value, place));
+                if let Some(id) = id.as_ref().filter(|_| subject.record_type.is_some()) {
+                    self.pending.add_record(standing, &values, id);
+                }
+                self.pending.write_if_large()?;
+            }
+            if let Some((edit, id)) = edit.zip(id).filter(|(edit, _)| self.wants_links(&edit.record_type)) {
+                // The content has only names. Which records they meant, the state says.
+                let made = self.revision(&id, edit.replaces.unwrap_or_default().saturating_add(1))?;
+                made.iter()
+                    .filter(|made| made.height == place.height)
+                    .for_each(|made| self.pending.add_links(&id, made));
+                self.pending.write_if_large()?;
+            }
+        }
+        Ok(())
+    }
+
+    fn id(&self, edit: &Edit, author: &Identity) -> Option<RecordId> {
+        edit.id(self.registry.record_types.get(&edit.record_type)?.keyed.as_ref()?, &author.organisation).ok()
+    }
+
+    fn revision(&self, id: &RecordId, number: u64) -> Result<Option<Revision>, ReadError> {
+        let records = RecordTable::at(&*self.state, Moment::LATEST);
+        Ok(match records.get(id)? {
+            Some(latest) if latest.revision > number => Some(records.replaced(id, number)?),
+            latest => latest.filter(|latest| latest.revision == number),
+        })
+    }
+
+    /// Adds the revisions that a record had at the genesis. No block of this chain has them.
+    pub fn add_inherited(&mut self, id: &RecordId, genesis: Moment) -> Result<(), FollowError> {
+        let fields = self.fields_for(Some(&id.record_type)).filter(|at| self.indexes[*at].0.record_type.is_some());
+        let (fields, wants_links) = (fields.collect::<Vec<_>>(), self.wants_links(&id.record_type));
+        if fields.is_empty() && !wants_links {
+            return Ok(());
+        }
+        let last = RecordTable::at(&*self.state, genesis).get(id).map_err(ReadError::from)?;
+        for number in 1..=last.map_or(0, |last| last.revision) {
+            let Some(revision) = self.revision(id, number)? else { continue };
+            if wants_links {
+                self.pending.add_links(id, &revision);
+            }
+            let Ok(content) = revision.content.in_place() else { continue };
+            for (subject, standing) in fields.iter().map(|at| &self.indexes[*at]) {
+                self.pending.add_record(standing, &keys(content, &subject.field), id);
+            }
+            self.pending.write_if_large()?;
+        }
+        Ok(())
+    }
+}
+
+/// The keys under which a record is found by a field.
+fn keys(content: Json<'_>, field: &str) -> BTreeSet<Vec<u8>> {
+    let mut keys = BTreeSet::new();
+    for value in values_of(content, field) {
+        keys.insert(Scalar::key(&value));
+        if keys.len() > MAX_INDEXED_VALUES {
+            return [MANY.to_vec()].into();
+        }
+    }
+    keys
+}
+
+/// What is to be written.
+pub struct Pending<'a> {
+    table: &'a Table,
+    pub batch: Batch,
+    /// Rows, each with the places to add to it.
+    pub places: BTreeMap<Vec<u8>, Vec<[u8; PLACE_BYTES]>>,
+    /// The memory that these need, about.
+    bytes: usize,
+}
+
+impl Pending<'_> {
+    /// Returns whether the place is new: several records of a transaction may have a value.
+    fn add(&mut self, key: Vec<u8>, place: TransactionPosition) -> bool {
+        let (bytes, place) = (key.len() + ENTRY_BYTES, place.to_bytes());
+        let places = self.places.entry(key).or_default();
+        let is_new = places.last() != Some(&place);
+        if is_new {
+            places.push(place);
+            self.bytes += bytes;
+        }
+        is_new
+    }
+
+    fn add_value(&mut self, standing: &mut IndexProgress, value: &[u8], place: TransactionPosition) {
+        let IndexProgress { number, part, .. } = *standing;
+        if self.add(in_part(places_key(number, value), part), place) {
+            self.add(part_key(number, part, value), place);
+            standing.places = standing.places.saturating_add(1);
+        }
+    }
+
+    fn add_record(&mut self, standing: &IndexProgress, values: &BTreeSet<Vec<u8>>, id: &RecordId) {
+        let record = id.state_key();
+        values.iter().for_each(|value| self.batch.add_record(records_key(standing.number, value), &record));
+    }
+
+    fn add_links(&mut self, id: &RecordId, revision: &Revision) {
+        let source = id.state_key();
+        revision.links.iter().for_each(|target| self.batch.add_record(links_key(target), &source));
+    }
+
+    /// The entries of one block may be much larger than the block. If the rest of the batch fails, these entries are
+    /// written again. No answer depends on them before the `IndexProgress` includes their block.
+    fn write_if_large(&mut self) -> Result<(), IndexError> {
+        if self.bytes > BATCH_BYTES {
+            self.put_places();
+        }
+        if self.batch.bytes() > BATCH_BYTES { self.write() } else { Ok(()) }
+    }
+
+    pub fn write(&mut self) -> Result<(), IndexError> {
+        self.put_places();
+        self.table.write(std::mem::replace(&mut self.batch, Batch::new()))
+    }
+
+    fn put_places(&mut self) {
+        self.bytes = 0;
+        for (key, places) in std::mem::take(&mut self.places) {
+            self.batch.add_places(&key, &places);
+        }
+    }
+}

@@ -1,0 +1,261 @@
+//! Lists the records of a type with a key, as they were at one moment, in the order of their keys.
+//!
+//! The records are read from the state, and each is checked. An index only says which can be passed over. So the answer
+//! is the same with any indexes, or none, and a page can follow that of another node. Without one, [`COST`] ends a page.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::{
+    keyed::{Moment, RecordId, RecordTable, Revision},
+    state::{RECORDS, RecordReader},
+    types::{Height, Name},
+};
+use rocksdb::DBRawIterator;
+
+use super::{
+    Chain, Progress,
+    page::{COST, LOOK_BYTES, PAGE_BYTES, SearchError},
+    query::{Condition, Test, bounds, equalities, key_range, meets},
+    scalar::{MANY, Scalar},
+    subject::sole_key,
+    table::{IndexError, Table, records_key},
+};
+use crate::ledger::reader::ReadError;
+
+/// Limit: most entries of a range of values that a page reads and sorts. A wider range is looked for record by record.
+pub const RANGE_ENTRIES: usize = 100_000;
+/// Ranges are read only when so many records have not matched, besides [`MISSES_PER_HIT`] for each that has. A page of
+/// a wide range is full sooner.
+const MISSES: usize = 64;
+const MISSES_PER_HIT: usize = 8;
+/// Records that are read from the state at once.
+const RECORDS_AT_ONCE: usize = 64;
+
+pub(super) type Records<'a> = RecordTable<'a, dyn RecordReader + Send + Sync>;
+
+/// The moment that a query is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AsOf {
+    pub moment: Moment,
+    /// No later block is before the moment. The chain must have this one.
+    pub height: Height,
+}
+
+/// A query for records. A record must meet all parts of it.
+#[derive(Debug, Clone)]
+pub struct RecordQuery {
+    pub record_type: Name,
+    pub as_of: AsOf,
+    pub conditions: Vec<Condition>,
+    pub owner: Option<Name>,
+    pub with_cancelled: bool,
+}
+
+#[derive(Debug, Default)]
+pub struct RecordPage {
+    pub records: Vec<(RecordId, Revision)>,
+    /// The record with which the next page begins. `None` if there is none.
+    pub next: Option<RecordId>,
+    /// The number of records that were read.
+    pub looked_at: usize,
+}
+
+/// The keys in the state of the records that may meet a condition, in order.
+enum Candidates<'a> {
+    /// Those that have one of some values. Each row is a prefix, followed by such a key.
+    Rows(Vec<(Vec<u8>, DBRawIterator<'a>)>),
+    Few(BTreeSet<Vec<u8>>),
+}
+
+impl Candidates<'_> {
+    fn seek(&mut self, table: &Table, from: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
+        match self {
+            Self::Few(keys) => Ok(keys.range(from.to_vec()..).next().cloned()),
+            Self::Rows(values) => {
+                let mut first = None;
+                for (prefix, rows) in values {
+                    rows.seek([prefix, from].concat());
+                    let found = table.row(rows)?.map(|(key, _)| key[prefix.len()..].to_vec());
+                    first = first.into_iter().chain(found).min();
+                }
+                Ok(first)
+            }
+        }
+    }
+}
+
+/// Everything that a list reads.
+pub(super) struct Listing<'a> {
+    pub table: &'a Table,
+    pub chain: &'a dyn Chain,
+    pub progress: &'a Progress,
+    pub query: &'a RecordQuery,
+}
+
+impl<'a> Listing<'a> {
+    /// The first records from `begin` on that match the query.
+    pub fn page(&self, begin: Option<&RecordId>, limit: usize) -> Result<RecordPage, SearchError> {
+        let (state, registry) = (self.chain.state(), self.chain.registry());
+        let records = RecordTable::at(&*state, self.query.as_of.moment);
+        let key = registry.record_types.get(&self.query.record_type).and_then(sole_key);
+        let [first, end] = self.span(key);
+        let mut from = begin.map(RecordId::state_key).unwrap_or_default().max(first);
+        let mut lists = self.of_values(&records, key)?;
+        let (mut page, mut cost, mut bytes, mut has_ranges) = (RecordPage::default(), 0, 0, false);
+        while from < end {
+            if !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len() {
+                lists.extend(self.of_ranges(&from)?);
+                has_ranges = true;
+            }
+            let some = match lists.is_empty() {
+                true => records.between(&from, &end, RECORDS_AT_ONCE).map_err(ReadError::from)?,
+                false => self.candidate(&records, &mut lists, [&from, &end], &mut cost)?.into_iter().collect(),
+            };
+            if some.is_empty() {
+                break;
+            }
+            for (id, revision) in some {
+                // The first is read whatever it costs, so each page gets further than the one before.
+                if page.records.len() >= limit || bytes >= PAGE_BYTES || (cost >= COST && page.looked_at > 0) {
+                    return Ok(RecordPage { next: Some(id), ..page });
+                }
+                from = behind(id.state_key());
+                page.looked_at += 1;
+                cost += 1 + revision.as_ref().map_or(0, size) / LOOK_BYTES;
+                if let Some(revision) = revision.filter(|revision| self.matches(revision)) {
+                    bytes += size(&revision);
+                    page.records.push((id, revision));
+                }
+            }
+        }
+        Ok(page)
+    }
+
+    fn matches(&self, revision: &Revision) -> bool {
+        let RecordQuery { conditions, owner, with_cancelled, .. } = self.query;
+        (*with_cancelled || !revision.cancelled)
+            && owner.as_ref().is_none_or(|owner| *owner == revision.owner)
+            && meets(conditions, &revision.content)
+    }
+
+    /// The part of the state to look at: its first key, and the first one after it. Bounds of text narrow it, if they
+    /// are on the field of the key.
+    fn span(&self, key: Option<&str>) -> [Vec<u8>; 2] {
+        let prefix = format!("{RECORDS}{}/", self.query.record_type).into_bytes();
+        let with = |text: &str, end: &[u8]| [&prefix, text.as_bytes(), end].concat();
+        let [mut first, mut end] = [prefix.clone(), with("", &[u8::MAX])];
+        for test in key.into_iter().flat_map(|key| bounds(&self.query.conditions, key)) {
+            match test {
+                Test::AtLeast { least: Scalar::Text(least), .. } => first = first.max(with(least, &[])),
+                // A key ends with a zero byte, which must not be taken for one in the bound.
+                Test::AtMost { most: Scalar::Text(most), .. } if !most.contains('\0') => {
+                    end = end.min(with(most, &[1]))
+                }
+                _ => {}
+            }
+        }
+        [first, end]
+    }
+
+    /// The fields whose indexes have reached the moment, with their numbers.
+    fn indexed(&self) -> impl Iterator<Item = (&'a str, u16)> {
+        let fields = self.progress.of_types.get(&self.query.record_type).into_iter().flatten();
+        let whole = fields.filter(|index| index.height >= self.query.as_of.height);
+        whole.map(|index| (index.field.as_str(), index.number))
+    }
+
+    /// A list for each condition of equality on the key, or on a field with an index.
+    fn of_values(&self, records: &Records<'_>, key: Option<&str>) -> Result<Vec<Candidates<'a>>, SearchError> {
+        let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
+        for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
+            let found = with_key(records, record_type, values)?;
+            lists.push(Candidates::Few(found.iter().map(|(id, _)| id.state_key()).collect()));
+        }
+        for (field, number) in self.indexed() {
+            for values in equalities(conditions, field) {
+                let prefixes =
+                    values.iter().map(Scalar::key).chain([MANY.to_vec()]).map(|key| records_key(number, &key));
+                let rows = prefixes.map(|prefix| (prefix.clone(), self.table.parts(&prefix)));
+                lists.push(Candidates::Rows(rows.collect()));
+            }
+        }
+        Ok(lists)
+    }
+
+    /// A list for each field with bounds and an index, unless its range is too wide.
+    fn of_ranges(&self, from: &[u8]) -> Result<Vec<Candidates<'a>>, IndexError> {
+        let ranges =
+            self.indexed().filter_map(|(field, number)| Some((number, key_range(&self.query.conditions, field)?)));
+        ranges.filter_map(|(number, range)| self.of_range(number, range, from).transpose()).collect()
+    }
+
+    fn of_range(&self, number: u16, range: [Vec<u8>; 2], from: &[u8]) -> Result<Option<Candidates<'a>>, IndexError> {
+        let [first, end] = range.map(|key| records_key(number, &key));
+        let (mut found, mut read) = (Vec::new(), 0);
+        let many = Some(self.table.parts(&records_key(number, MANY)));
+        for mut rows in many.into_iter().chain((first < end).then(|| self.table.keys(first, end))) {
+            rows.seek_to_first();
+            while let Some(row) = self.table.row(&rows)? {
+                found.extend(Some(self.table.record_of(row)?).filter(|record| *record >= from).map(<[u8]>::to_vec));
+                read += 1;
+                if read > RANGE_ENTRIES {
+                    return Ok(None);
+                }
+                rows.next();
+            }
+        }
+        Ok(Some(Candidates::Few(found.into_iter().collect())))
+    }
+
+    /// The first record in a span that is in all lists. If that costs too much, an earlier one that is in some.
+    fn candidate(
+        &self,
+        records: &Records<'_>,
+        lists: &mut [Candidates<'_>],
+        [from, end]: [&[u8]; 2],
+        cost: &mut usize,
+    ) -> Result<Option<(RecordId, Option<Revision>)>, SearchError> {
+        let (mut at, mut agreeing) = (from.to_vec(), 0);
+        for turn in (0..lists.len()).cycle() {
+            let Some(found) = lists[turn].seek(self.table, &at)?.filter(|found| found.as_slice() < end) else {
+                return Ok(None);
+            };
+            agreeing = if found == at { agreeing + 1 } else { 1 };
+            at = found;
+            *cost += 1;
+            if agreeing == lists.len() || *cost >= COST {
+                break;
+            }
+        }
+        let id = self.table.id_of(&at)?;
+        let revision = records.get(&id).map_err(ReadError::from)?;
+        Ok(Some((id, revision)))
+    }
+}
+
+/// The records whose key has one field, with one of these values: at most one of each organisation for a value.
+pub(super) fn with_key(
+    records: &Records<'_>,
+    record_type: &Name,
+    values: &[Scalar<'_>],
+) -> Result<Vec<(RecordId, Revision)>, ReadError> {
+    let mut found = Vec::new();
+    for key in values.iter().filter_map(Scalar::record_key).collect::<BTreeSet<_>>() {
+        found.extend(records.namesakes(&RecordId { record_type: record_type.clone(), key, owner: None })?);
+    }
+    Ok(found)
+}
+
+/// The first key after this one.
+fn behind(mut key: Vec<u8>) -> Vec<u8> {
+    key.push(0);
+    key
+}
+
+/// What a revision weighs in a page, about.
+pub(super) fn size(revision: &Revision) -> usize {
+    /// The names of a type and an owner, or of an author.
+    const NAMES_BYTES: usize = 32;
+    let links: usize = revision.links.iter().map(|link| link.key.len() + NAMES_BYTES).sum();
+    revision.content.as_bytes().len() + links + NAMES_BYTES
+}

@@ -28,6 +28,7 @@ mod private;
 pub mod raw;
 mod settings;
 pub mod tls;
+mod type_file;
 mod typed;
 pub mod user;
 
@@ -44,4 +45,5 @@ pub use lock::Lock;
 pub use private::{PrivateReading, Readers};
 pub use raw::{MAX_FIELD_BYTES, MAX_INDEXES};
 pub use settings::{LogFormat, NODE_FILE, Settings, authority_of, load, tls_files};
+pub use type_file::{SchemaFile, TypeFile};
 pub use typed::typed;

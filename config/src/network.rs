@@ -2,9 +2,9 @@
 //! needed: [`Network::local`] makes N organisations with one node each.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use minidlt_protocol::{
@@ -21,6 +21,7 @@ use crate::{
     administrators::Administrators,
     error::{ConfigError, Origin, Problem},
     files::{MAX_FILE_BYTES, parse_yaml, read_text},
+    type_file::TypeFile,
 };
 
 /// The default API port of node 0. Its ports for peers and health are the next two.
@@ -54,6 +55,10 @@ struct NetworkFile {
     /// `auditor`, and the first also a `trader` who may only submit.
     #[serde(default)]
     users: Vec<RawUser>,
+    /// The record types with which the network begins: each name with the path of its type file, from the directory of
+    /// this file.
+    #[serde(default)]
+    record_types: BTreeMap<Name, PathBuf>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -104,6 +109,7 @@ pub struct Network {
     pub organisations: Vec<Name>,
     pub nodes: Vec<NetworkNode>,
     pub users: Vec<NetworkUser>,
+    pub record_types: BTreeMap<Name, TypeFile>,
 }
 
 /// A node to create. Its directory has the same name.
@@ -209,6 +215,7 @@ impl Network {
             organisations: vec![organisation],
             nodes: vec![node],
             users: vec![admin],
+            record_types: BTreeMap::new(),
         };
         file.check(base_port, |key, problem| match key {
             "nodes.0.host" => flag("host", problem),
@@ -242,6 +249,7 @@ impl Network {
             organisations,
             nodes,
             users: Vec::new(),
+            record_types: BTreeMap::new(),
         };
         let network = file.check(local.base_port, |key, problem| {
             if key.starts_with("nodes") { flag("base-port", problem) } else { flag(key, problem) }
@@ -253,7 +261,10 @@ impl Network {
     pub fn load(path: &Path, consensus: Option<ConsensusMode>, base_port: u16) -> Result<Self, ConfigError> {
         let file: NetworkFile = parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)?;
         let file = NetworkFile { consensus: consensus.or(file.consensus), ..file };
-        file.check(base_port, |key, problem| ConfigError::key(key, Origin::File(path.to_owned()), problem))
+        let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), TypeFile::load(&path.with_file_name(file))?));
+        let record_types = file.record_types.iter().map(load).collect::<Result<_, ConfigError>>()?;
+        let wrong = |key: &str, problem| ConfigError::key(key, Origin::File(path.to_owned()), problem);
+        Ok(Self { record_types, ..file.check(base_port, wrong)? })
     }
 }
 
@@ -286,6 +297,7 @@ impl NetworkFile {
             organisations: self.organisations,
             nodes,
             users,
+            record_types: BTreeMap::new(),
         })
     }
 }

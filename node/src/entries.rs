@@ -6,7 +6,7 @@ use std::io::Write as _;
 use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, block_on, time::rfc3339};
 use minidlt_protocol::{
     contract::Contract,
-    registry::{EntryKey, Node, Organisation, PolicyEntry, User, default_policy, policies},
+    registry::{EntryKey, KeyRules, Node, Organisation, PolicyEntry, User, default_policy, policies},
 };
 use minidlt_wire::{Changes, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry};
 use serde_json::{Value, json};
@@ -104,9 +104,16 @@ fn policy_lines(set: &[NamedEntry<PolicyEntry>]) -> Vec<String> {
     set.chain(unset).collect()
 }
 
-fn type_line(ListedRecordType { name, policy, standing, revision, .. }: &ListedRecordType) -> String {
+fn type_line(ListedRecordType { name, policy, keyed, indexes, standing, revision }: &ListedRecordType) -> String {
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
-    format!("{name}  {standing}  {policy}  revision {revision}")
+    let mut more = String::new();
+    if let Some(KeyRules { key, common, references, states, .. }) = keyed {
+        more += &format!("  {}key {}", if *common { "common " } else { "" }, names(key));
+        more.extend(references.iter().map(|(field, target)| format!("  {field} → {target}")));
+        more.extend(states.iter().map(|states| format!("  states in {}", states.field)));
+    }
+    more.extend((!indexes.is_empty()).then(|| format!("  indexes {}", names(indexes))));
+    format!("{name}  {standing}  {policy}  revision {revision}{more}")
 }
 
 fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {

@@ -179,6 +179,8 @@ impl From<ClientError> for Failure {
             | ClientError::Unexpected { .. }
             | ClientError::BadReceipt { .. }
             | ClientError::BadStateProof { .. }
+            | ClientError::BadRecordProof { .. }
+            | ClientError::OtherRevision { .. }
             | ClientError::BadIntroduction { .. }
             | ClientError::NoTransaction { .. }
             | ClientError::Undecided { .. }

@@ -36,6 +36,15 @@ impl Meter {
         }
         Self::Bar(bar)
     }
+
+    /// Prints a result without damaging the bar. An error is ignored: the reader of the results may stop early.
+    pub fn print(&self, line: &str) {
+        let print = || drop(writeln!(say::out(), "{line}"));
+        match self {
+            Self::Bar(bar) => bar.suspend(print),
+            Self::Lines { .. } => print(),
+        }
+    }
 }
 
 impl Progress for Meter {
@@ -54,13 +63,8 @@ impl Progress for Meter {
         }
     }
 
-    /// Prints without damaging the bar. An error is ignored: the reader of the results may stop early.
     fn block(&self, block: &BlockIds) {
-        let print = || drop(writeln!(say::out(), "{}", ids_line(block)));
-        match self {
-            Self::Bar(bar) => bar.suspend(print),
-            Self::Lines { .. } => print(),
-        }
+        self.print(&ids_line(block));
     }
 
     /// Prints a note without damaging the bar.

@@ -22,15 +22,16 @@ pub fn page(code: &Code) -> String {
     let mut user = json!(UserFile::new("user@Org".parse().expect("an identity"), Vec::new()));
     (user["identity"], user["nodes"]) = (Value::Null, Value::Null);
     format!(
-        "# Settings\n\nAll keys of the files of a node, a user and a new network. A dot in a key means nesting. \
+        "# Settings\n\nAll keys of the files of a node, a user, a new network and a record type. A dot in a key means nesting. \
          [Configure a node](../operate/settings.md) shows the usual way.\n\n\
          ## Node file\n\n{}\n## Environment\n\n{}\n\nThese keys also have a flag: {}.\n\n\
-         ## User file\n\n{}\n## Network file\n\n{}",
+         ## User file\n\n{}\n## Network file\n\n{}\n## Type file\n\n{}",
         file(code, "config/src/raw.rs", "NodeFile", &json!(Defaults::default())),
         code.prose(layers, &code.constant(layers, "ENVIRONMENT_PREFIX").1.attrs),
         flags.join(", "),
         file(code, "config/src/user.rs", "UserFile", &user),
         file(code, "config/src/network.rs", "NetworkFile", &network_defaults()),
+        file(code, "config/src/type_file.rs", "RawType", &json!({ "common": false })),
     )
 }
 

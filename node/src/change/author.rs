@@ -45,7 +45,7 @@ pub struct Author<C: clap::Args = ConnectNode> {
     #[command(flatten)]
     pub connect: C,
     #[command(flatten)]
-    how: Delivery,
+    pub how: Delivery,
 }
 
 impl<C: clap::Args + Into<ConnectNode>> Author<C> {
@@ -94,7 +94,7 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
 
 /// What to do with a change once it is signed.
 #[derive(Debug, clap::Args)]
-struct Delivery {
+pub struct Delivery {
     /// Write the transaction to FILE, to be endorsed and sent, and submit nothing
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -108,7 +108,7 @@ struct Delivery {
 }
 
 impl Delivery {
-    fn asks_others(&self) -> bool {
+    pub fn asks_others(&self) -> bool {
         self.propose || self.out.is_some()
     }
 
@@ -120,10 +120,14 @@ impl Delivery {
         }
         warn_if_cut_off(&operation, node).await;
         let draft = self.sign(&session.user, operation)?;
+        self.deliver(&session, node, &draft).await
+    }
+
+    pub async fn deliver(&self, session: &Session, node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
         match &self.out {
             Some(path) => {
                 // The file is written all the same, also if the node does not say.
-                match node.explain(&draft).await {
+                match node.explain(draft).await {
                     Ok(PolicyReport { refusal: Some(refusal), .. }) => warn_if_hopeless(&refusal),
                     // Such as a schema that no node takes. A token signs later.
                     Err(error @ ClientError::Refused { .. })
@@ -133,21 +137,22 @@ impl Delivery {
                     }
                     _ => {}
                 }
-                write(&draft, path, slice::from_ref(node)).await
+                write(draft, path, slice::from_ref(node)).await
             }
-            None if self.propose => propose(&session.nodes, node, &draft).await,
-            None => submit(&session.nodes, &draft).await,
+            None if self.propose => propose(&session.nodes, node, draft).await,
+            None => submit(&session.nodes, draft).await,
         }
     }
 
-    fn sign(&self, user: &UserSettings, operation: Operation) -> Result<Draft, Failure> {
-        let (network, now) = (user.network, now());
+    pub fn signer(&self, user: &UserSettings) -> Result<Signer, ClientError> {
         let lifetime = self.lifetime.unwrap_or(if self.asks_others() { LIFETIME_OF_PEOPLE } else { LIFETIME });
         let millis = u64::try_from(lifetime.as_millis()).unwrap_or(MAX_LIFETIME_MILLIS);
-        let signer =
-            if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) };
-        let prepared = signer?.sign_operation(operation, now);
-        prepared.and_then(|prepared| Draft::of(prepared.bytes, &network)).map_err(Failure::usage)
+        if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) }
+    }
+
+    fn sign(&self, user: &UserSettings, operation: Operation) -> Result<Draft, Failure> {
+        let prepared = self.signer(user)?.sign_operation(operation, now());
+        prepared.and_then(|prepared| Draft::of(prepared.bytes, &user.network)).map_err(Failure::usage)
     }
 }
 

@@ -43,6 +43,11 @@ enum NotDone {
     Interrupted { signal: Signal, id: Hash },
 }
 
+/// The signatures of people that are missing.
+#[derive(Debug, Error)]
+#[error("this needs the signature of {0}; with --propose, it waits at the nodes until all have signed")]
+pub struct NeedsPeople(pub String);
+
 /// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
 /// the reason may be gone by the time it is sent.
 pub fn warn_if_hopeless(Objection { kind, detail }: &Objection) {

@@ -14,14 +14,22 @@ use minidlt_protocol::{
     types::Name,
 };
 use openssl::{hash::MessageDigest, x509::X509};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 12] = [
+const PARTS: [&str; 20] = [
     "standing",
     "policy",
+    "key",
+    "common",
+    "amend",
+    "cancel",
+    "fixed",
+    "references",
+    "states",
+    "indexes",
     "invokers",
     "schema",
     "version",
@@ -53,7 +61,7 @@ pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
 async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>, ClientError> {
     let Some(key) = changed(operation) else { return Ok(Vec::new()) };
     let now = match &key {
-        EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| value),
+        EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| flat(value)),
         _ => node.raw_entry(&key).await?,
     };
     let Some(now) = now else { return Ok(vec![format!("{key} is new")]) };
@@ -66,6 +74,16 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
     let mut lines = differences(&now, &set_by(operation, &now));
     lines.insert(0, if lines.is_empty() { format!("{key} stays as it is") } else { format!("{key}:") });
     Ok(lines)
+}
+
+/// A record type with its rules for keys at the top, as a type file has them.
+fn flat(mut record_type: Value) -> Value {
+    if let Some(parts) = record_type.as_object_mut()
+        && let Some(Value::Object(rules)) = parts.remove("keyed")
+    {
+        parts.extend(rules);
+    }
+    record_type
 }
 
 /// The entry that an operation changes and that may be there before.
@@ -98,10 +116,9 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
     match operation {
         Operation::Change(change) if matches!(**change, Change::SetRecordType(_)) => {
             // It replaces the whole type: what it leaves out is gone.
-            for (part, left_out) in [("policy", Value::Null), ("standing", json!("active"))] {
-                if set[part].is_null() {
-                    set[part] = left_out;
-                }
+            let mut set = flat(set);
+            for part in PARTS.into_iter().filter(|part| now.get(part).is_some()).chain(["policy", "standing"]) {
+                set[part] = set[part].take();
             }
             set
         }
@@ -163,6 +180,8 @@ fn words(part: &str, value: &Value) -> String {
     match (part, value) {
         ("standing", Value::Null) => "active".into(),
         ("policy", Value::Null) => "none, so only its author signs a record".into(),
+        ("amend", Value::Null) => "none, so its policy and the record's owner sign an amendment".into(),
+        ("cancel", Value::Null) => "none, so it is signed as an amendment is".into(),
         ("invokers", Value::Null) => "none, so who calls it needs the role contractinvoker".into(),
         ("ca" | "former_ca", Value::String(pem)) => fingerprint(pem),
         ("module", module) => format!("SHA-256 {}", module["hash"].as_str().unwrap_or_default()),
@@ -193,6 +212,7 @@ mod tests {
         governance::{ChangeOrganisation, SetRecordType},
         transaction::Content,
     };
+    use serde_json::json;
 
     use super::*;
 
@@ -230,6 +250,15 @@ mod tests {
             set(json!({"type": "object"}), &policy)[1..],
             ["  schema at /properties: now {\"amount\":{\"minimum\":0}}; afterwards nothing"]
         );
+    }
+
+    #[test]
+    fn rules_for_keys_that_a_change_drops_or_brings_are_named() {
+        let now = flat(json!({"schema": {}, "keyed": {"key": ["id"], "fixed": ["from"]}, "revision": 1}));
+        let set = json!({"name": "lot", "schema": {}, "keyed": {"key": ["id"]}, "indexes": ["kg"]});
+        let operation = serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
+        let expected = ["  fixed: now [\"from\"]; afterwards none", "  indexes: now none; afterwards [\"kg\"]"];
+        assert_eq!(differences(&now, &set_by(&operation, &now)), expected);
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod policy;
 mod private;
 mod proposals;
 mod receipt;
+mod record;
 mod record_type;
 mod renew;
 mod restore;
@@ -67,6 +68,7 @@ commands! {
     Restore(restore::Restore),
     Revive(revive::Revive),
     Submit(submit::flags::Submit),
+    Record(record::RecordCommand),
     Private(private::PrivateCommand),
     User(user::UserCommand),
     Node(node::NodeCommand),

@@ -1,17 +1,20 @@
 //! `minidlt record-type`: types of records. A type says what its records must contain, and whose
 //! signatures they need.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, files::read_text};
-use minidlt_import::{exact, with_order};
+use minidlt_client::{
+    ClientError, NodeClient,
+    api::record_types::{existing_type, record_type},
+};
+use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     record_type::Schema,
-    registry::{EntryKey, MemberStatus, Policy},
-    transaction::Content,
-    types::{Name, RulesVersion},
+    registry::{KeyRules, MemberStatus},
+    types::Name,
 };
+use minidlt_wire::ListedRecordType;
 use serde_json::json;
 
 use super::template::Template;
@@ -22,9 +25,6 @@ use crate::{
     flags::policy,
     say,
 };
-
-/// An encoded schema has at most 32 KiB. As text, it may also have much white space.
-const MAX_SCHEMA_TEXT_BYTES: usize = 512 << 10;
 
 /// Set, suspend and list types of records
 #[derive(Debug, clap::Args)]
@@ -55,8 +55,12 @@ struct Set {
     /// Set the type with this name
     #[arg(value_name = "NAME")]
     name: Name,
+    /// Set it as this type file says: YAML with its schema, key, policies, references, indexes and states; see settings.md
+    /// in the manual
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["schema", "policy"])]
+    from: Option<PathBuf>,
     /// Require this schema of its records: a file of JSON Schema (2020-12 or draft-07)
-    #[arg(long, value_name = "FILE", required_unless_present = "keep")]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["keep", "from"])]
     schema: Option<PathBuf>,
     /// Require the signatures of this policy for each record: JSON, or a file with it [default: only its author's]
     ///
@@ -65,7 +69,8 @@ struct Set {
     /// as in '{"organisation_in": "/seller", "role": "submitter"}'.
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// Keep what you do not give of an existing type: its schema, its policy, and that it is suspended
+    /// Keep what you do not give of an existing type: its schema, policies, key, references, indexes and states, and
+    /// that it is suspended
     #[arg(long)]
     keep: bool,
 }
@@ -93,25 +98,35 @@ impl RecordTypeCommand {
 
 impl Set {
     fn run(self) -> Result<(), Failure> {
-        let Self { author, name, schema: path, policy, keep } = self;
-        let given = path.as_deref().map(|path| Ok::<_, ClientError>((path, read_schema(path)?))).transpose()?;
+        let Self { author, name, from, schema: path, policy, keep } = self;
+        let (schema, policy, keyed, indexes) = match from.as_deref().map(TypeFile::load).transpose()? {
+            Some(TypeFile { schema, policy, keyed, indexes }) => (Some(schema), policy, keyed, indexes),
+            None => {
+                let schema = path.as_deref().map(SchemaFile::load).transpose()?;
+                (schema, policy.as_deref().map(policy::parse).transpose()?, None, Vec::new())
+            }
+        };
         // If it is no valid schema, the node refuses it.
-        let inexact = given.as_ref().and_then(|(path, schema)| {
+        let inexact = from.clone().or(path).zip(schema.as_ref()).and_then(|(path, schema)| {
             let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
-            Some(ClientError::Content { path: path.to_path_buf(), what: error.to_string() })
+            Some(ClientError::Content { path, what: error.to_string() })
         });
-        let policy: Option<Policy> = policy.as_deref().map(policy::parse).transpose()?;
         author.make(async |node| {
             let rules = node.status().await?.rules.version;
-            let set = match given.map(|(_, schema)| schema.under(rules)) {
+            let set = match schema.map(|schema| schema.under(rules)) {
                 Some(schema) if !keep => {
-                    let revision = replaced(node, &name, policy.is_none()).await?;
-                    SetRecordType { revision, policy, ..SetRecordType::new(name.clone(), schema) }
+                    let set = SetRecordType { policy, keyed, indexes, ..SetRecordType::new(name.clone(), schema) };
+                    replacing(set, node.listed_type(&name).await?)?
                 }
-                given => {
+                schema => {
                     let now = whole(node, &name).await?;
-                    let schema = given.unwrap_or(now.schema);
-                    SetRecordType { schema, policy: policy.or(now.policy), ..now }
+                    SetRecordType {
+                        schema: schema.unwrap_or(now.schema),
+                        policy: policy.or(now.policy),
+                        keyed: kept(keyed, now.keyed),
+                        indexes: if indexes.is_empty() { now.indexes } else { indexes },
+                        ..now
+                    }
                 }
             };
             if let Some(error) = inexact
@@ -120,34 +135,74 @@ impl Set {
             {
                 return Err(error);
             }
+            if let Some(path) = from {
+                let content = |error: ClientError| match error {
+                    ClientError::Refused { problem, .. } if problem.status == UNPROCESSABLE => {
+                        ClientError::Content { path, what: problem.detail }
+                    }
+                    error => error,
+                };
+                node.check_change(&Change::SetRecordType(set.clone())).await.map_err(content)?;
+            }
             Ok(Change::SetRecordType(set))
         })
     }
 }
 
-/// The revision of a type that is to be replaced, if there is one. Warns of what it loses.
-async fn replaced(node: &NodeClient, name: &Name, drops_policy: bool) -> Result<Option<u64>, ClientError> {
-    let Some(now) = node.listed_type(name).await? else { return Ok(None) };
-    if drops_policy && now.policy.is_some() {
+/// The status with which a node refuses what a transaction says.
+const UNPROCESSABLE: u16 = 422;
+
+/// The rules that are given, and the present ones for those that are not.
+fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
+    match (given, now) {
+        (Some(given), Some(now)) => Some(KeyRules {
+            key: given.key,
+            common: given.common || now.common,
+            amend: given.amend.or(now.amend),
+            cancel: given.cancel.or(now.cancel),
+            fixed: if given.fixed.is_empty() { now.fixed } else { given.fixed },
+            references: if given.references.is_empty() { now.references } else { given.references },
+            states: given.states.or(now.states),
+        }),
+        (given, now) => given.or(now),
+    }
+}
+
+/// A change that replaces the present type, if there is one. Warns of what that loses.
+fn replacing(set: SetRecordType, now: Option<ListedRecordType>) -> Result<SetRecordType, ClientError> {
+    let (Some(now), name) = (now, &set.name) else { return Ok(set) };
+    if now.keyed.is_some() && set.keyed.is_none() {
+        let what =
+            format!("record type {name} has a key, which it cannot lose; add --keep, or give all of it with --from");
+        return Err(ClientError::Usage(what));
+    }
+    if set.policy.is_none() && now.policy.is_some() {
         say::warn(format_args!(
             "this removes the policy {} of record type {name}, so that only its author signs a record; to keep it, add \
              --keep",
             json!(now.policy)
         ));
     }
+    let parts = |keyed: &Option<KeyRules>, indexes: &[String]| {
+        let mut parts = json!(keyed).as_object().cloned().unwrap_or_default();
+        parts.extend((!indexes.is_empty()).then(|| ("indexes".into(), json!(indexes))));
+        parts
+    };
+    let staying = parts(&set.keyed, &set.indexes);
+    for (part, value) in parts(&now.keyed, &now.indexes).iter().filter(|(part, _)| !staying.contains_key(*part)) {
+        say::warn(format_args!("this removes `{part}: {value}` of record type {name}; to keep it, add --keep"));
+    }
     if now.standing == MemberStatus::Suspended {
         say::warn(format_args!(
             "this resumes record type {name}, which is suspended; to keep it suspended, add --keep"
         ));
     }
-    Ok(Some(now.revision))
+    Ok(SetRecordType { revision: Some(now.revision), ..set })
 }
 
 /// A change that sets an existing type to what it is.
 async fn whole(node: &NodeClient, name: &Name) -> Result<SetRecordType, ClientError> {
-    let missing = || ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) };
-    let (found, _) = record_type(node, name).await?.ok_or_else(missing)?;
-    Ok(SetRecordType::of(name.clone(), found))
+    Ok(SetRecordType::of(name.clone(), existing_type(node, name).await?))
 }
 
 impl OfOne {
@@ -157,47 +212,5 @@ impl OfOne {
         author.make(async |node| {
             Ok(Change::SetRecordType(SetRecordType { standing: Some(standing), ..whole(node, &name).await? }))
         })
-    }
-}
-
-/// A schema as its file has it, and with the order of its fields noted in it.
-#[derive(Debug)]
-struct SchemaFile {
-    plain: Content,
-    ordered: Content,
-}
-
-impl SchemaFile {
-    /// The order is kept only if the rules take the schema with it.
-    fn under(self, rules: RulesVersion) -> Content {
-        if Schema::compile_by(&self.ordered, rules).is_ok() { self.ordered } else { self.plain }
-    }
-}
-
-fn read_schema(path: &Path) -> Result<SchemaFile, ClientError> {
-    let text = read_text(path, MAX_SCHEMA_TEXT_BYTES)?;
-    let invalid = |error: exact::ExactError| ClientError::Content { path: path.into(), what: error.to_string() };
-    let json = exact::parse(text.as_bytes()).map_err(invalid)?;
-    let plain = Content::from_json(&json);
-    let ordered =
-        with_order(json, &mut serde_json::Deserializer::from_str(&text)).map_err(|error| invalid(error.into()))?;
-    Ok(SchemaFile { plain, ordered: Content::from_json(&ordered) })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn schema_is_read_from_a_json_file() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("trade.json");
-        std::fs::write(&path, "\u{feff}{\"properties\": {\"b\": {}, \"a\": {}}}\n").unwrap();
-        let under = |rules| read_schema(&path).unwrap().under(rules).to_json().unwrap();
-        assert_eq!(under(RulesVersion::SECOND), json!({"properties": {"a": {}, "b": {}}}));
-        assert_eq!(under(RulesVersion::THIRD)["x-order"], json!(["b", "a"]));
-        std::fs::write(&path, "{").unwrap();
-        let said = read_schema(&path).unwrap_err().to_string();
-        assert!(said.contains("trade.json: not JSON: "), "{said}");
     }
 }

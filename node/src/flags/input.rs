@@ -107,7 +107,7 @@ pub fn check(file: &InputFile, looked: &Layout, wanted: &Requirements) -> Result
 pub fn checked(path: &Path) -> Result<Records, ClientError> {
     let file = match input::open(path, None)? {
         Input::File(file) => file,
-        Input::Stream(records) => return Ok(records),
+        Input::Stream(pipe) => return Ok(pipe.records()),
     };
     let looked = look(&file, &Options::default())?;
     check(&file, &looked, &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() })?;
@@ -115,7 +115,7 @@ pub fn checked(path: &Path) -> Result<Records, ClientError> {
 }
 
 /// Reports each refused record, before the line that says how many there are.
-fn list_faults(error: RecordError) -> ClientError {
+pub fn list_faults(error: RecordError) -> ClientError {
     if let RecordError::Several { file, faults } = &error {
         faults.listed.iter().for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
         if faults.more > 0 {

@@ -3,6 +3,7 @@
 
 mod order;
 mod parts;
+mod paths;
 mod shape;
 
 use std::sync::Arc;

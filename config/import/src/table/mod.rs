@@ -9,6 +9,7 @@
 //! A table is read twice, because a column has one type, which even its last cell may decide. Only workbooks are held
 //! in memory.
 
+mod assignment;
 mod columns;
 mod conversion;
 mod date;

@@ -7,13 +7,14 @@ use minidlt_protocol::{
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
 };
-use minidlt_wire::{FoundTransactions, TransactionsQuery};
+use minidlt_wire::{FoundTransactions, Record, RecordQuery, TransactionsQuery};
 use serde_json::Value;
 
 use crate::{
     api::events::{Events, View},
     changes::{decide, result_of},
     error::ClientError,
+    keyed::Request,
     notices::Notices,
     proofs::receipts,
     session::Session,
@@ -53,7 +54,8 @@ impl Client {
         Ok(Self { node: session.clone().into_node().await?, session })
     }
 
-    /// Signs and submits a record, and waits until it is committed. With a type, it must match that.
+    /// Signs and submits a record, and waits until it is committed. With a type, it must match that, and
+    /// the type has no key.
     pub async fn submit(&self, record: &Value, record_type: Option<Name>) -> Result<Commit, ClientError> {
         self.commit(Operation::Record { record_type, contents: vec![Content::from_json(record)] }).await
     }
@@ -67,6 +69,19 @@ impl Client {
         let outcome = decide(&self.session.nodes, &id, &signed.bytes).await?;
         let (height, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
         Ok(Commit { id, height, result })
+    }
+
+    /// Creates, amends or cancels records with a key, all or none. `None` if they are all so already.
+    pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
+        match Request::edits(requests, &self.node).await? {
+            edits if edits.is_empty() => Ok(None),
+            edits => self.commit(Operation::Revise(edits)).await.map(Some),
+        }
+    }
+
+    /// The current revision of a record. `key` may be `KEY@OWNER`.
+    pub async fn record(&self, record_type: &Name, key: &str) -> Result<Record, ClientError> {
+        self.node.record(record_type, key, &RecordQuery::default()).await
     }
 
     /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].

@@ -9,6 +9,7 @@ use minidlt_protocol::{
     governance::ChangeRefused,
     membership::MembershipProofError,
     receipt::ReceiptError,
+    record_proof::RecordProofError,
     registry::EntryKey,
     state_proof::StateProofError,
     types::{Hash, Name},
@@ -48,6 +49,10 @@ pub enum ClientError {
     BadReceipt { url: String, id: Hash, reason: Box<ReceiptError> },
     #[error("{url} gave a state proof of {key} that proves nothing: {reason}; it is not kept; give another --node")]
     BadStateProof { url: String, key: String, reason: Box<StateProofError> },
+    #[error("{url} gave a proof of {record} that proves nothing: {reason}; it is not kept; give another --node")]
+    BadRecordProof { url: String, record: String, reason: Box<RecordProofError> },
+    #[error("{record} has revision {found}, and not {named}; look at it again; nothing was signed")]
+    OtherRevision { record: String, named: u64, found: u64 },
     #[error("{url} gave an introduction that proves nothing: {reason}; it is not kept; give another --node")]
     BadIntroduction { url: String, reason: Box<MembershipProofError> },
     #[error("no transaction {id} on this ledger; is it the right --node and id? ({refusal})")]

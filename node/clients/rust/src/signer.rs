@@ -7,13 +7,14 @@ use minidlt_import::Place;
 use minidlt_protocol::{
     codec,
     crypto::{PublicKey, SecretKey, Signature},
+    keyed::Edit,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{Attachment, PrivateContent, PrivateRecord, WithContent},
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Hash, Identity, Name, Timestamp},
 };
 
-use crate::{error::ClientError, notices::Notices};
+use crate::{error::ClientError, notices::Notices, time};
 
 /// A signed transaction, which can be sent as often as needed.
 #[derive(Debug, Clone)]
@@ -134,6 +135,12 @@ impl Signer {
             return Err(refused(&format_args!("it has {size} bytes, of {MAX_BULK_TRANSACTION_BYTES} at most")));
         }
         Ok(Envelope { bytes: item.into(), ..prepared })
+    }
+
+    /// Signs edits of records with a key, which take effect together.
+    pub fn sign_edits(&mut self, edits: Vec<Edit>) -> Result<Envelope, ClientError> {
+        let signed = self.sign_operation(Operation::Revise(edits), time::now());
+        signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
     }
 
     /// The same for any operation.

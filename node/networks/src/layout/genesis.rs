@@ -56,7 +56,7 @@ pub fn assemble(
         users,
         policies: policies()?,
         predecessor: None,
-        record_types: Default::default(),
+        record_types: network.record_types.iter().map(|(name, file)| (name.clone(), file.under(rules))).collect(),
     })
 }
 

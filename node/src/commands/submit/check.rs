@@ -12,7 +12,7 @@ use minidlt_import::Records;
 use minidlt_protocol::{
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
     private::Attachment,
-    record_type::Schema,
+    record_type::{RecordType, Schema},
     registry::EntryKey,
     types::Name,
 };
@@ -33,6 +33,7 @@ impl Submit {
     pub async fn look(
         &self,
         input: Input,
+        schema: Option<Schema>,
         session: &Session,
         attached: &[AttachmentFile],
     ) -> Result<Option<(Records, Option<Survey>)>, Failure> {
@@ -47,14 +48,13 @@ impl Submit {
             Input::Stream(_) if !attached.is_empty() => {
                 return Err(ClientError::Usage("--attach takes a record from a file, not from a pipe".into()).into());
             }
-            Input::Stream(records) => return Ok(Some((records, None))),
+            Input::Stream(pipe) => return Ok(Some((pipe.records(), None))),
         };
-        let schema = self.schema(session).await?;
         let content = schema.as_ref().and_then(|schema| schema.content().to_json().ok());
         let mut options = self.reading.options(content.as_ref())?;
         options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
         let looked = look(&opened, &options)?;
-        let is_small = self.records_per_transaction == 1 && self.private_to.is_empty();
+        let is_small = self.group() == 1 && self.private_to.is_empty();
         let bytes = if is_small { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         let attachments: Vec<Attachment> = attached.iter().map(|one| one.attachment.clone()).collect();
         let openings = (!self.hash.is_empty()).then(|| self.openings());
@@ -92,9 +92,9 @@ impl Submit {
         Ok(None)
     }
 
-    /// The schema of the type of all records. With `--out`, no node is needed otherwise, so the command goes on without
-    /// the schema if no node answers.
-    async fn schema(&self, session: &Session) -> Result<Option<Schema>, ClientError> {
+    /// The type of all records. With `--out`, no node is needed otherwise, so the command goes on without
+    /// it if no node answers.
+    pub async fn definition(&self, session: &Session) -> Result<Option<RecordType>, ClientError> {
         let Some(name) = &self.record_type else { return Ok(None) };
         let found = match session.first_alive().await {
             Ok((node, _)) => match record_type(&node, name).await {
@@ -106,7 +106,7 @@ impl Submit {
                     if !found.standing.is_active() {
                         say::warn(format_args!("record type {name} is {}: no record of it is taken", found.standing));
                     }
-                    Ok(Some(found.schema))
+                    Ok(Some(found))
                 }
                 Err(error) => Err(error),
             },

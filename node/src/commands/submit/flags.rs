@@ -37,6 +37,10 @@ use crate::{
 /// dumped, which means that it expired before it was committed. If it is interrupted, it names the first ten undecided
 /// ones, which may still be committed: give the same command again, and it continues.
 ///
+/// If the type has a key, all rows are first compared with the ledger: equal ones are passed over, different ones are
+/// listed, and nothing is submitted unless all can be. So it is safe to repeat, with any file, from any machine. It then
+/// always waits. A record keeps the fields for which a table has no column.
+///
 /// A transaction says when it was signed. A command warns if this machine's clock differs from the node's by more than
 /// 30 s, and signs nothing if it is more than 90 s ahead.
 #[derive(Debug, clap::Args)]
@@ -48,6 +52,12 @@ pub struct Submit {
     /// Check the file, show its first records as they would be on the ledger, and submit nothing
     #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out", "propose"])]
     pub check: bool,
+    /// Amend the records that differ from their rows, if the type has a key
+    #[arg(long, requires = "record_type")]
+    pub amend: bool,
+    /// Amend them also where that brings an earlier revision back
+    #[arg(long, requires = "amend")]
+    pub insist: bool,
     /// Wait until all records are committed; exit with 0 only if they were
     #[arg(long)]
     pub wait: bool,
@@ -57,9 +67,10 @@ pub struct Submit {
     /// Fetch and check each transaction's receipt, and write it to this directory as ID.json; this waits like --wait
     #[arg(long, value_name = "DIR")]
     pub receipts: Option<PathBuf>,
-    /// Put this many records into each transaction; they share its signature and its result
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count)]
-    pub records_per_transaction: usize,
+    /// Put this many records into each transaction; they share its signature and its result [default: 1; with a key,
+    /// up to 1000]
+    #[arg(long, value_name = "N", value_parser = record_count)]
+    pub records_per_transaction: Option<usize>,
     /// Submit records of this type, which they must match
     #[arg(long = "type", value_name = "NAME")]
     pub record_type: Option<Name>,
@@ -113,12 +124,17 @@ impl Submit {
         self.wait || self.blocks || self.receipts.is_some()
     }
 
+    /// How many records without a key share a transaction.
+    pub fn group(&self) -> usize {
+        self.records_per_transaction.unwrap_or(1)
+    }
+
     /// Identifies this submission among others of the same file.
     pub fn submitted(&self, seen: Survey, user: &UserSettings, attached: &[AttachmentFile]) -> Submission<'_> {
         let of =
             |digest: &Hash| Hash::from_bytes(sha256(format!("{} {} {digest}", user.network, user.identity).as_bytes()));
         let record_type = self.record_type.as_ref().map(ToString::to_string).unwrap_or_default();
-        let mut options = format!("{record_type} {} {}", self.records_per_transaction, self.hash.concat().join(","));
+        let mut options = format!("{record_type} {} {}", self.group(), self.hash.concat().join(","));
         if !self.private_to.is_empty() {
             let holders = self.holders(&user.identity).iter().map(ToString::to_string).collect::<Vec<_>>();
             options.push_str(&format!(" private to {} for {:?}", holders.join(","), self.keep_for));
@@ -161,7 +177,7 @@ impl Submit {
             left: std::mem::take(&mut checkpoint.left),
             hider,
             signer,
-            records_per_transaction: self.records_per_transaction,
+            records_per_transaction: self.group(),
             record_type: self.record_type.clone(),
             private: (!private.holders.is_empty()).then_some(private),
             file: self.file.display().to_string(),

@@ -2,6 +2,7 @@
 
 mod check;
 pub mod flags;
+mod keyed;
 pub mod outcome;
 
 use std::{
@@ -61,7 +62,22 @@ impl Submit {
         // pipe may take long, and Ctrl-C must still end it.
         let input = input::open(&self.file, self.reading.format)?;
         let attached = AttachmentFile::read_all(&self.attach)?;
-        let Some((records, mut seen)) = self.look(input, &session, &attached).await? else { return Ok(()) };
+        let found = match self.definition(&session).await {
+            // Nodes judge the records of a pipe, one by one.
+            Err(_) if matches!(input, input::Input::Stream(_)) && !self.amend => None,
+            found => found?,
+        };
+        if let (Some(name), Some(found)) = (&self.record_type, &found) {
+            if found.keyed.is_some() && self.private_to.is_empty() {
+                return self.load(&input.whole().map_err(ClientError::from)?, (name, found), &session).await;
+            }
+            if found.keyed.is_none() && self.amend {
+                let what = format!("--amend: records of type {name} have no key, so none can be amended");
+                return Err(ClientError::Usage(what).into());
+            }
+        }
+        let schema = found.map(|found| found.schema);
+        let Some((records, mut seen)) = self.look(input, schema, &session, &attached).await? else { return Ok(()) };
         let excused = seen.as_mut().map(|seen| std::mem::take(&mut seen.excused)).unwrap_or_default();
         let (signer, network, author) =
             (self.signer(&session.user)?, session.user.network, session.user.identity.clone());

@@ -18,10 +18,10 @@ use thiserror::Error;
 use crate::{failure::Failure, progress::Meter, say};
 
 /// Time for the block after the last transaction's, which its receipt needs.
-const RECEIPT_PATIENCE: Duration = Duration::from_secs(60);
+pub const RECEIPT_PATIENCE: Duration = Duration::from_secs(60);
 
 /// Most transaction ids that are printed.
-const MAX_IDS_PRINTED: usize = 10;
+pub const MAX_IDS_PRINTED: usize = 10;
 
 /// One more shows that there are too many to print.
 pub const IDS_KEPT: usize = MAX_IDS_PRINTED + 1;

@@ -10,6 +10,7 @@ mod keyed;
 pub(crate) mod ownership;
 pub mod proposals;
 pub mod record_types;
+mod records;
 pub mod simulation;
 pub mod status;
 pub mod transactions;

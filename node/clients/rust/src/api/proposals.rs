@@ -1,7 +1,7 @@
 //! Transactions that wait at nodes for the endorsements of people.
 
 use minidlt_protocol::{draft::Draft, types::Hash};
-use minidlt_wire::{Explanation, ProposalsQuery, WaitingProposal, WaitingProposals, WholeProposal};
+use minidlt_wire::{Explanation, NeededPolicy, ProposalsQuery, WaitingProposal, WaitingProposals, WholeProposal};
 use serde_json::Value;
 
 use super::transactions::body_of;
@@ -18,8 +18,13 @@ pub type Proposal = WaitingProposal<Value>;
 
 /// The signatures that a proposal lacks, as the policies say it.
 pub fn missing(proposal: &Proposal) -> String {
+    lacking_of(&proposal.policies)
+}
+
+/// The signatures that these policies still need.
+pub fn lacking_of(policies: &[NeededPolicy]) -> String {
     let mut missing: Vec<String> = Vec::new();
-    for needed in proposal.policies.iter().filter(|needed| !needed.explanation.met) {
+    for needed in policies.iter().filter(|needed| !needed.explanation.met) {
         let lacks = lacking(&needed.explanation);
         if !missing.contains(&lacks) {
             missing.push(lacks);

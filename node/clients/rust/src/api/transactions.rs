@@ -1,7 +1,7 @@
 //! Transactions: submitted, explained, followed and found.
 
 use awc::http::header::CONTENT_TYPE;
-use minidlt_protocol::{draft::Draft, private::PrivateRecord, transaction::Operation, types::Hash};
+use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, transaction::Operation, types::Hash};
 use minidlt_wire::{
     CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport, PrivateRecordContent,
     SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery,
@@ -41,6 +41,15 @@ impl NodeClient {
     pub async fn submit_and_wait(&self, bytes: Vec<u8>) -> Result<TransactionOutcome, ClientError> {
         let query = SubmitQuery { wait: Some("committed".into()), timeout: Some(COMMIT_WAIT.into()), simulate: false };
         self.post(&with_query("/v1/transactions", &query), CBOR, bytes).await
+    }
+
+    /// Has the node check a change, before it is signed.
+    pub async fn check_change(&self, change: &Change) -> Result<(), ClientError> {
+        self.check_unsigned(&json!({ "change": change })).await
+    }
+
+    pub(super) async fn check_unsigned(&self, operation: &Value) -> Result<(), ClientError> {
+        self.post::<IgnoredAny>("/v1/transactions/prepare", JSON, operation.to_string().into_bytes()).await.map(drop)
     }
 
     /// Which policies a signed transaction needs, and whether they are met.

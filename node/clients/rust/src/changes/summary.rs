@@ -7,6 +7,7 @@ use minidlt_protocol::{
     governance::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
     },
+    keyed::Edit,
     private::CustodyChange,
     registry::{Agreement, MemberStatus},
     transaction::Operation,
@@ -59,11 +60,27 @@ impl From<&Operation> for Summary {
             }
             Operation::Private(_) => Self { whom: "the private record".into(), what: "kept" },
             Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
-            Operation::Revise(_) => Self { whom: "the records".into(), what: "changed" },
+            Operation::Revise(edits) => edits.as_slice().into(),
             Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },
             Operation::Contract(change) => change.as_ref().into(),
             Operation::Invoke(invoke) => Self { whom: format!("contract {}", invoke.contract), what: "invoked" },
         }
+    }
+}
+
+impl From<&[Edit]> for Summary {
+    fn from(edits: &[Edit]) -> Self {
+        let mut kinds = edits.iter().map(|edit| match (&edit.before, &edit.content) {
+            (None, _) => "created",
+            (Some(_), Some(_)) => "amended",
+            (Some(_), None) => "cancelled",
+        });
+        let what = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or("changed");
+        let whom = match edits {
+            [one] => format!("the {}", one.record_type),
+            all => format!("the batch of {} records", all.len()),
+        };
+        Self { whom, what }
     }
 }
 

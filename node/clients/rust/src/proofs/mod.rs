@@ -2,4 +2,5 @@
 
 pub mod membership;
 pub mod receipts;
+pub mod records;
 pub mod state;

@@ -15,9 +15,34 @@ use crate::{error::ClientError, notices::Notices};
 
 /// Where records come from.
 pub enum Input {
-    /// A pipe of JSON lines. Each record is taken as it arrives.
-    Stream(Records),
+    Stream(Pipe),
     File(InputFile),
+}
+
+/// A pipe of JSON lines.
+pub struct Pipe {
+    source: File,
+    name: String,
+}
+
+impl Pipe {
+    /// Each record is taken as it arrives.
+    pub fn records(self) -> Records {
+        stream(self.source, &self.name, Format::JsonLines)
+    }
+}
+
+impl Input {
+    /// All of it. A pipe is read to its end.
+    pub fn whole(self) -> Result<InputFile, RecordError> {
+        match self {
+            Self::File(file) => Ok(file),
+            Self::Stream(Pipe { source, name }) => match copied(source) {
+                Ok(copy) => Ok(InputFile { file: Arc::new(copy), name, format: Format::JsonLines, is_copy: true }),
+                Err(reason) => Err(RecordError::Io { file: name, reason }),
+            },
+        }
+    }
 }
 
 /// An input that can be read several times.
@@ -52,7 +77,7 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
     // If standard input is a file, another process may have read its beginning.
     let is_file = kind.is_file() && !is_standard;
     if !is_file && format == Format::JsonLines {
-        return Ok(Input::Stream(stream(source, &name, format)));
+        return Ok(Input::Stream(Pipe { source, name }));
     }
     let file = if is_file { source } else { copied(source).map_err(failed)? };
     Ok(Input::File(InputFile { file: Arc::new(file), name, format, is_copy: !is_file }))

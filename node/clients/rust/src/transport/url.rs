@@ -37,6 +37,11 @@ pub fn key_path(contract: &Name, key: &str) -> String {
     format!("/v1/contracts/{contract}/state/{}", escaped(key))
 }
 
+/// The API's path of a record with a key.
+pub fn record_path(record_type: &Name, name: &str) -> String {
+    format!("/v1/records/{record_type}/{}", escaped(name))
+}
+
 /// Percent-encodes a part of a path or of a query: all bytes but letters, digits, '-' and '_'. Dots, too, because a key
 /// may be '..'.
 pub fn escaped(text: &str) -> String {

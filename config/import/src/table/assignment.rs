@@ -1,0 +1,84 @@
+//! Reads `FIELD=VALUE` as the cell of an export is read.
+
+use serde_json::Value;
+
+use super::{Cell, Column, Decimal, Kind, date::Calendar, matching::Target};
+use crate::schema::{Field, Fields};
+
+impl Fields {
+    /// Gives a field of a record the value that a text means for it. The empty text removes the field. A field within an
+    /// object is named with dots.
+    pub fn assign(&self, record: &mut Value, name: &str, text: &str) -> Result<(), String> {
+        let is_there = record.get(name).is_some();
+        if !is_there {
+            self.check_path(name)?;
+        }
+        let is_whole = is_there || self.names().iter().any(|known| known == name);
+        let (within, last) = name.rsplit_once('.').filter(|_| !is_whole).unwrap_or(("", name));
+        let within: Vec<String> = within.split_terminator('.').map(Into::into).collect();
+        let field = self.within(&within).into_iter().find(|field| field.name == last).unwrap_or_default();
+        let value = if text.is_empty() { None } else { column(name, field).value(&Cell::Spelled(text.into()))? };
+        let no_object = || format!("{name:?} is not within an object; give the whole value as JSON");
+        let mut object = record.as_object_mut().ok_or_else(no_object)?;
+        for step in within {
+            if value.is_none() && !object.contains_key(&step) {
+                return Ok(());
+            }
+            let inner = object.entry(step).or_insert_with(|| Value::Object(Default::default()));
+            object = inner.as_object_mut().ok_or_else(no_object)?;
+        }
+        match value {
+            Some(value) => object.insert(last.into(), value),
+            None => object.remove(last),
+        };
+        Ok(())
+    }
+}
+
+fn column(name: &str, field: Field) -> Column {
+    Column {
+        heading: name.into(),
+        kind: Kind::of(&field.shape, true).unwrap_or(Kind::Json),
+        target: Target { path: vec![name.into()], field: Some(field) },
+        // Nobody could tell what `1,234` means.
+        is_said: false,
+        is_exported: true,
+        decimal: Some(Decimal::Point),
+        calendar: Calendar::default(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn assigned_value_has_the_type_of_its_field() {
+        let (text, number) = (json!({"type": "string"}), json!({"type": "number"}));
+        let fields = Fields::of(&json!({"properties": {
+            "code": text, "kg": number, "note": text, "lots": {"type": "array", "items": text},
+            "place": {"properties": {"zip": text}}, "day": {"type": "string", "format": "date"},
+        }}));
+        let mut record = json!({"note": "wet", "place": {"city": "Ulm"}});
+        for (name, text) in [
+            ("code", "007"),
+            ("kg", "5.5"),
+            ("note", ""),
+            ("lots", "1,2"),
+            ("place.zip", "89073"),
+            ("day", "2024-01-31"),
+        ] {
+            fields.assign(&mut record, name, text).unwrap();
+        }
+        let place = json!({"city": "Ulm", "zip": "89073"});
+        assert_eq!(record, json!({"code": "007", "kg": 5.5, "lots": ["1", "2"], "place": place, "day": "2024-01-31"}));
+        for (name, text, expected) in
+            [("kg", "1,234", "is not a number"), ("kilo", "1", "no field \"kilo\""), ("lots.a", "1", "not within")]
+        {
+            let said = fields.assign(&mut record, name, text).unwrap_err();
+            assert!(said.contains(expected), "{said}");
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Reads a record type from the files that its author keeps: a schema, or a type file with all of it.
+
+use std::{collections::BTreeMap, path::Path};
+
+use minidlt_import::{Fields, exact, with_order};
+use minidlt_protocol::{
+    genesis::TypeDefinition,
+    record_type::Schema,
+    registry::{KeyRules, Policy, States},
+    transaction::Content,
+    types::{Name, RulesVersion},
+};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::{
+    error::{ConfigError, Origin, Problem, one_line},
+    files::{MAX_FILE_BYTES, parse_yaml, read_text},
+};
+
+/// An encoded schema has at most 32 KiB. As text, it may also have much white space.
+const MAX_SCHEMA_TEXT_BYTES: usize = 512 << 10;
+
+/// A whole record type, for `minidlt record-type set --from FILE` and the network file. A field is named as in queries:
+/// `number`, or `lines.lot`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RawType {
+    /// The path of a JSON Schema, from the directory of this file; or the schema itself.
+    schema: yaml_serde::Value,
+    /// A list of the fields that make a record's key. Only a new type can get one, and it never changes.
+    key: Option<Vec<String>>,
+    /// With `true`, a key is taken for all organisations at once. Otherwise each has its own keys. It never changes.
+    #[serde(default)]
+    common: bool,
+    /// Who must sign a new record, besides its author.
+    policy: Option<Policy>,
+    /// Who must sign an amendment. By default those of `policy`, and a submitter of the organisation that made the record.
+    amend: Option<Policy>,
+    /// Who must sign a cancellation. By default the same as for an amendment.
+    cancel: Option<Policy>,
+    /// A list of the fields that no amendment changes.
+    #[serde(default)]
+    fixed: Vec<String>,
+    /// Fields that name records by their keys, each with the type of these: `{lots: lot}`.
+    #[serde(default)]
+    references: BTreeMap<String, Name>,
+    /// A list of the fields that every node indexes.
+    #[serde(default)]
+    indexes: Vec<String>,
+    /// The values that a `field` goes through: `first` lists those of a new record. Each of `steps` has `from` and `to`,
+    /// and may have a `policy` in place of `amend`, and `fields` that may change with it.
+    states: Option<States>,
+}
+
+/// A schema as its author wrote it, and with the order of its fields noted in it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SchemaFile {
+    pub plain: Content,
+    ordered: Content,
+}
+
+impl SchemaFile {
+    pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        let text = read_text(path, MAX_SCHEMA_TEXT_BYTES)?;
+        let invalid = |error: exact::ExactError| ConfigError::file(path, Problem::Wrong(one_line(&error.to_string())));
+        let json = exact::parse(text.as_bytes()).map_err(invalid)?;
+        Self::of(json, &mut serde_json::Deserializer::from_str(&text)).map_err(|error| invalid(error.into()))
+    }
+
+    fn of<'de, D: serde::Deserializer<'de>>(schema: Value, source: D) -> Result<Self, D::Error> {
+        Ok(Self { plain: Content::from_json(&schema), ordered: Content::from_json(&with_order(schema, source)?) })
+    }
+
+    /// The order is kept only if the rules take the schema with it.
+    pub fn under(&self, rules: RulesVersion) -> Content {
+        if Schema::compile_by(&self.ordered, rules).is_ok() { self.ordered.clone() } else { self.plain.clone() }
+    }
+}
+
+/// A type file whose fields are all in its schema. Whether the rules take it is for them to say.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TypeFile {
+    pub schema: SchemaFile,
+    pub policy: Option<Policy>,
+    pub keyed: Option<KeyRules>,
+    pub indexes: Vec<String>,
+}
+
+impl TypeFile {
+    pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        let wrong = |key: &str, what: String| {
+            ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(&what)))
+        };
+        let RawType { schema, key, common, policy, amend, cancel, fixed, references, indexes, states } =
+            parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)?;
+        let schema = match schema {
+            yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
+            inline if inline.is_mapping() => Value::deserialize(&inline)
+                .and_then(|json| SchemaFile::of(json, &inline))
+                .map_err(|error| wrong("schema", error.to_string()))?,
+            _ => return Err(wrong("schema", "it is neither the path of a file nor a schema".into())),
+        };
+        let rules = KeyRules { key: vec![], common, amend, cancel, fixed, references, states };
+        let keyed = match key {
+            Some(key) => Some(KeyRules { key, ..rules }),
+            None if rules == KeyRules::default() => None,
+            None => {
+                let what = "it is missing, and common, amend, cancel, fixed, references and states need one";
+                return Err(wrong("key", what.into()));
+            }
+        };
+        let file = Self { schema, policy, keyed, indexes };
+        let fields = Fields::of(&file.schema.plain.to_json().unwrap_or_default());
+        for (list, field) in file.named_fields() {
+            fields.check_path(&field).map_err(|what| wrong(list, what))?;
+        }
+        file.check_states(&fields).map_err(|what| wrong("states", what))?;
+        Ok(file)
+    }
+
+    pub fn under(&self, rules: RulesVersion) -> TypeDefinition {
+        let Self { schema, policy, keyed, indexes } = self.clone();
+        TypeDefinition { schema: schema.under(rules), policy, keyed, indexes }
+    }
+
+    /// Each field that it names, with the key of the file that does.
+    fn named_fields(&self) -> Vec<(&'static str, String)> {
+        let mut named: Vec<_> = self.indexes.iter().map(|field| ("indexes", field.clone())).collect();
+        if let Some(KeyRules { key, fixed, references, states, .. }) = &self.keyed {
+            named.extend(key.iter().map(|field| ("key", field.clone())));
+            named.extend(fixed.iter().map(|field| ("fixed", field.clone())));
+            named.extend(references.keys().map(|field| ("references", field.clone())));
+            if let Some(States { field, steps, .. }) = states {
+                let of_steps = steps.iter().flat_map(|step| &step.fields);
+                named.extend(of_steps.chain([field]).map(|field| ("states", field.clone())));
+            }
+        }
+        let policies = self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies));
+        let first_steps = policies.flat_map(Policy::pointers).filter_map(|pointer| pointer.split('/').nth(1));
+        named.extend(first_steps.map(|step| ("organisation_in", step.replace("~1", "/").replace("~0", "~"))));
+        named
+    }
+
+    /// A state that the schema forbids could never be reached.
+    fn check_states(&self, fields: &Fields) -> Result<(), String> {
+        let Some(States { field, first, steps }) = self.keyed.as_ref().and_then(|rules| rules.states.as_ref()) else {
+            return Ok(());
+        };
+        let choices = fields.get(field).shape.choices;
+        // A step may lead out of a state that only earlier schemas had.
+        let mut states = first.iter().chain(steps.iter().map(|step| &step.to));
+        match states.find(|state| !choices.is_empty() && !choices.iter().any(|choice| choice == *state)) {
+            Some(state) => Err(format!("{field:?} cannot be {state:?}: the schema allows {}", Value::from(choices))),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn schema_file_keeps_the_order_of_its_fields_where_the_rules_allow() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("trade.json");
+        fs::write(&path, "\u{feff}{\"properties\": {\"b\": {}, \"a\": {}}}\n").unwrap();
+        let under = |rules| SchemaFile::load(&path).unwrap().under(rules).to_json().unwrap();
+        assert_eq!(under(RulesVersion::SECOND), json!({"properties": {"a": {}, "b": {}}}));
+        assert_eq!(under(RulesVersion::THIRD)["x-order"], json!(["b", "a"]));
+        fs::write(&path, "{").unwrap();
+        let said = SchemaFile::load(&path).unwrap_err().to_string();
+        assert!(said.contains("trade.json: not JSON: "), "{said}");
+    }
+
+    #[test]
+    fn type_file_names_only_what_its_schema_has() {
+        let directory = tempfile::tempdir().unwrap();
+        let lines = json!({"type": "array", "items": {"properties": {"lot": {}}}});
+        let schema = json!({"properties": {"number": {}, "lines": lines, "status": {"enum": ["packed", "gone"]}}});
+        fs::write(directory.path().join("s.json"), schema.to_string()).unwrap();
+        let load = |text: &str| {
+            let path = directory.path().join("type.yaml");
+            fs::write(&path, text).unwrap();
+            TypeFile::load(&path).map_err(|error| error.to_string())
+        };
+        let whole = load("{schema: s.json, key: [number], references: {lines.lot: lot}, indexes: [status]}").unwrap();
+        assert_eq!((whole.schema.plain.to_json().unwrap(), whole.keyed.unwrap().references.len()), (schema, 1));
+        let inline = load("schema: {properties: {b: {}, a: {}}}").unwrap().under(RulesVersion::THIRD);
+        assert_eq!((inline.schema.to_json().unwrap()["x-order"].clone(), inline.keyed), (json!(["b", "a"]), None));
+        for (more, expected) in [
+            ("key: [numbr]", "the schema has no field \"numbr\"; it has lines, number, status"),
+            ("key: [number], references: {lines.lots: lot}", "no field \"lines.lots\"; \"lines\" has lot"),
+            ("key: [number], references: {lot: lot}", "no field \"lot\""),
+            ("policy: {organisation_in: /to, role: peer}", "no field \"to\""),
+            ("keys: [number]", "unknown field `keys`"),
+            ("fixed: [number]", "it is missing"),
+            ("key: [number], states: {field: status, first: [packt], steps: []}", "cannot be \"packt\""),
+        ] {
+            let said = load(&format!("{{schema: s.json, {more}}}")).unwrap_err();
+            assert!(said.contains(expected) && said.contains("type.yaml"), "{said}");
+        }
+    }
+}

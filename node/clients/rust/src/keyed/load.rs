@@ -1,0 +1,263 @@
+//! Submits the rows of a sheet that are new or changed, and waits until they are committed.
+
+use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+
+use futures_util::{StreamExt as _, stream};
+use minidlt_import::{Place, RecordError};
+use minidlt_protocol::{
+    keyed::Edit,
+    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_RECORDS},
+    state::ExecutionResult,
+    types::Hash,
+};
+use minidlt_wire::{ComparedRow, NeededSigner, ProblemKind, RowStatus};
+use thiserror::Error;
+use tokio::time::sleep;
+
+use super::{
+    sheet::{Row, RowEdit, Sheet, pages},
+    survey::{Counts, Survey},
+};
+use crate::{
+    api::transactions::TransactionOutcome,
+    changes::{decide, result_of},
+    error::ClientError,
+    notices::Progress,
+    signer::Signer,
+    transport::node::NodeClient,
+};
+
+/// Limit: most pages of rows that are being compared or wait for their commit at one time.
+const PAGES_UNDER_WAY: usize = 4;
+/// Limit: rounds in which conflicts let no row be done. Then loading ends.
+const IDLE_ROUNDS: u32 = 3;
+/// Time for the node to get the block that another one has judged by.
+const PAUSE: Duration = Duration::from_millis(300);
+/// The contents in one transaction. The rest is room for the envelope and endorsements.
+const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
+/// Room for what an edit has beside its contents.
+const EDIT_BYTES: usize = 64;
+/// The refusals after which rows are compared again.
+const CONFLICTS: [ProblemKind; 5] = [
+    ProblemKind::RecordExists,
+    ProblemKind::StaleRevision,
+    ProblemKind::RecordCancelled,
+    ProblemKind::NotThere,
+    ProblemKind::BadReference,
+];
+
+/// Why not all rows were loaded.
+#[derive(Debug, Error)]
+pub enum LoadError {
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    /// Somebody changed the ledger after the survey.
+    #[error("the ledger has changed meanwhile: {place}: {what}")]
+    Overtaken { place: Place, what: String },
+    #[error("{place}: {reason}")]
+    Conflict { place: Place, reason: String },
+}
+
+impl From<RecordError> for LoadError {
+    fn from(error: RecordError) -> Self {
+        Self::Client(error.into())
+    }
+}
+
+/// The loading of a sheet. If it ends early, its fields say what was done.
+pub struct Load<'a> {
+    sheet: &'a Sheet<'a>,
+    /// For each row, whether it is still to be done.
+    open: Vec<bool>,
+    /// The rows that are done, or needed nothing.
+    pub counts: Counts,
+    /// The transactions that took effect.
+    pub ids: Vec<Hash>,
+}
+
+/// What became of a page.
+#[derive(Default)]
+struct PageOutcome {
+    /// The numbers of the rows that are done.
+    done: Vec<(usize, RowStatus)>,
+    amendments: Vec<String>,
+    ids: Vec<Hash>,
+    conflict: Option<LoadError>,
+    error: Option<LoadError>,
+}
+
+/// Signs and submits the edits of pages.
+struct Sender<'a> {
+    sheet: &'a Sheet<'a>,
+    nodes: &'a [NodeClient],
+    signer: RefCell<Signer>,
+}
+
+impl<'a> Load<'a> {
+    pub fn new(sheet: &'a Sheet<'a>, survey: Survey) -> Self {
+        Self { sheet, open: survey.open, counts: Counts { new: 0, amended: 0, ..survey.counts }, ids: Vec::new() }
+    }
+
+    /// How many rows are still to be done.
+    pub fn left(&self) -> u64 {
+        self.open.iter().filter(|is_open| **is_open).count() as u64
+    }
+
+    fn pages(&self, most: usize) -> Result<impl Iterator<Item = Result<Vec<Row>, RecordError>> + use<'a>, RecordError> {
+        let open = self.open.clone();
+        let is_open = move |row: &Row| open.get(row.number) == Some(&true);
+        Ok(pages(self.sheet.rows()?.filter(move |row| row.as_ref().map_or(true, &is_open)), most))
+    }
+
+    /// The edits, for others to sign. `None` if they are more than one transaction holds.
+    pub async fn edits(&self) -> Result<Option<Vec<RowEdit>>, LoadError> {
+        let mut edits = Vec::new();
+        for page in self.pages(usize::MAX)? {
+            let mut rows = page?;
+            let verdicts = self.sheet.compare(&mut rows).await?;
+            for (row, verdict) in rows.iter().zip(&verdicts) {
+                edits.extend(edit_of(self.sheet, row, verdict)?);
+            }
+            if edits.len() > MAX_RECORDS || bytes(edits.iter().map(|one| &one.edit)) > CONTENT_BYTES {
+                return Ok(None);
+            }
+        }
+        Ok(Some(edits))
+    }
+
+    /// Submits the rows, at most `most` in a transaction. `progress` gets a note of each amendment that took effect.
+    /// With `in_order`, a transaction is sent only after those before it: for rows that may name each other.
+    pub async fn run(
+        &mut self,
+        nodes: &[NodeClient],
+        signer: Signer,
+        (most, in_order): (usize, bool),
+        progress: &mut dyn Progress,
+    ) -> Result<(), LoadError> {
+        let sender = Sender { sheet: self.sheet, nodes, signer: RefCell::new(signer) };
+        let (total, mut done, mut idle) = (self.left(), 0, 0);
+        while done < total {
+            let (before, mut conflict, error) = (done, None, RefCell::new(None));
+            // What is under way is waited for also after an error, so that the counts are right.
+            let pages = self.pages(most)?.take_while(|_| error.borrow().is_none());
+            let sent = stream::iter(pages).map(|page| sender.page(page));
+            let mut outcomes = sent.buffered(if in_order { 1 } else { PAGES_UNDER_WAY });
+            while let Some(outcome) = outcomes.next().await {
+                for (number, status) in outcome.done {
+                    self.open[number] = false;
+                    self.counts.add(status);
+                    done += 1;
+                }
+                outcome.amendments.iter().for_each(|line| progress.note(line));
+                self.ids.extend(outcome.ids);
+                conflict = conflict.or(outcome.conflict);
+                error.replace_with(|first| first.take().or(outcome.error));
+                progress.update(done, total, "loaded");
+            }
+            idle = if done == before { idle + 1 } else { 0 };
+            match (error.take(), conflict) {
+                (Some(error), _) => return Err(error),
+                (None, Some(conflict)) if idle == IDLE_ROUNDS => return Err(conflict),
+                (None, Some(_)) => sleep(PAUSE).await,
+                (None, None) => break,
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Sender<'_> {
+    async fn page(&self, page: Result<Vec<Row>, RecordError>) -> PageOutcome {
+        let mut outcome = PageOutcome::default();
+        outcome.error = self.send(page, &mut outcome).await.err();
+        outcome
+    }
+
+    async fn send(&self, page: Result<Vec<Row>, RecordError>, outcome: &mut PageOutcome) -> Result<(), LoadError> {
+        let mut rows = page?;
+        let verdicts = self.sheet.compare(&mut rows).await?;
+        // Rows that wait for one organisation's node do not hold up the others.
+        let mut by_signers: BTreeMap<Vec<NeededSigner>, Vec<(usize, Edit)>> = BTreeMap::new();
+        for (at, (row, verdict)) in rows.iter().zip(&verdicts).enumerate() {
+            match edit_of(self.sheet, row, verdict)? {
+                Some(RowEdit { edit, needs, .. }) => by_signers.entry(needs).or_default().push((at, edit)),
+                None => outcome.done.push((row.number, verdict.status)),
+            }
+        }
+        let mut batches: Vec<_> = by_signers.into_values().rev().collect();
+        while let Some(mut batch) = batches.pop() {
+            match self.commit(batch.iter().map(|(_, edit)| edit.clone()).collect()).await? {
+                Fate::Committed(id) => {
+                    outcome.ids.push(id);
+                    for (row, verdict) in batch.iter().map(|(at, _)| (&rows[*at], &verdicts[*at])) {
+                        outcome.done.push((row.number, verdict.status));
+                        let line = || format!("{}: amends {}", row.place, self.sheet.described(verdict));
+                        outcome.amendments.extend((verdict.status == RowStatus::Changed).then(line));
+                    }
+                }
+                Fate::TooLarge => {
+                    let second = batch.split_off(batch.len() / 2);
+                    batches.extend([second, batch]);
+                }
+                Fate::Conflict(reason) => {
+                    let (nth, reason) = culprit(&reason);
+                    let place = rows[batch.get(nth).unwrap_or(&batch[0]).0].place;
+                    outcome.conflict.get_or_insert(LoadError::Conflict { place, reason });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn commit(&self, edits: Vec<Edit>) -> Result<Fate, ClientError> {
+        let can_be_halved = edits.len() > 1;
+        if can_be_halved && bytes(&edits) > CONTENT_BYTES {
+            return Ok(Fate::TooLarge);
+        }
+        let signed = self.signer.borrow_mut().sign_edits(edits)?;
+        let is_conflict = |kind: &str| CONFLICTS.iter().any(|conflict| conflict.name() == kind);
+        match decide(self.nodes, &signed.id, &signed.bytes).await {
+            Ok(TransactionOutcome::Rejected(rejected)) if is_conflict(&rejected.kind) => {
+                Ok(Fate::Conflict(rejected.reason))
+            }
+            Ok(outcome) => match result_of(outcome) {
+                Ok((_, ExecutionResult::Failed { reason })) => Ok(Fate::Conflict(reason)),
+                Ok(_) => Ok(Fate::Committed(signed.id)),
+                Err(reason) => Err(ClientError::NotCommitted { id: signed.id, reason }),
+            },
+            Err(ClientError::Refused { problem, .. }) if is_conflict(problem.kind()) => {
+                Ok(Fate::Conflict(problem.detail))
+            }
+            Err(error) if can_be_halved && error.is(ProblemKind::OversizedTransaction) => Ok(Fate::TooLarge),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// What became of the edits of one transaction.
+enum Fate {
+    Committed(Hash),
+    TooLarge,
+    Conflict(String),
+}
+
+/// The edit of a row. `None` if it needs none any more.
+fn edit_of(sheet: &Sheet, row: &Row, verdict: &ComparedRow) -> Result<Option<RowEdit>, LoadError> {
+    if let Some(what) = sheet.objection(verdict) {
+        return Err(LoadError::Overtaken { place: row.place, what });
+    }
+    let is_open = matches!(verdict.status, RowStatus::New | RowStatus::Changed);
+    Ok(is_open.then(|| sheet.edit(row, verdict)).transpose()?)
+}
+
+fn bytes<'a>(edits: impl IntoIterator<Item = &'a Edit>) -> usize {
+    let of_contents = |edit: &Edit| edit.before.iter().chain(&edit.content).map(|one| one.as_bytes().len()).sum();
+    edits.into_iter().map(|edit| EDIT_BYTES.saturating_add(of_contents(edit))).sum()
+}
+
+/// The place of the edit that a conflict names, as in `record 3 (lot L-1): …`, and the rest of it.
+fn culprit(reason: &str) -> (usize, String) {
+    let named = reason.strip_prefix("record ").and_then(|rest| rest.split_once(" ("));
+    let found = named.and_then(|(nth, rest)| Some((nth.parse().ok()?, rest.replacen("): ", ": ", 1))));
+    found.unwrap_or_else(|| (0, reason.into()))
+}

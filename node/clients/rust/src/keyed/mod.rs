@@ -1,0 +1,23 @@
+//! Records with a key: loads sheets, makes edits, and tells them in words.
+//!
+//! ```text
+//! file → rows ─ the node compares ─▶ all is well? ─▶ rows to do ─ compares again ─▶ edits ─ Signer ─▶ decide
+//!                                                        ▲                                              │
+//!                                                        └──────────────── conflict ────────────────────┘
+//! ```
+//!
+//! The ledger itself says what is left to do. So loading needs no journal, and can be repeated from any machine.
+
+mod load;
+mod request;
+mod sheet;
+mod survey;
+mod words;
+
+pub use self::{
+    load::{Load, LoadError},
+    request::Request,
+    sheet::{RowEdit, Sheet},
+    survey::{Counts, Objections, Survey},
+    words::{Keys, differences, listed},
+};

@@ -1,0 +1,105 @@
+//! What somebody wants done to one record, and the edit that does it.
+
+use minidlt_protocol::{
+    keyed::{Edit, is_same},
+    transaction::Content,
+    types::Name,
+};
+use minidlt_wire::{Record, RecordQuery};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use crate::{error::ClientError, transport::node::NodeClient};
+
+/// Creates a record (`create`), amends one (`key`, with `set` or `remove`), or cancels one (`key` and `cancel`).
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Request {
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    /// The content of a new record.
+    pub create: Option<Value>,
+    /// A key, or `KEY@OWNER`.
+    pub key: Option<String>,
+    /// The revision that the record must have. Any if left out.
+    pub revision: Option<u64>,
+    /// Fields at the top level, with their new values.
+    #[serde(default)]
+    pub set: Map<String, Value>,
+    /// Fields at the top level that go.
+    #[serde(default)]
+    pub remove: Vec<String>,
+    #[serde(default)]
+    pub cancel: bool,
+}
+
+impl Request {
+    /// One that asks for nothing yet.
+    pub fn of(record_type: Name, key: &str) -> Self {
+        let (key, set, remove) = (Some(key.into()), Map::new(), Vec::new());
+        Self { record_type, create: None, key, revision: None, set, remove, cancel: false }
+    }
+
+    /// The edits, for the records as the node has them now. None if all are so already.
+    pub async fn edits(requests: &[Self], node: &NodeClient) -> Result<Vec<Edit>, ClientError> {
+        let (mut edits, mut done) = (Vec::new(), None);
+        for request in requests {
+            match request.edit(node).await? {
+                Some(edit) => edits.push(edit),
+                None => done = request.key.as_ref().map(|key| format!("{} {key}", request.record_type)),
+            }
+        }
+        // The rest alone might be half a swap.
+        match done.filter(|_| !edits.is_empty()) {
+            Some(record) => {
+                Err(ClientError::Usage(format!("{record} is so already, and other records are not; look at them")))
+            }
+            None => Ok(edits),
+        }
+    }
+
+    async fn edit(&self, node: &NodeClient) -> Result<Option<Edit>, ClientError> {
+        let amends = !self.set.is_empty() || !self.remove.is_empty();
+        match (&self.create, &self.key) {
+            (Some(content), None) if !amends && !self.cancel && self.revision.is_none() => {
+                Ok(Some(Edit::create(self.record_type.clone(), Content::from_json(content))))
+            }
+            (None, Some(key)) if amends != self.cancel => {
+                let current = node.record(&self.record_type, key, &RecordQuery::default()).await?;
+                self.replace(&current)
+            }
+            _ => Err(ClientError::Usage(format!(
+                "an edit of a {} has `create`; or `key`, with either `set` and `remove`, or `cancel`",
+                self.record_type
+            ))),
+        }
+    }
+
+    /// The edit that replaces this revision. `None` if it would change nothing.
+    pub fn replace(&self, current: &Record) -> Result<Option<Edit>, ClientError> {
+        if let Some(named) = self.revision.filter(|named| *named != current.revision) {
+            let record = format!("{} {}", current.record_type, current.name);
+            return Err(ClientError::OtherRevision { record, named, found: current.revision });
+        }
+        if self.cancel {
+            return Ok((!current.cancelled).then(|| replacement(current, None)));
+        }
+        let before = current.content.to_json().unwrap_or_default();
+        let mut content = before.as_object().cloned().unwrap_or_default();
+        content.retain(|field, _| !self.remove.contains(field));
+        content.extend(self.set.clone());
+        let content = Value::Object(content);
+        Ok((current.cancelled || !is_same(&before, &content)).then(|| replacement(current, Some(&content))))
+    }
+}
+
+/// The edit that gives a record this content, or cancels it.
+pub(super) fn replacement(current: &Record, content: Option<&Value>) -> Edit {
+    Edit {
+        record_type: current.record_type.clone(),
+        owner: Some(current.owner.clone()),
+        replaces: Some(current.revision),
+        before: Some(current.content.clone()),
+        content: content.map(Content::from_json),
+    }
+}

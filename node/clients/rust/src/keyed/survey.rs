@@ -1,0 +1,185 @@
+//! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    fmt,
+};
+
+use futures_util::{StreamExt as _, stream};
+use minidlt_import::{Faults, Place, RecordError};
+use minidlt_protocol::registry::SignerRole;
+use minidlt_wire::{ComparedRow, NeededSigner, ProblemKind, RowStatus};
+use openssl::sha::sha256;
+
+use super::{
+    sheet::{Row, Sheet, pages},
+    words::differences,
+};
+use crate::{error::ClientError, notices::Progress};
+
+/// Limit: most rows of a file with records that have a key. Each takes some 50 bytes of memory, to find repeated keys.
+const MAX_ROWS: usize = 10_000_000;
+/// Limit: most rows that are listed as refused, or as different.
+const LISTED_ROWS: usize = 1_000;
+
+/// How many rows are of each kind.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Counts {
+    pub new: u64,
+    pub amended: u64,
+    pub unchanged: u64,
+    /// As they were exported; others have amended their records since.
+    pub outdated: u64,
+    /// Their records had this content, and are cancelled.
+    pub cancelled: u64,
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, status: RowStatus) {
+        match status {
+            RowStatus::New => self.new += 1,
+            RowStatus::Changed => self.amended += 1,
+            RowStatus::Unchanged => self.unchanged += 1,
+            RowStatus::Outdated => self.outdated += 1,
+            RowStatus::Cancelled => self.cancelled += 1,
+            RowStatus::Refused => {}
+        }
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let any = |count: u64, what: &str| if count == 0 { String::new() } else { format!(", {count} {what}") };
+        write!(f, "{} new{}, {} unchanged", self.new, any(self.amended, "amended"), self.unchanged)?;
+        write!(f, "{}{}", any(self.outdated, "amended since the export"), any(self.cancelled, "cancelled before"))
+    }
+}
+
+/// The rows for whose sake nothing is submitted.
+#[derive(Debug, Default)]
+pub struct Objections {
+    /// The first ones, each with the reason.
+    pub listed: Vec<(Place, String)>,
+    /// Those that differ from their records, if amending was not asked for.
+    pub differing: u64,
+    /// Those that would bring an earlier revision back.
+    pub earlier: u64,
+    /// All, with these.
+    pub count: u64,
+}
+
+impl Objections {
+    fn add(&mut self, place: Place, what: String) {
+        self.count += 1;
+        if self.listed.len() < LISTED_ROWS {
+            self.listed.push((place, what));
+        }
+    }
+}
+
+/// What loading a sheet would do.
+#[derive(Debug, Default)]
+pub struct Survey {
+    pub counts: Counts,
+    pub objections: Objections,
+    /// The first rows that would amend their records, each with the record and what differs.
+    pub amendments: Vec<(Place, String)>,
+    /// The people who must sign some rows. Nodes sign by themselves.
+    pub people: BTreeSet<NeededSigner>,
+    /// For each row, whether it is new or changed.
+    pub(super) open: Vec<bool>,
+}
+
+impl Sheet<'_> {
+    /// Compares all rows with the ledger. Rows that cannot even be read are an error.
+    pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
+        let total = self.count()?;
+        let (mut survey, mut names) = (Survey::default(), BTreeMap::new());
+        let compare = async |page: Result<Vec<Row>, RecordError>| {
+            let mut rows = page?;
+            let verdicts = self.compare(&mut rows).await?;
+            Ok::<_, ClientError>((rows, verdicts))
+        };
+        // The node compares one page while the next is read.
+        let mut compared = stream::iter(pages(self.rows()?, usize::MAX)).map(compare).buffered(2);
+        while let Some(page) = compared.next().await {
+            let (rows, verdicts) = page?;
+            for (Row { place, .. }, verdict) in rows.into_iter().zip(verdicts) {
+                survey.open.push(matches!(verdict.status, RowStatus::New | RowStatus::Changed));
+                match verdict.name.as_deref().and_then(|name| first_place(&mut names, name, place)) {
+                    Some(first) => {
+                        let what = format!("{}: {first} has the same key", self.record(&verdict));
+                        survey.objections.add(place, what);
+                    }
+                    None => self.note(&mut survey, place, verdict),
+                }
+            }
+            progress.update(survey.open.len() as u64, total, "compared");
+        }
+        Ok(survey)
+    }
+
+    /// Reads the whole file once, so that its own faults are found before a node is troubled.
+    fn count(&self) -> Result<u64, RecordError> {
+        let (mut count, mut faults) = (0, Faults::default());
+        for row in self.rows()? {
+            match row {
+                Ok(Row { number: MAX_ROWS.., place, .. }) => {
+                    return Err(self.invalid(place, format!("there are more than {MAX_ROWS} records; divide the file")));
+                }
+                Ok(_) => count += 1,
+                Err(RecordError::Invalid { place, what, .. }) => faults.add(place, what),
+                Err(error) => return Err(error),
+            }
+        }
+        faults.into_result(self.file.name()).map(|()| count)
+    }
+
+    fn note(&self, survey: &mut Survey, place: Place, verdict: ComparedRow) {
+        if let Some(what) = self.objection(&verdict) {
+            let is_earlier =
+                verdict.refusal.as_ref().is_some_and(|why| why.kind == ProblemKind::EarlierRevision.name());
+            survey.objections.earlier += u64::from(is_earlier);
+            survey.objections.differing += u64::from(verdict.status == RowStatus::Changed);
+            return survey.objections.add(place, what);
+        }
+        survey.counts.add(verdict.status);
+        if verdict.status == RowStatus::Changed && survey.amendments.len() < LISTED_ROWS {
+            survey.amendments.push((place, self.described(&verdict)));
+        }
+        survey.people.extend(verdict.needs.into_iter().filter(|needed| matches!(needed.role, SignerRole::User(_))));
+    }
+
+    /// Why a row cannot be loaded.
+    pub(super) fn objection(&self, verdict: &ComparedRow) -> Option<String> {
+        match (&verdict.refusal, verdict.status) {
+            (Some(why), _) => Some(format!("{}: {}", self.described(verdict), why.detail)),
+            (None, RowStatus::Refused) => Some(self.described(verdict)),
+            (None, RowStatus::Changed) if !self.amend => Some(self.described(verdict)),
+            _ => None,
+        }
+    }
+
+    /// A row's record, and what the row would change.
+    pub(super) fn described(&self, verdict: &ComparedRow) -> String {
+        let between = if verdict.changes.is_empty() { "" } else { ": " };
+        format!("{}{between}{}", self.record(verdict), differences(&verdict.changes))
+    }
+
+    fn record(&self, verdict: &ComparedRow) -> String {
+        let Some(name) = &verdict.name else { return self.record_type.to_string() };
+        let own = self.node.asker.as_ref().and_then(|asker| name.strip_suffix(&format!("@{}", asker.organisation)));
+        format!("{} {}", self.record_type, own.unwrap_or(name))
+    }
+}
+
+/// Notes where a name stands. Returns the place of an earlier row that has it. Digests keep the memory small.
+fn first_place(names: &mut BTreeMap<[u8; 16], Place>, name: &str, place: Place) -> Option<Place> {
+    match names.entry(*sha256(name.as_bytes()).first_chunk()?) {
+        Entry::Occupied(first) => Some(*first.get()),
+        Entry::Vacant(free) => {
+            free.insert(place);
+            None
+        }
+    }
+}

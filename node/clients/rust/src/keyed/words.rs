@@ -1,0 +1,100 @@
+//! Tells edits in words. The texts quote what users wrote, so escape them for a terminal.
+
+use std::collections::BTreeMap;
+
+use minidlt_protocol::{
+    genesis::Genesis,
+    keyed::{Edit, FieldChange, changes},
+    registry::KeyRules,
+    transaction::Content,
+    types::Name,
+};
+use serde_json::Value;
+
+use crate::transport::node::NodeClient;
+
+/// Most characters of a value that are told.
+const VALUE_CHARS: usize = 200;
+
+/// The types with a key, by which an edit's record can be named.
+#[derive(Debug, Clone, Default)]
+pub struct Keys(BTreeMap<Name, KeyRules>);
+
+impl Keys {
+    /// Those with which a network began. A type's key never changes.
+    pub fn of_genesis(genesis: &Genesis) -> Self {
+        let types = genesis.record_types.iter();
+        Self(types.filter_map(|(name, one)| Some((name.clone(), one.keyed.clone()?))).collect())
+    }
+
+    /// Those that a node knows. None if it does not answer: records are then told by their content.
+    pub async fn of_node(node: &NodeClient) -> Self {
+        let types = node.record_types().await.unwrap_or_default().into_iter();
+        Self(types.filter_map(|one| Some((one.name, one.keyed?))).collect())
+    }
+
+    pub fn knows(&self, edit: &Edit) -> bool {
+        self.0.contains_key(&edit.record_type)
+    }
+
+    /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s organisation.
+    pub fn tell(&self, edit: &Edit, author: &Name) -> String {
+        let json = |content: &Option<Content>| content.as_ref().and_then(|content| content.to_json().ok());
+        let (before, content) = (json(&edit.before), json(&edit.content));
+        let record = match self.0.get(&edit.record_type).and_then(|rules| edit.id(rules, author).ok()) {
+            Some(id) if id.owner.as_ref() == Some(author) => format!("{} {}", id.record_type, id.key),
+            Some(id) => id.to_string(),
+            None => format!("{} {}", edit.record_type, short(before.as_ref().or(content.as_ref()))),
+        };
+        match (before, content) {
+            (Some(before), Some(content)) => format!("amends {record}: {}", differences(&changes(&before, &content))),
+            (Some(_), None) => format!("cancels {record}"),
+            (None, _) => format!("creates {record}"),
+        }
+    }
+}
+
+/// Such as `kg 480 → 510, note nothing → "wet"`.
+pub fn differences(changes: &[FieldChange]) -> String {
+    let one = |FieldChange { field, from, to }: &FieldChange| {
+        format!("{field} {} → {}", short(from.as_ref()), short(to.as_ref()))
+    };
+    changes.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
+/// The first of several lines, and how many more there are.
+pub fn listed(lines: impl ExactSizeIterator<Item = String>, most: usize) -> Vec<String> {
+    let more = lines.len().saturating_sub(most);
+    lines.take(most).chain((more > 0).then(|| format!("… and {more} more"))).collect()
+}
+
+/// As JSON, so that a text cannot pass for more words.
+fn short(value: Option<&Value>) -> String {
+    let text = value.map_or_else(|| "nothing".into(), Value::to_string);
+    match text.char_indices().nth(VALUE_CHARS) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn edit_is_told_by_its_key_and_its_differences() {
+        let rules = KeyRules { key: vec!["id".into()], ..KeyRules::default() };
+        let keys = Keys([("lot".parse().unwrap(), rules)].into());
+        let tell =
+            |keys: &Keys, edit: Value| keys.tell(&serde_json::from_value(edit).unwrap(), &"Farm".parse().unwrap());
+        let (before, content) = (json!({"id": "L-1", "kg": 480}), json!({"id": "L-1", "kg": 510, "note": "a, b"}));
+        let amendment = json!({"type": "lot", "replaces": 1, "before": before, "content": content});
+        assert_eq!(tell(&keys, amendment), "amends lot L-1: kg 480 → 510, note nothing → \"a, b\"");
+        assert_eq!(tell(&keys, json!({"type": "lot", "content": before})), "creates lot L-1");
+        let cancellation = json!({"type": "lot", "owner": "Mill", "replaces": 1, "before": before});
+        assert_eq!(tell(&keys, cancellation.clone()), "cancels lot L-1@Mill");
+        assert_eq!(tell(&Keys::default(), cancellation), "cancels lot {\"id\":\"L-1\",\"kg\":480}");
+    }
+}

@@ -1,0 +1,30 @@
+//! Fetches record proofs, and keeps only those that verify and are of the requested record.
+
+use minidlt_protocol::{
+    genesis::Genesis,
+    record_proof::{RecordProof, RecordProofError},
+    types::Name,
+};
+
+use crate::{
+    error::ClientError,
+    transport::{node::NodeClient, url::record_path},
+};
+
+/// Fetches the proof of a record's current revision, or that there is none, and checks it as `verify-receipt` does.
+pub async fn fetch(node: &NodeClient, of: &Name, name: &str, genesis: &Genesis) -> Result<String, ClientError> {
+    let text = node.text(&format!("{}/proof", record_path(of, name)), "a record proof").await?;
+    let bad = |reason: RecordProofError| ClientError::BadRecordProof {
+        url: node.url().to_string(),
+        record: format!("{of} {name}"),
+        reason: reason.into(),
+    };
+    check(&text, of, name, genesis).map(|()| text).map_err(bad)
+}
+
+fn check(text: &str, of: &Name, name: &str, genesis: &Genesis) -> Result<(), RecordProofError> {
+    let proof = RecordProof::from_text(text)?;
+    let ids = proof.verify(genesis)?.ids;
+    let is_asked = ids.iter().all(|id| id.record_type == *of && (id.key == name || id.name() == name));
+    if is_asked { Ok(()) } else { Err(RecordProofError::Part("it is that of another record")) }
+}

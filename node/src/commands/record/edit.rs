@@ -1,0 +1,163 @@
+//! Amends and cancels records, one or several together.
+
+use std::{io::Write as _, path::PathBuf};
+
+use minidlt_client::{
+    ClientError, NodeClient,
+    api::{
+        proposals::lacking_of,
+        record_types::{existing_type, fields},
+    },
+    block_on,
+    files::read_text,
+    keyed::{Keys, Request},
+};
+use minidlt_import::exact;
+use minidlt_protocol::{
+    draft::Draft,
+    keyed::{Edit, FieldChange, changes},
+    limits::MAX_BULK_TRANSACTION_BYTES,
+};
+use minidlt_wire::{ProblemKind, RecordQuery};
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::Target;
+use crate::{
+    change::{
+        author::{Author, Delivery},
+        commit::NeedsPeople,
+    },
+    failure::Failure,
+    say,
+};
+
+/// Amend a record: give some of its fields other values
+///
+/// A value is read as the schema has its field: a text, a number, a date, or a list such as L-1,L-2 or as JSON. With
+/// nothing after the =, the field is removed. A field within an object is named as in address.city.
+#[derive(Debug, clap::Args)]
+pub struct Set {
+    #[command(flatten)]
+    author: Author,
+    #[command(flatten)]
+    one: One,
+    /// Give these fields these values
+    #[arg(value_name = "FIELD=VALUE", required = true, value_parser = assignment)]
+    values: Vec<(String, String)>,
+}
+
+/// Cancel a record, for ever; its history stays, and its key stays taken
+#[derive(Debug, clap::Args)]
+pub struct Cancel {
+    #[command(flatten)]
+    author: Author,
+    #[command(flatten)]
+    one: One,
+}
+
+#[derive(Debug, clap::Args)]
+struct One {
+    #[command(flatten)]
+    target: Target,
+    /// Do it only if the record has this revision, such as the one that you looked at
+    #[arg(long, value_name = "N")]
+    revision: Option<u64>,
+}
+
+/// Create, amend and cancel records of any types together: all of it takes effect, or nothing
+///
+/// FILE has a JSON list. Each item is `{"type": TYPE, "create": RECORD}`, `{"type": TYPE, "key": KEY, "set": {FIELD: VALUE},
+/// "remove": [FIELD]}` or `{"type": TYPE, "key": KEY, "cancel": true}`. With `"revision": N`, the record must have this one.
+#[derive(Debug, clap::Args)]
+pub struct Apply {
+    #[command(flatten)]
+    author: Author,
+    /// Read the edits from this file
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+}
+
+fn assignment(text: &str) -> Result<(String, String), String> {
+    let parts = text.split_once('=').filter(|(field, _)| !field.is_empty());
+    parts.map(|(field, value)| (field.into(), value.into())).ok_or_else(|| "expected FIELD=VALUE".into())
+}
+
+impl One {
+    fn request(&self) -> Request {
+        Request { revision: self.revision, ..Request::of(self.target.record_type.clone(), &self.target.key) }
+    }
+}
+
+impl Set {
+    pub fn run(self) -> Result<(), Failure> {
+        revise(self.author, async |node| {
+            let Target { record_type, key } = &self.one.target;
+            let current = node.record(record_type, key, &RecordQuery::default()).await?;
+            let fields = fields(&existing_type(node, record_type).await?);
+            let before = current.content.to_json().unwrap_or_default();
+            let (mut content, mut request) = (before.clone(), self.one.request());
+            for (field, text) in &self.values {
+                fields.assign(&mut content, field, text).map_err(ClientError::Usage)?;
+            }
+            for FieldChange { field, to, .. } in changes(&before, &content) {
+                match to {
+                    Some(value) => drop(request.set.insert(field, value)),
+                    None => request.remove.push(field),
+                }
+            }
+            Ok(Vec::from_iter(request.replace(&current)?))
+        })
+    }
+}
+
+impl Cancel {
+    pub fn run(self) -> Result<(), Failure> {
+        let request = Request { cancel: true, ..self.one.request() };
+        revise(self.author, async |node| Request::edits(&[request], node).await)
+    }
+}
+
+impl Apply {
+    pub fn run(self) -> Result<(), Failure> {
+        let invalid = |what: String| ClientError::Content { path: self.file.clone(), what };
+        let text = read_text(&self.file, 2 * MAX_BULK_TRANSACTION_BYTES)?;
+        let items = match exact::parse(text.as_bytes()).map_err(|error| invalid(error.to_string()))? {
+            Value::Array(items) if !items.is_empty() => items,
+            _ => return Err(invalid("expected a list of edits; see minidlt record apply --help".into()).into()),
+        };
+        let read = |(at, item)| Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")));
+        let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
+        revise(self.author, async |node| Request::edits(&requests, node).await)
+    }
+}
+
+/// Tells the edits, signs them as one transaction, and submits, proposes or writes that.
+fn revise(
+    author: Author,
+    make: impl AsyncFnOnce(&NodeClient) -> Result<Vec<Edit>, ClientError>,
+) -> Result<(), Failure> {
+    let (connect, how): (_, Delivery) = (author.connect, author.how);
+    block_on(async {
+        let session = connect.session()?;
+        let (node, _) = session.first_to_sign_for().await?;
+        let edits = make(&node).await?;
+        if edits.is_empty() {
+            return Ok(writeln!(say::out(), "it is so already; nothing was signed")?);
+        }
+        node.check_edits(&edits).await?;
+        let (keys, user) = (Keys::of_node(&node).await, session.user.clone());
+        for edit in &edits {
+            // If nobody reads this, the exit code must not say that it was done.
+            writeln!(say::out(), "{}", keys.tell(edit, &user.identity.organisation)).map_err(Failure::failed)?;
+        }
+        let draft = Draft::of(how.signer(&user)?.sign_edits(edits)?.bytes, &user.network).map_err(Failure::usage)?;
+        if !how.asks_others() {
+            let report = node.explain(&draft).await?;
+            if report.refusal.is_some_and(|refusal| refusal.kind == ProblemKind::PolicyNotMet.name()) {
+                return Err(Failure::failed(NeedsPeople(lacking_of(&report.policies))));
+            }
+        }
+        how.deliver(&session, &node, &draft).await
+    })
+}

@@ -1,0 +1,58 @@
+//! `minidlt record`: records with a key. `minidlt submit` loads whole sheets of them.
+
+mod edit;
+mod read;
+
+use minidlt_protocol::{keyed::check_key, types::Name};
+
+use crate::failure::Failure;
+
+/// Show, amend, cancel and prove records that have a key
+///
+/// KEY means the record of your organisation or, if that has none, of the only one that has it. KEY@OWNER is that
+/// organisation's. A key of several fields has a slash between them.
+#[derive(Debug, clap::Args)]
+pub struct RecordCommand {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Action {
+    Show(read::Show),
+    History(read::History),
+    Proof(read::Proof),
+    Set(edit::Set),
+    Cancel(edit::Cancel),
+    Apply(edit::Apply),
+}
+
+/// One record.
+#[derive(Debug, clap::Args)]
+struct Target {
+    /// The record's type
+    #[arg(value_name = "TYPE")]
+    record_type: Name,
+    /// Its key, or KEY@OWNER
+    #[arg(value_name = "KEY", value_parser = key)]
+    key: String,
+}
+
+/// Refuses what could not be a part of a path. The node judges the rest.
+fn key(text: &str) -> Result<String, String> {
+    let key = text.rsplit_once('@').map_or(text, |(key, _)| key);
+    check_key(text).or_else(|_| check_key(key)).map(|()| text.into()).map_err(|why| format!("the key {why}"))
+}
+
+impl RecordCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        match self.action {
+            Action::Show(show) => show.run(),
+            Action::History(history) => history.run(),
+            Action::Proof(proof) => proof.run(),
+            Action::Set(set) => set.run(),
+            Action::Cancel(cancel) => cancel.run(),
+            Action::Apply(apply) => apply.run(),
+        }
+    }
+}

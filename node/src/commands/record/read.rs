@@ -1,0 +1,115 @@
+//! Shows one record, its history and its proof.
+
+use std::io::Write as _;
+
+use minidlt_client::{block_on, keyed::differences, proofs::records, time::rfc3339};
+use minidlt_wire::{HistoricRecord, Record, RecordHistory, RecordQuery, RevisionsQuery};
+use serde_json::json;
+
+use super::Target;
+use crate::{
+    failure::Failure,
+    flags::{connect::ConnectNode, proof::ProofFlags, values::moment},
+    say::{self, one_line},
+};
+
+/// Show a record as it is, or as it was
+#[derive(Debug, clap::Args)]
+pub struct Show {
+    #[command(flatten)]
+    connect: ConnectNode,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    view: View,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct View {
+    /// Show it as it was after this block, or at this time: 2026-12-22 (midnight UTC) or 2026-12-22T10:00:00Z
+    #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
+    pub at: Option<RecordQuery>,
+    /// Print each record as one line of JSON, with all that the node says about it
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Show each revision of a record: when it was made, who signed it, and what it changed
+#[derive(Debug, clap::Args)]
+pub struct History {
+    #[command(flatten)]
+    connect: ConnectNode,
+    #[command(flatten)]
+    target: Target,
+    /// Print each revision as one line of JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// Fetch and check the proof of a record's current revision, or that there is no such record
+///
+/// `minidlt verify-receipt` checks it offline.
+#[derive(Debug, clap::Args)]
+pub struct Proof {
+    #[command(flatten)]
+    proof: ProofFlags,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Show {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self { connect, target, view } = self;
+        let at = view.at.unwrap_or_default();
+        let record = block_on(async { connect.node().await?.record(&target.record_type, &target.key, &at).await })?;
+        if view.json {
+            return Ok(writeln!(say::out(), "{}", json!(record))?);
+        }
+        let Record { record_type, name, revision, author, height, created, content, .. } = &record;
+        let how = if record.cancelled { "cancelled " } else { "" };
+        let (name, time) = (one_line(name), rfc3339(*created));
+        let head = format!("{record_type} {name}, revision {revision}, {how}by {author} in block {height} at {time}");
+        Ok(writeln!(say::lines(), "{head}\n{:#}", json!(content))?)
+    }
+}
+
+impl History {
+    pub fn run(self) -> Result<(), Failure> {
+        block_on(async {
+            let (node, Target { record_type, mut key }) = (self.connect.node().await?, self.target);
+            let mut query = RevisionsQuery::default();
+            loop {
+                let RecordHistory { revisions, next } = node.record_history(&record_type, &key, &query).await?;
+                for revision in revisions {
+                    let line = if self.json { json!(revision).to_string() } else { revision_line(&revision) };
+                    writeln!(say::out(), "{line}")?;
+                    // A key alone may mean another record by the next page.
+                    key = revision.record.name;
+                }
+                if next.is_none() {
+                    return Ok(());
+                }
+                query.after = next;
+            }
+        })
+    }
+}
+
+fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord) -> String {
+    let Record { revision, height, created, author, transaction, .. } = record;
+    let endorsers: Vec<String> = endorsers.iter().flatten().map(ToString::to_string).collect();
+    let endorsers = if endorsers.is_empty() { String::new() } else { format!(" endorsed by {}", endorsers.join(", ")) };
+    let what = match record {
+        Record { cancelled: true, .. } => "cancelled".into(),
+        Record { revision: 1, content, .. } => format!("created {}", json!(content)),
+        _ => differences(changes),
+    };
+    format!("revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}", rfc3339(*created))
+}
+
+impl Proof {
+    pub fn run(self) -> Result<(), Failure> {
+        let Target { record_type, key } = &self.target;
+        self.proof.run(async |node, genesis| records::fetch(node, record_type, key, genesis).await)
+    }
+}

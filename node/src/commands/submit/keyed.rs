@@ -1,0 +1,201 @@
+//! `minidlt submit` for a type with a key: passes over what is on the ledger already, and submits the rest.
+
+use std::{
+    collections::BTreeMap,
+    io::{self, Write as _},
+    path::Path,
+};
+
+use minidlt_client::{
+    ClientError, Progress, Session,
+    changes::write_new_draft,
+    counted,
+    keyed::{Counts, Load, LoadError, Objections, RowEdit, Sheet, Survey},
+    proofs::receipts::{ReceiptCounts, fetch_all},
+    submission::input::InputFile,
+};
+use minidlt_networks::interrupt::{Interrupts, Signal};
+use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, types::Name};
+use minidlt_wire::{NeededSigner, limits::COMPARED_ROWS};
+use thiserror::Error;
+
+use super::{
+    flags::Submit,
+    outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
+};
+use crate::{
+    change::{
+        author::next_step,
+        commit::{NeedsPeople, propose},
+    },
+    failure::Failure,
+    flags::input::{list_faults, look},
+    output::to_device,
+    progress::Meter,
+    say,
+};
+
+#[derive(Debug, Error)]
+enum NotLoaded {
+    #[error("{error}; so far {counts}, and {left} left; the same command goes on with those")]
+    Stopped { error: LoadError, counts: Counts, left: u64 },
+    #[error("interrupted by {signal}; so far {counts}, and up to {left} left; the same command goes on with those")]
+    Interrupted { signal: Signal, counts: Counts, left: u64 },
+    #[error("{} receipts are missing, {} are bad; {counts}", receipts.missing, receipts.bad)]
+    Receipts { receipts: ReceiptCounts, counts: Counts },
+}
+
+/// Shows progress, and prints amendments as results.
+struct Amendments(Meter);
+
+impl Progress for Amendments {
+    fn update(&mut self, done: u64, known: u64, message: &str) {
+        self.0.update(done, known, message);
+    }
+
+    fn note(&self, text: &str) {
+        self.0.print(text);
+    }
+}
+
+impl Submit {
+    pub async fn load(&self, file: &InputFile, of: (&Name, &RecordType), session: &Session) -> Result<(), Failure> {
+        let (name, record_type) = of;
+        self.check_flags(name)?;
+        let layout = look(file, &self.reading.options(record_type.schema.content().to_json().ok().as_ref())?)?;
+        let node = session.clone().into_node().await?;
+        let sheet =
+            Sheet { node: &node, file, layout: &layout, record_type: name, amend: self.amend, insist: self.insist };
+        let mut progress = Meter::new("records");
+        let survey = sheet.survey(&mut progress).await;
+        progress.finish();
+        let survey = survey.map_err(|error| match error {
+            ClientError::Record(error) => list_faults(error),
+            error => error,
+        })?;
+        refuse(&survey.objections, &self.file, file.name())?;
+        let (counts, asks_others) = (survey.counts, self.propose || self.out.is_some());
+        if self.check || asks_others {
+            print_amendments(&survey)?;
+        }
+        let people = (!survey.people.is_empty()).then(|| NeedsPeople(signers(&survey.people)));
+        if self.check {
+            people.iter().for_each(say::note);
+            return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
+        }
+        if counts == Counts::default() {
+            say::warn(format_args!("{}: there is no record in it", file.name()));
+        }
+        let load = Load::new(&sheet, survey);
+        match people {
+            _ if load.left() == 0 => Ok(writeln!(say::out(), "{counts}")?),
+            _ if asks_others => self.ask_others(&load, counts, session).await,
+            Some(people) => Err(Failure::failed(people)),
+            None => {
+                let mut targets = record_type.keyed.iter().flat_map(|rules| rules.references.values());
+                self.commit(load, targets.any(|target| target == name), session).await
+            }
+        }
+    }
+
+    fn check_flags(&self, name: &Name) -> Result<(), ClientError> {
+        let why = match self {
+            Self { blocks: true, .. } => "--blocks is not for them; follow the blocks with minidlt watch",
+            Self { hash, .. } if !hash.is_empty() => "with --hash, a row would never equal its record; leave it out",
+            _ => return Ok(()),
+        };
+        Err(ClientError::Usage(format!("records of type {name} have a key: {why}")))
+    }
+
+    async fn commit(&self, mut load: Load<'_>, in_order: bool, session: &Session) -> Result<(), Failure> {
+        self.make_receipts_directory()?;
+        let (first, _) = session.first_to_sign_for().await?;
+        let mut nodes = session.nodes.clone();
+        nodes.sort_by_key(|node| node.url() != first.url());
+        let (signer, most) = (self.signer(&session.user)?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
+        let (mut interrupts, mut progress) = (Interrupts::listen()?, Amendments(Meter::new("records")));
+        let ended = interrupts.unless_told(load.run(&nodes, signer, (most, in_order), &mut progress)).await;
+        progress.0.finish();
+        let (counts, left, mut out) = (load.counts, load.left(), say::out());
+        let ended =
+            ended.map_err(|signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left }));
+        let ended = ended?.map_err(|error| Failure::failed(NotLoaded::Stopped { error, counts, left }));
+        // Also after an error: the next run passes these records over.
+        let mut receipts = ReceiptCounts::default();
+        if let Some(directory) = &self.receipts {
+            let (genesis, mut progress) = (&session.user.genesis, Meter::new("receipts"));
+            let fetching = fetch_all(&nodes, &load.ids, genesis, directory, RECEIPT_PATIENCE, &mut progress);
+            receipts = interrupts.unless_told(fetching).await??;
+            say::note(format_args!("{} receipts in {}", receipts.good, directory.display()));
+        }
+        ended?;
+        if receipts.missing + receipts.bad > 0 {
+            return Err(Failure::failed(NotLoaded::Receipts { receipts, counts }));
+        }
+        if load.ids.len() <= MAX_IDS_PRINTED {
+            load.ids.iter().try_for_each(|id| writeln!(out, "transaction {id}"))?;
+        }
+        Ok(writeln!(out, "{counts}")?)
+    }
+
+    /// Writes the edits to a file, or proposes them. Each party is then asked only for the rows that need it.
+    async fn ask_others(&self, load: &Load<'_>, counts: Counts, session: &Session) -> Result<(), Failure> {
+        let flag = if self.propose { "--propose" } else { "--out" };
+        let too_many = || ClientError::Usage(format!("{flag} takes what one transaction holds; take fewer --rows"));
+        let mut transactions: BTreeMap<Vec<NeededSigner>, Vec<Edit>> = BTreeMap::new();
+        for RowEdit { edit, needs, .. } in load.edits().await.map_err(Failure::failed)?.ok_or_else(too_many)? {
+            transactions.entry(if self.propose { needs } else { Vec::new() }).or_default().push(edit);
+        }
+        let (node, _) = session.first_to_sign_for().await?;
+        let mut signer = self.signer(&session.user)?;
+        for edits in transactions.into_values() {
+            node.check_edits(&edits).await?;
+            let draft = Draft::of(signer.sign_edits(edits)?.bytes, &session.user.network).map_err(Failure::usage)?;
+            match &self.out {
+                Some(out) => {
+                    write_new_draft(&draft, out, &session.nodes, to_device).await?;
+                    writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?;
+                }
+                None => propose(&session.nodes, &node, &draft).await?,
+            }
+        }
+        if self.propose {
+            writeln!(say::out(), "{counts}, once all have signed")?;
+        }
+        Ok(())
+    }
+}
+
+/// Lists the rows for whose sake nothing is submitted, and says what to do.
+fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), ClientError> {
+    let &Objections { ref listed, differing, earlier, count } = objections;
+    if count == 0 {
+        return Ok(());
+    }
+    listed.iter().for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
+    if count > listed.len() as u64 {
+        say::note(format_args!("… and {} more", count - listed.len() as u64));
+    }
+    let kinds = [
+        (differing, "different from the ledger (to amend: --amend)"),
+        (earlier, "as in an earlier revision (to bring that back: --amend --insist)"),
+        (count - differing - earlier, "refused"),
+    ];
+    let kinds = kinds.iter().filter(|(count, _)| *count > 0);
+    let kinds: Vec<String> = kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();
+    Err(ClientError::Content { path: path.into(), what: format!("{}; nothing of it was signed", kinds.join(", ")) })
+}
+
+fn print_amendments(survey: &Survey) -> io::Result<()> {
+    let mut out = say::out();
+    survey.amendments.iter().try_for_each(|(place, what)| writeln!(out, "{place}: amends {what}"))?;
+    match survey.counts.amended - survey.amendments.len() as u64 {
+        0 => Ok(()),
+        more => writeln!(out, "… and {more} more"),
+    }
+}
+
+fn signers<'a>(people: impl IntoIterator<Item = &'a NeededSigner>) -> String {
+    let each = people.into_iter().map(|NeededSigner { organisation, role }| format!("{role} of {organisation}"));
+    each.collect::<Vec<_>>().join(", ")
+}

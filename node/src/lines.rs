@@ -1,10 +1,17 @@
 //! How several commands show what nodes answer.
 
-use minidlt_client::{api::blocks::BlockOutline, time::rfc3339};
-use minidlt_protocol::types::{Hash, Height, Identity, Timestamp};
-use minidlt_wire::{AnyBlock, BlockIds, StateValue};
-use serde::Serialize;
-use serde_json::json;
+use minidlt_client::{
+    api::blocks::BlockOutline,
+    keyed::{Keys, listed},
+    time::rfc3339,
+};
+use minidlt_protocol::{
+    keyed::Edit,
+    types::{Hash, Height, Identity, Timestamp},
+};
+use minidlt_wire::{AnyBlock, BlockIds, RevisionStatus, StateValue};
+use serde::{Deserialize as _, Serialize};
+use serde_json::{Value, json};
 
 use crate::say::one_line;
 
@@ -24,6 +31,37 @@ pub fn ids_line(block: &BlockIds) -> String {
 fn line(height: Height, hash: Hash, transactions: usize, proposer: Option<&Identity>, created: Timestamp) -> String {
     let proposer = proposer.map_or_else(|| "genesis".into(), Identity::to_string);
     format!("{height:>8}  {hash}  {transactions:>5} transactions  {proposer}  {}", rfc3339(created))
+}
+
+/// Most edits of a transaction that are told.
+const TOLD_EDITS: usize = 10;
+
+/// The edits of a transaction in words: those at these places, or all if there are none. Those that `revisions` has, in the
+/// same order, are marked if they are superseded. `None` for another operation.
+pub fn edits_told(
+    transaction: &Value,
+    places: &[usize],
+    revisions: &[RevisionStatus],
+    keys: &Keys,
+) -> Option<Vec<String>> {
+    let edits = Vec::<Edit>::deserialize(transaction["operation"].get("revise")?).ok()?;
+    let author = Identity::deserialize(&transaction["author"]).ok()?;
+    let edits: Vec<&Edit> = if places.is_empty() {
+        edits.iter().collect()
+    } else {
+        places.iter().filter_map(|at| edits.get(*at)).collect()
+    };
+    let lines = edits.into_iter().enumerate().map(|(nth, edit)| {
+        let since = revisions.get(nth).and_then(superseded).map(|how| format!(" ({how})")).unwrap_or_default();
+        keys.tell(edit, &author.organisation) + &since
+    });
+    Some(listed(lines, TOLD_EDITS))
+}
+
+/// What has become of a revision, if it is no longer current.
+pub fn superseded(RevisionStatus { revision, current, cancelled, .. }: &RevisionStatus) -> Option<String> {
+    let how = if *cancelled { ", which cancelled the record" } else { "" };
+    (current > revision).then(|| format!("superseded by revision {current}{how}"))
 }
 
 /// The value of a contract's key, on one line.

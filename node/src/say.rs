@@ -23,6 +23,11 @@ pub fn lines() -> impl Write {
     EscapingWriter { to: io::stdout(), keeps_lines: true }
 }
 
+/// Whether standard output is a terminal.
+pub fn is_terminal() -> bool {
+    io::stdout().is_terminal()
+}
+
 /// Prints what a program needs to the byte, such as a receipt. Only a terminal gets it escaped.
 pub fn document(bytes: &[u8]) -> io::Result<()> {
     document_to(io::stdout(), bytes)

@@ -9,6 +9,7 @@ use minidlt_client::{
     ClientError, Session, block_on,
     changes::{advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft},
     counted,
+    keyed::Keys,
     time::rfc3339,
 };
 use minidlt_config::user::{self, UserSettings};
@@ -16,6 +17,7 @@ use minidlt_protocol::{
     crypto::{PublicKey, Signature},
     draft::Draft,
     registry::EntryKey,
+    transaction::Operation,
     types::Identity,
 };
 use thiserror::Error;
@@ -66,7 +68,7 @@ impl Endorse {
         }
         check_endorser(&draft, &user.identity).map_err(bad)?;
         if let Some(out) = &self.message {
-            show(&draft).map_err(unseen)?;
+            show(&draft, &Keys::of_genesis(&user.genesis)).map_err(unseen)?;
             write_file(out, draft.statement().message())?;
             let (out, signer) = (out.display(), &user.identity);
             writeln!(say::out(), "{out} is to be signed with the key of {signer}; then add that with --signature")?;
@@ -81,7 +83,7 @@ impl Endorse {
             None => signing_key(&user)?.sign(&draft.statement()),
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
-        show(&draft).map_err(unseen)?;
+        show(&draft, &Keys::of_genesis(&user.genesis)).map_err(unseen)?;
         write_draft(&draft, &self.file, to_device)?;
         let (signed, count) =
             (if draft.body.author == user.identity { "signed" } else { "endorsed" }, draft.signed.endorsements.len());
@@ -149,11 +151,16 @@ pub fn unseen(reason: io::Error) -> Failure {
 }
 
 /// Prints what a transaction does, by whom and until when.
-pub fn show(draft: &Draft) -> io::Result<()> {
+pub fn show(draft: &Draft, keys: &Keys) -> io::Result<()> {
     let mut out = say::lines();
     writeln!(out, "{:#}", draft.operation())?;
     if let Some(record) = draft.record() {
         writeln!(out, "private record: {record:#}")?;
+    }
+    if let Operation::Revise(edits) = &draft.body.operation {
+        edits
+            .iter()
+            .try_for_each(|edit| writeln!(say::out(), "{}", keys.tell(edit, &draft.body.author.organisation)))?;
     }
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;

@@ -7,6 +7,7 @@ use minidlt_client::{
     api::proposals::{Proposal, missing},
     block_on,
     changes::{self, Summary},
+    keyed::Keys,
     time::rfc3339,
 };
 use minidlt_protocol::{draft::Draft, transaction::Operation, types::Hash};
@@ -124,9 +125,9 @@ impl List {
                 found = node.proposals(known) => found?,
                 () = nobody_reads() => return Ok(()),
             };
-            let mut lines = Vec::new();
+            let (mut lines, keys) = (Vec::new(), Keys::of_node(&node).await);
             for proposal in proposals.iter().filter(|proposal| proposal.asks_you || !self.mine) {
-                lines.push(line_of(proposal));
+                lines.push(line_of(proposal, &keys));
             }
             let mut out = say::lines();
             lines.iter().filter(|line| !before.contains(*line)).try_for_each(|line| writeln!(out, "{line}"))?;
@@ -145,13 +146,20 @@ impl List {
     }
 }
 
-fn line_of(proposal: &Proposal) -> String {
+fn line_of(proposal: &Proposal, keys: &Keys) -> String {
     let Proposal { id, author, .. } = proposal;
     let does = proposal.operation.as_ref().map_or("a large operation: show it".into(), |does| {
         // Of what contracts are changed by, a list has only a summary.
-        let known = Operation::deserialize(does).ok().map(|operation| Summary::from(&operation));
-        let words = known.map(|Summary { whom, what }| format!("{whom}, to be {what}: ")).unwrap_or_default();
-        let text = words + &one_line(&does.to_string());
+        let text = one_line(&match Operation::deserialize(does) {
+            Ok(Operation::Revise(edits)) => {
+                edits.iter().map(|edit| keys.tell(edit, &author.organisation)).collect::<Vec<_>>().join("; ")
+            }
+            Ok(operation) => {
+                let Summary { whom, what } = Summary::from(&operation);
+                format!("{whom}, to be {what}: {does}")
+            }
+            Err(_) => does.to_string(),
+        });
         match text.char_indices().nth(LISTED_CHARS) {
             Some((end, _)) => format!("{}…", &text[..end]),
             None => text,
@@ -187,7 +195,7 @@ impl One {
     async fn show(self) -> Result<(), Failure> {
         let (session, node, id) = self.find().await?;
         let (proposal, draft) = fetch(&session, &node, &id).await?;
-        endorse::show(&draft)?;
+        endorse::show(&draft, &Keys::of_node(&node).await)?;
         comparison::show(&node, &draft.body.operation).await?;
         let mut out = say::out();
         proposal.policies.iter().try_for_each(|needed| policy::show(&mut out, needed))?;
@@ -211,7 +219,7 @@ impl Sign {
         let session = self.connect.session()?;
         let (node, _) = session.first_alive().await?;
         let (proposal, mut draft) = fetch(&session, &node, &self.id).await?;
-        endorse::show(&draft).map_err(endorse::unseen)?;
+        endorse::show(&draft, &Keys::of_node(&node).await).map_err(endorse::unseen)?;
         comparison::show(&node, &draft.body.operation).await.map_err(endorse::unseen)?;
         if !proposal.asks_you {
             let missing = if proposal.complete { "nobody".into() } else { missing(&proposal) };
@@ -255,6 +263,7 @@ mod tests {
             }))
             .unwrap()
         };
+        let line_of = |proposal: &Proposal| line_of(proposal, &Keys::default());
         let line = line_of(&proposal(false));
         assert_eq!(
             line,

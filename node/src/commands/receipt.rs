@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use minidlt_client::{
-    ClientError,
+    ClientError, NodeClient,
+    api::transactions::TransactionOutcome,
+    keyed::listed,
     proofs::receipts::{Expectation, fetch, not_found},
     time::parse_duration,
 };
@@ -17,7 +19,12 @@ use minidlt_protocol::{
 use crate::{
     failure::Failure,
     flags::{names, proof::ProofFlags},
+    lines::superseded,
+    say,
 };
+
+/// Most superseded revisions that are named.
+const TOLD_REVISIONS: usize = 10;
 
 /// Fetch a transaction's receipt, the proof that it was committed, and check it
 #[derive(Debug, clap::Args)]
@@ -41,6 +48,7 @@ impl ReceiptCommand {
             let fetched = fetch(node, &self.id, genesis, Expectation::Nothing, self.timeout).await;
             let receipt = fetched.map_err(|error| not_found(error, &self.id))?;
             if self.disclose.is_empty() {
+                warn_if_superseded(node, &self.id).await;
                 return Ok(receipt);
             }
             let content = node.private(&self.id).await?.content;
@@ -48,6 +56,15 @@ impl ReceiptCommand {
             disclosed.map_err(|error| ClientError::Usage(format!("--disclose: {error}")))
         })
     }
+}
+
+/// A receipt stays good when its records change, and does not show that.
+async fn warn_if_superseded(node: &NodeClient, id: &Hash) {
+    let Ok(TransactionOutcome::Committed(committed)) = node.transaction(id).await else { return };
+    let told = committed.revisions.iter().filter_map(|one| {
+        Some(format!("revision {} of {} {} is {}", one.revision, one.record_type, one.name, superseded(one)?))
+    });
+    listed(told.collect::<Vec<_>>().into_iter(), TOLD_REVISIONS).iter().for_each(say::warn);
 }
 
 /// Makes a disclosure, and checks it as others will.

@@ -8,6 +8,7 @@ use minidlt_client::{
     api::record_types::{fields, record_type},
     block_on, counted,
     export::{Format, SearchExport},
+    keyed::Keys,
     time::{parse_time, rfc3339},
 };
 use minidlt_networks::interrupt::Interrupts;
@@ -25,6 +26,7 @@ use serde_json::{Number, Value};
 use crate::{
     failure::{Failure, Interruption},
     flags::{connect::ConnectNode, export, names, values::count},
+    lines::edits_told,
     say::{self, one_line},
 };
 
@@ -46,7 +48,7 @@ pub struct Transactions {
     /// Find those of this organisation's members
     #[arg(long, value_name = "NAME")]
     organisation: Option<Name>,
-    /// Find those of this kind: record, private, custody, evidence, change, contract, invoke, or one change, such as
+    /// Find those of this kind: record, revise, private, custody, evidence, change, contract, invoke, or one change, such as
     /// enrol_user or contract.deploy
     #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(operations()), hide_possible_values = true)]
     operation: Option<String>,
@@ -159,7 +161,7 @@ impl Transactions {
             lacking += not_here(&page);
             match &mut file {
                 Some(file) => page.transactions.into_iter().try_for_each(|found| file.add(found))?,
-                None => self.print(&page.transactions, &node)?,
+                None => self.print(&page.transactions, &node).await?,
             }
             if page.partial && !warned {
                 warned = true;
@@ -188,10 +190,12 @@ impl Transactions {
         Ok(())
     }
 
-    fn print(&self, transactions: &[Value], node: &NodeClient) -> Result<(), Failure> {
+    async fn print(&self, transactions: &[Value], node: &NodeClient) -> Result<(), Failure> {
+        let has_edits = transactions.iter().any(|found| found["transaction"]["operation"]["revise"].is_array());
+        let keys = if has_edits { Keys::of_node(node).await } else { Keys::default() };
         let mut out = say::out();
         for found in transactions {
-            let line = if self.json { found.to_string() } else { line_of(found, node.url())? };
+            let line = if self.json { found.to_string() } else { line_of(found, node.url(), &keys)? };
             writeln!(out, "{line}")?;
         }
         Ok(())
@@ -227,7 +231,7 @@ fn not_here(page: &FoundTransactions<Value>) -> usize {
 }
 
 /// What to write instead of a condition that has a number with a comma. Nodes compare this as text, and so find no number.
-fn comma(condition: &str) -> Option<String> {
+pub fn comma(condition: &str) -> Option<String> {
     let (before, value) = condition.rsplit_once(':').unwrap_or_default();
     let is_whole = matches!(before.rsplit_once(':'), Some((_, "eq" | "ge" | "gt" | "le" | "lt")));
     let number = with_point(value).filter(|_| is_whole)?;
@@ -254,12 +258,12 @@ fn with_point(text: &str) -> Option<String> {
 
 /// A transaction as a line: its place, time, author and operation. Of its records, the line has those that were
 /// searched for or, without a search, their number. A private record is shown if the node shows it to this user.
-fn line_of(found: &Value, url: &impl ToString) -> Result<String, ClientError> {
+fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, ClientError> {
     let unexpected = |what: &str| ClientError::Unexpected { url: url.to_string(), what: format!("no {what}") };
     let found =
         FoundTransaction::<Value>::deserialize(found).map_err(|error| unexpected(&format!("transaction: {error}")))?;
     // The transaction is left as JSON: its operation may be one of a later version.
-    let FoundTransaction { id, height, position, result, created, matches, transaction, .. } = &found;
+    let FoundTransaction { id, height, position, result, created, matches, revisions, transaction, .. } = &found;
     let author: Identity = serde_json::from_value(transaction["author"].clone()).map_err(|_| unexpected("author"))?;
     let (name, operation) = match transaction["operation"].as_object().and_then(|operation| operation.iter().next()) {
         Some((name, operation)) => (name.as_str(), operation),
@@ -274,9 +278,10 @@ fn line_of(found: &Value, url: &impl ToString) -> Result<String, ClientError> {
         (all, []) if !all.is_empty() => vec![format!("{} records", all.len())],
         (all, some) => some.iter().filter_map(|at| all.get(*at)).map(Value::to_string).collect(),
     };
-    let what = match shown.is_empty() {
-        true => short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string(),
-        false => shown.join(" "),
+    let what = match edits_told(transaction, matches, revisions, keys) {
+        Some(edits) => edits.join("; "),
+        None if shown.is_empty() => short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string(),
+        None => shown.join(" "),
     };
     let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
     let (time, agreed) = (rfc3339(*created), agreed(transaction, operation));
@@ -360,7 +365,8 @@ mod tests {
                 }
             })
         };
-        let line_of = |found: &Value, url| line_of(found, url).map(|line| line.replace(&"ab".repeat(32), "ab"));
+        let line_of =
+            |found: &Value, url| line_of(found, url, &Keys::default()).map(|line| line.replace(&"ab".repeat(32), "ab"));
         let line = |contents, matches| line_of(&found(contents, matches), &"url").unwrap();
         let begin = "block 6.1  2000-02-29T00:00:00.000Z  trader@Org01  record  ";
         assert_eq!(line(json!([{"a": 1}]), json!([])), format!("{begin}{{\"a\":1}}  ab"));

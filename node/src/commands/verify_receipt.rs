@@ -1,4 +1,4 @@
-//! `minidlt verify-receipt`: checks receipts and state proofs offline, with only the genesis file.
+//! `minidlt verify-receipt`: checks receipts, record proofs and state proofs offline, with only the genesis file.
 
 use std::{
     fmt,
@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use minidlt_client::{ClientError, files::read_text, time::rfc3339};
+use minidlt_client::{ClientError, files::read_text, keyed::Keys, time::rfc3339};
 use minidlt_config::load_genesis;
 use minidlt_protocol::{
     codec,
@@ -14,10 +14,11 @@ use minidlt_protocol::{
     genesis::Genesis,
     private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES},
     receipt::Receipt,
+    record_proof::{ProvenRecord, RecordProof},
     registry::EntryKey,
     state::ExecutionResult,
     state_proof::{MAX_STATE_PROOF_BYTES, MAX_VALUE_BYTES, StateProof},
-    transaction::{Effect, Transaction},
+    transaction::{Effect, Operation, Transaction},
     types::Hash,
 };
 use openssl::sha::sha256;
@@ -29,12 +30,12 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Check receipts and state proofs offline, with the genesis file
+/// Check receipts, record proofs and state proofs offline, with the genesis file
 ///
 /// Exits with 1 if any is bad, otherwise with 2 if any cannot be read.
 #[derive(Debug, clap::Args)]
 pub struct VerifyReceipt {
-    /// Check these receipts and state proofs
+    /// Check these receipts and proofs
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// Check that they are from the network of this genesis file
@@ -134,6 +135,8 @@ pub fn verify(file: &Path, genesis: &Genesis, show: bool) -> Result<String, Flaw
     // These quotation marks would be escaped in the strings of another proof.
     let proven = if text.contains("\"minidlt_disclosure\":") {
         disclosure(&text, genesis, show)
+    } else if text.contains("\"minidlt_record_proof\":") {
+        record_proof(&text, genesis, show)
     } else if is_state_proof(&text) {
         state_proof(&text, genesis, show)
     } else {
@@ -160,8 +163,12 @@ fn described(result: &ExecutionResult) -> String {
 fn receipt(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
     let receipt = Receipt::from_text(text).map_err(|error| error.to_string())?;
     let transaction = receipt.verify(genesis).map_err(|error| error.to_string())?;
-    let said = says(&receipt, &transaction, genesis);
-    if show { Ok(said + &agreed(&receipt, transaction)?) } else { Ok(said) }
+    let mut said = says(&receipt, &transaction, genesis);
+    // Who is shown the receipt of a weight must not take that for the last word.
+    if matches!(transaction.effect, Effect::Revise(_)) && !matches!(receipt.result, ExecutionResult::Failed { .. }) {
+        said.push_str("; this does not show whether its revisions are still current: minidlt record proof does");
+    }
+    if show { Ok(said + &agreed(&receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
 /// What a receipt says, and the disclosed fields of its private record.
@@ -181,15 +188,19 @@ fn disclosure(text: &str, genesis: &Genesis, show: bool) -> Result<String, Strin
     {
         said.push_str(&format!("; nobody but {alone} checked this"));
     }
-    if show { Ok(said + &agreed(&disclosure.receipt, transaction)?) } else { Ok(said) }
+    if show { Ok(said + &agreed(&disclosure.receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
 /// What a transaction does, and who endorsed it.
-fn agreed(receipt: &Receipt, transaction: Transaction) -> Result<String, String> {
+fn agreed(receipt: &Receipt, transaction: Transaction, genesis: &Genesis) -> Result<String, String> {
     let draft = Draft::of(transaction.bytes, &receipt.network).map_err(|refusal| refusal.to_string())?;
     let endorsers: Vec<String> = draft.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
     let endorsers = if endorsers.is_empty() { "nobody else".to_owned() } else { endorsers.join(", ") };
-    let (network, operation) = (receipt.network, one_line(&draft.operation().to_string()));
+    let (network, mut operation) = (receipt.network, one_line(&draft.operation().to_string()));
+    if let Operation::Revise(edits) = &draft.body.operation {
+        let (keys, author) = (Keys::of_genesis(genesis), &draft.body.author.organisation);
+        operation.extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
+    }
     Ok(format!(
         "\n    network {network}\n    {operation}\n    signed by {}, endorsed by {endorsers}",
         draft.body.author
@@ -236,6 +247,39 @@ fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Stri
     let time = rfc3339(proof.header.header.created);
     let more = if show { format!("\n    network {}", proof.network) } else { String::new() };
     Ok(format!("{stands} as of block {height} of {} at {time}{more}", network(genesis, &proof.network)))
+}
+
+/// What a record proof says. The time is that of the next block: until then it stayed so.
+fn record_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
+    let proof = RecordProof::from_text(text).map_err(|error| error.to_string())?;
+    let ProvenRecord { height, until, ids, revision } = proof.verify(genesis).map_err(|error| error.to_string())?;
+    let when = format!("block {height} of {} at {}", network(genesis, &proof.network), rfc3339(until));
+    let mut more = if show { format!("\n    network {}", proof.network) } else { String::new() };
+    let said = match (&revision, ids.first()) {
+        (Some(revision), Some(id)) => {
+            if show {
+                let (author, time) = (&revision.author, rfc3339(revision.created));
+                more += &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
+            }
+            let how = if revision.cancelled { ", and cancelled the record" } else { "" };
+            format!(
+                "revision {} of {id} is the current one at {when}{how}: {}",
+                revision.revision,
+                json!(revision.content)
+            )
+        }
+        _ => {
+            let owners: Vec<&str> = ids.iter().filter_map(|id| Some(id.owner.as_ref()?.as_str())).collect();
+            let whose = match owners.as_slice() {
+                [] => "of any organisation; this says nothing of private records".into(),
+                some => {
+                    format!("of {}; this says nothing of other organisations, or of private records", some.join(", "))
+                }
+            };
+            format!("at {when}, there is no {} {} {whose}", proof.record_type, proof.key)
+        }
+    };
+    Ok(one_line(&said) + &more)
 }
 
 /// Most characters of a contract's value that are shown.

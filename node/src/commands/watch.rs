@@ -3,13 +3,25 @@
 use std::io::Write as _;
 
 use minidlt_client::{
-    ClientError,
+    ClientError, Session,
     api::events::{Event, Events, View},
-    block_on, with_notice,
+    block_on,
+    keyed::{Keys, listed},
+    with_notice,
 };
 use minidlt_protocol::types::Height;
+use serde_json::Value;
 
-use crate::{failure::Failure, flags::connect::ConnectNode, lines::block_line, output::nobody_reads, say};
+use crate::{
+    failure::Failure,
+    flags::connect::ConnectNode,
+    lines::{block_line, edits_told},
+    output::nobody_reads,
+    say,
+};
+
+/// Most lines about the records of one block.
+const TOLD_LINES: usize = 20;
 
 /// Show blocks as they are committed, until Ctrl-C
 #[derive(Debug, clap::Args)]
@@ -27,8 +39,8 @@ pub struct Watch {
 impl Watch {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
-            let nodes = self.connect.session()?.nodes;
-            let events = Events::new(nodes, View::Blocks, self.from.map(Height::new));
+            let session = self.connect.session()?;
+            let events = Events::new(session.nodes.clone(), View::Blocks, self.from.map(Height::new));
             let mut events = events.with_notice(|text| say::note(format_args!("minidlt: {text}")));
             let notices = say::notices();
             loop {
@@ -36,8 +48,12 @@ impl Watch {
                     event = with_notice(events.next(), async { "a block".into() }, &notices) => event?,
                     () = nobody_reads() => return Ok(()),
                 };
-                let line = if self.json { event.text } else { summary(&event)? };
-                writeln!(say::out(), "{line}")?;
+                if self.json {
+                    writeln!(say::out(), "{}", event.text)?;
+                    continue;
+                }
+                writeln!(say::out(), "{}", summary(&event)?)?;
+                edits(&event, &session).await?.iter().try_for_each(|line| writeln!(say::out(), "          {line}"))?;
             }
         })
     }
@@ -45,6 +61,21 @@ impl Watch {
 
 fn summary(event: &Event) -> Result<String, ClientError> {
     Ok(block_line(&event.read()?))
+}
+
+/// What a block did to records with a key.
+async fn edits(event: &Event, session: &Session) -> Result<Vec<String>, ClientError> {
+    if !event.text.contains("\"revise\"") {
+        return Ok(Vec::new());
+    }
+    let keys = match session.first_answering().await {
+        Ok((node, _)) => Keys::of_node(&node).await,
+        Err(_) => Keys::default(),
+    };
+    let block: Value = event.read()?;
+    let done = block["content"].as_array().into_iter().flatten().filter(|one| one["result"]["status"] != "failed");
+    let lines: Vec<String> = done.filter_map(|one| edits_told(one, &[], &[], &keys)).flatten().collect();
+    Ok(listed(lines.into_iter(), TOLD_LINES))
 }
 
 #[cfg(test)]

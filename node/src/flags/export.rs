@@ -19,7 +19,7 @@ pub fn format() -> impl TypedValueParser<Value = Format> {
         ),
         ("xlsx", "A workbook for spreadsheets, in which text stays text, and numbers and times are such"),
     ];
-    one_of(formats.map(|(name, help)| PossibleValue::new(name).help(help)))
+    one_of(formats.map(|(name, help)| PossibleValue::new(name).help(help).aliases((name == "jsonl").then_some("json"))))
 }
 
 /// Parses the name that a variant of `T` has in JSON.

@@ -23,6 +23,8 @@ pub enum DemoError {
     Partial { site: Site, there: usize, all: usize },
     #[error("{} holds a network with another consensus; give another --dir or remove it; see {} --help", .0, .0.command)]
     OtherConsensus(Site),
+    #[error("{0} holds another network than that of the example; give another --dir or remove it")]
+    OtherExample(Site),
     #[error(
         "{node} cannot listen at {address}: {reason}; end what listens there, or give a new network another --base-port"
     )]
@@ -54,6 +56,7 @@ impl From<DemoError> for Failure {
             DemoError::Config(_)
             | DemoError::OtherSize { .. }
             | DemoError::Partial { .. }
+            | DemoError::OtherExample(_)
             | DemoError::OtherConsensus(_) => Self::usage(error),
             DemoError::Port { .. }
             | DemoError::NoSubmitter(_)

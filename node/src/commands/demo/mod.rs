@@ -7,12 +7,14 @@
 //! | [`cluster`] | the nodes that this run has started: waits for them, watches them, ends them |
 //! | [`process`] | the process of a node that any run has started, found by its `node.pid` |
 //! | [`trades`] | the sample data |
+//! | [`food`] | the example of a food chain |
 //!
 //! Only one run at a time can start a network. It locks the network's directory until all nodes are started. From then
 //! on, another run finds the nodes themselves.
 
 mod cluster;
 mod error;
+mod food;
 mod network;
 mod process;
 mod site;
@@ -86,6 +88,9 @@ pub struct Demo {
     /// Submit the records of this file in place of the sample trades: .json, .jsonl, .csv, .xlsx or .ods
     #[arg(long, value_name = "FILE", value_parser = data_file)]
     data: Option<PathBuf>,
+    /// Run this example in place of the sample trades; its files are then in DIR/food
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["what", "data"])]
+    example: Option<Example>,
     /// Submit nothing
     #[arg(long, conflicts_with = "data")]
     no_data: bool,
@@ -110,6 +115,12 @@ pub struct Demo {
 enum What {
     Nodes(usize),
     Stop,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Example {
+    /// A farm, a mill, a bakery and a shop, with lots and shipments
+    Food,
 }
 
 #[derive(Debug, Error)]
@@ -171,7 +182,7 @@ impl Demo {
 
     fn input(&self) -> Result<Option<Input>, ClientError> {
         Ok(match &self.data {
-            _ if self.no_data => None,
+            _ if self.no_data || self.example.is_some() => None,
             Some(file) => Some((file.display().to_string(), checked(file)?)),
             None => Some((trades::NAME.to_owned(), trades::open()?)),
         })
@@ -188,6 +199,9 @@ impl Demo {
     async fn run_network(&self, input: Option<Input>) -> Result<(), Failure> {
         let mut interrupts = Interrupts::listen()?;
         self.lay_out(&mut interrupts).await?;
+        if self.example.is_some() {
+            food::hand_out(&self.site()?)?;
+        }
         let mut cluster = Cluster::start(self.site()?, &self.wish())?;
         // The error is reported before the nodes are stopped.
         self.show(&mut cluster, input, &mut interrupts).await.map_err(Failure::tell_now)
@@ -200,11 +214,15 @@ impl Demo {
             return Ok(());
         }
         let Wish { nodes, consensus, base_port } = self.wish();
-        let network = Network::local(Local {
-            nodes: nodes.unwrap_or(DEFAULT_NODES),
-            consensus: consensus.unwrap_or(ConsensusMode::Bft),
-            base_port: base_port.unwrap_or(DEFAULT_BASE_PORT),
-        })?;
+        let base_port = base_port.unwrap_or(DEFAULT_BASE_PORT);
+        let network = match self.example {
+            Some(Example::Food) => food::network(consensus, base_port)?,
+            None => Network::local(Local {
+                nodes: nodes.unwrap_or(DEFAULT_NODES),
+                consensus: consensus.unwrap_or(ConsensusMode::Bft),
+                base_port,
+            })?,
+        };
         check_free_for(&network)?;
         warn_of_leftovers(&self.dir);
         match lay_out_new(network, &self.dir, interrupts).await {
@@ -232,6 +250,9 @@ impl Demo {
         }
         let shortfall = match input {
             Some(input) => self.submit(&cluster.site, input, interrupts).await?,
+            None if self.example.is_some() && !self.no_data => {
+                interrupts.unless_told(food::load(&cluster.site)).await?.err().map(Failure::tell_now)
+            }
             None => None,
         };
 

@@ -1,13 +1,17 @@
 //! `minidlt record`: records with a key. `minidlt submit` loads whole sheets of them.
 
 mod edit;
+mod links;
+mod list;
 mod read;
 
 use minidlt_protocol::{keyed::check_key, types::Name};
+use minidlt_wire::Record;
+use serde_json::json;
 
 use crate::failure::Failure;
 
-/// Show, amend, cancel and prove records that have a key
+/// Show, list, amend, cancel and prove records that have a key
 ///
 /// KEY means the record of your organisation or, if that has none, of the only one that has it. KEY@OWNER is that
 /// organisation's. A key of several fields has a slash between them.
@@ -21,6 +25,8 @@ pub struct RecordCommand {
 enum Action {
     Show(read::Show),
     History(read::History),
+    Links(links::Links),
+    List(list::List),
     Proof(read::Proof),
     Set(edit::Set),
     Cancel(edit::Cancel),
@@ -44,11 +50,18 @@ fn key(text: &str) -> Result<String, String> {
     check_key(text).or_else(|_| check_key(key)).map(|()| text.into()).map_err(|why| format!("the key {why}"))
 }
 
+/// A record's revision and content, on a line.
+fn state(Record { revision, cancelled, content, .. }: &Record) -> String {
+    format!("revision {revision}{}  {}", if *cancelled { ", cancelled" } else { "" }, json!(content))
+}
+
 impl RecordCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
             Action::Show(show) => show.run(),
             Action::History(history) => history.run(),
+            Action::Links(links) => links.run(),
+            Action::List(list) => list.run(),
             Action::Proof(proof) => proof.run(),
             Action::Set(set) => set.run(),
             Action::Cancel(cancel) => cancel.run(),

@@ -1,8 +1,14 @@
 //! Records with a key.
 
+use std::time::Duration;
+
 use minidlt_protocol::{keyed::Edit, types::Name};
-use minidlt_wire::{ComparedRows, Record, RecordHistory, RecordQuery, RevisionsQuery, Rows};
+use minidlt_wire::{
+    ComparedRows, LinksQuery, Record, RecordHistory, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
+    RevisionsQuery, Rows,
+};
 use serde_json::json;
+use tokio::time::sleep;
 
 use crate::{
     error::ClientError,
@@ -12,7 +18,31 @@ use crate::{
     },
 };
 
+/// Limit: how often a node that is busy, or whose index is behind, is asked again about records.
+const TRIES: u32 = 10;
+const TRY_AFTER: Duration = Duration::from_secs(1);
+
+async fn patiently<T>(ask: impl AsyncFn() -> Result<T, ClientError>) -> Result<T, ClientError> {
+    for _ in 0..TRIES {
+        match ask().await {
+            Err(error) if error.is_transient() => sleep(error.retry_after().unwrap_or(TRY_AFTER)).await,
+            answer => return answer,
+        }
+    }
+    ask().await
+}
+
 impl NodeClient {
+    /// A page of the records of a type.
+    pub async fn records(&self, record_type: &Name, query: &RecordsQuery) -> Result<RecordPage, ClientError> {
+        patiently(async || self.get(&with_query(&format!("/v1/records/{record_type}"), query)).await).await
+    }
+
+    /// A page of the records that the links of one lead to. [`crate::keyed::walk`] gets all.
+    pub async fn record_links(&self, of: &Name, name: &str, query: &LinksQuery) -> Result<RecordLinks, ClientError> {
+        patiently(async || self.get(&with_query(&format!("{}/links", record_path(of, name)), query)).await).await
+    }
+
     /// A record as it is, or as it was. `name` is its key, or `KEY@OWNER`.
     pub async fn record(&self, record_type: &Name, name: &str, at: &RecordQuery) -> Result<Record, ClientError> {
         self.get(&with_query(&record_path(record_type, name), at)).await
@@ -31,7 +61,7 @@ impl NodeClient {
     /// What would become of these rows. The answer may end before the last one.
     pub async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, ClientError> {
         let (path, body) = (format!("/v1/record-types/{record_type}/compare"), json!(rows).to_string().into_bytes());
-        self.read(async |node| node.post(&path, JSON, body.clone()).await).await
+        patiently(async || self.read(async |node| node.post(&path, JSON, body.clone()).await).await).await
     }
 
     /// Has the node check edits, before they are signed.

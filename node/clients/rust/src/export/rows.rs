@@ -31,6 +31,7 @@ impl fmt::Display for What {
 #[serde(rename_all = "lowercase")]
 pub enum Format {
     /// A line of JSON for each
+    #[serde(alias = "json")]
     Jsonl,
     /// CSV for programs, with every text as it is
     Csv,

@@ -1,4 +1,4 @@
-//! Records with a key: loads sheets, makes edits, and tells them in words.
+//! Records with a key: loads sheets, makes edits, tells them in words, and follows links.
 //!
 //! ```text
 //! file → rows ─ the node compares ─▶ all is well? ─▶ rows to do ─ compares again ─▶ edits ─ Signer ─▶ decide
@@ -8,6 +8,7 @@
 //!
 //! The ledger itself says what is left to do. So loading needs no journal, and can be repeated from any machine.
 
+mod links;
 mod load;
 mod request;
 mod sheet;
@@ -15,6 +16,7 @@ mod survey;
 mod words;
 
 pub use self::{
+    links::walk,
     load::{Load, LoadError},
     request::Request,
     sheet::{RowEdit, Sheet},

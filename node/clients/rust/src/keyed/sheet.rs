@@ -1,6 +1,6 @@
 //! Reads the rows of a file, and has a node compare them with the ledger.
 
-use std::{iter, time::Duration};
+use std::iter;
 
 use minidlt_import::{Layout, OWNER, Place, REVISION, Record, RecordError};
 use minidlt_protocol::{
@@ -11,16 +11,12 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{ComparedRow, NeededSigner, ProblemKind, RowStatus, Rows, SheetRow, limits::COMPARED_ROWS};
 use serde_json::{Map, Value};
-use tokio::time::sleep;
 
 use super::request::replacement;
 use crate::{error::ClientError, submission::input::InputFile, transport::node::NodeClient};
 
 /// Limit: the JSON of the rows that are compared at once, in bytes. One more row may pass it.
 const PAGE_BYTES: usize = 1 << 20;
-/// Limit: how often a busy node is asked again for a comparison.
-const TRIES: u32 = 10;
-const TRY_AFTER: Duration = Duration::from_secs(1);
 
 /// A file with records of a type that has a key.
 pub struct Sheet<'a> {
@@ -84,19 +80,16 @@ impl Sheet<'_> {
     }
 
     async fn ask(&self, rows: &[&Row]) -> Result<Vec<ComparedRow>, ClientError> {
-        let (mut verdicts, mut tries, mut most) = (Vec::new(), 0, rows.len());
+        let (mut verdicts, mut most) = (Vec::new(), rows.len());
         while verdicts.len() < rows.len() {
             let left = rows[verdicts.len()..].iter().take(most).map(|row| row.to_compare());
-            let asked = Rows { rows: left.collect(), fields: self.layout.fields(), insist: self.insist };
+            let asked =
+                Rows { rows: left.collect(), fields: self.layout.fields(), insist: self.insist, ..Rows::default() };
             match self.node.compare(self.record_type, &asked).await {
                 Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
                 Ok(_) => return Err(self.node.unexpected("a comparison of other rows")),
                 // Completed rows may be much larger than the file's.
                 Err(error) if error.is(ProblemKind::PayloadTooLarge) && most > 1 => most /= 2,
-                Err(error) if error.is_transient() && tries < TRIES => {
-                    tries += 1;
-                    sleep(error.retry_after().unwrap_or(TRY_AFTER)).await;
-                }
                 Err(error) => return Err(error),
             }
         }

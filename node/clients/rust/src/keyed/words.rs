@@ -33,10 +33,6 @@ impl Keys {
         Self(types.filter_map(|one| Some((one.name, one.keyed?))).collect())
     }
 
-    pub fn knows(&self, edit: &Edit) -> bool {
-        self.0.contains_key(&edit.record_type)
-    }
-
     /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s organisation.
     pub fn tell(&self, edit: &Edit, author: &Name) -> String {
         let json = |content: &Option<Content>| content.as_ref().and_then(|content| content.to_json().ok());

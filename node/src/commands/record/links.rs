@@ -1,0 +1,60 @@
+//! Shows what a record names, and what names it.
+
+use std::io::Write as _;
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser as _};
+use minidlt_client::{block_on, keyed::walk};
+use minidlt_wire::{Direction, Directions, LinksQuery, RecordLink, RecordQuery};
+use serde_json::json;
+
+use super::{Target, read::View, state};
+use crate::{failure::Failure, flags::connect::ConnectNode, say};
+
+/// Show the records that a record names and those that name it, to any depth, as for a recall
+///
+/// The nearest come first. Each line begins with the number of steps to its record. Cancelled records are included.
+#[derive(Debug, clap::Args)]
+pub struct Links {
+    #[command(flatten)]
+    connect: ConnectNode,
+    #[command(flatten)]
+    target: Target,
+    #[arg(long, default_value = "both", value_parser = PossibleValuesParser::new([
+        PossibleValue::new("out").help("What it names"),
+        PossibleValue::new("in").help("What names it"),
+        PossibleValue::new("both").help("First the one, then the other"),
+    ]).try_map(|name| serde_json::from_value::<Directions>(name.into())))]
+    direction: Directions,
+    /// Go at most this many steps [default: any number]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    depth: Option<u32>,
+    #[command(flatten)]
+    view: View,
+}
+
+impl Links {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self { connect, target: Target { record_type, key }, direction, depth, view } = self;
+        let RecordQuery { height, time } = view.at.unwrap_or_default();
+        let query = LinksQuery { direction: Some(direction), depth, height, time, ..LinksQuery::default() };
+        let mut is_any = false;
+        let print = |link: RecordLink| {
+            is_any = true;
+            let line = if view.json { json!(link).to_string() } else { line_of(&link) };
+            writeln!(say::out(), "{line}").map_err(Failure::from)
+        };
+        block_on(async { walk(&connect.node().await?, (&record_type, &key), &query, print).await })?;
+        if !is_any {
+            say::note(format_args!("no link of {record_type} {key} found"));
+        }
+        Ok(())
+    }
+}
+
+fn line_of(RecordLink { direction, depth, via, record }: &RecordLink) -> String {
+    let how = match direction {
+        Direction::Out => "is named by",
+        Direction::In => "names",
+    };
+    format!("{depth}  {} {}  {how} {via}  {}", record.record_type, record.name, state(record))
+}

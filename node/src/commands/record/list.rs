@@ -1,0 +1,201 @@
+//! Lists the records of a type, or exports them as a sheet that can be edited and loaded back.
+
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{self, BufRead as _, BufReader, Write as _},
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{
+    ClientError, NodeClient, Progress as _,
+    api::record_types::{existing_type, fields},
+    block_on, counted,
+    export::{Format, TableFile},
+};
+use minidlt_import::{OWNER, REVISION};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::types::Name;
+use minidlt_wire::{Record, RecordPage, RecordQuery, RecordsQuery, limits::PAGE_RECORDS};
+use serde_json::json;
+
+use super::{read::View, state};
+use crate::{
+    commands::transactions::comma,
+    failure::{Failure, Interruption},
+    flags::{connect::ConnectNode, export, values::count},
+    progress::Meter,
+    say,
+};
+
+/// Most fields that a warning names as having no column.
+const NAMED_FIELDS: usize = 20;
+
+/// List the records of a type, or export them
+///
+/// An export has the columns _revision and _owner, too. So it can be edited and loaded back with `minidlt submit --amend`,
+/// and cannot undo what others have changed meanwhile.
+#[derive(Debug, clap::Args)]
+pub struct List {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// List those of this type
+    #[arg(value_name = "TYPE")]
+    record_type: Name,
+    /// List those that meet this condition, where OP is eq, ge, gt, le or lt; of several conditions, all must be met
+    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
+    conditions: Vec<String>,
+    /// List those that this organisation made
+    #[arg(long, value_name = "ORGANISATION")]
+    owner: Option<Name>,
+    /// List cancelled ones, too
+    #[arg(long, conflicts_with_all = ["format", "out"])]
+    cancelled: bool,
+    /// List at most this many [default: all]
+    #[arg(long, value_name = "N", value_parser = count)]
+    limit: Option<usize>,
+    #[command(flatten)]
+    view: View,
+    /// Export them in this format [default: by the ending of --out]
+    #[arg(long, conflicts_with = "json", value_parser = export::format())]
+    format: Option<Format>,
+    /// Export them to this file, which must not exist [default: standard output; for a workbook on a terminal, TYPE.xlsx]
+    #[arg(long, value_name = "FILE", conflicts_with = "json")]
+    out: Option<PathBuf>,
+}
+
+/// The pages that are still to come.
+struct Pages {
+    node: NodeClient,
+    record_type: Name,
+    /// `None` after the last one.
+    query: Option<RecordsQuery>,
+    left: usize,
+}
+
+impl Pages {
+    /// The next records. None only at the end.
+    async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
+        while let Some(query) = self.query.take() {
+            let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
+            let RecordPage { records, next, .. } = self.node.records(&self.record_type, &query).await?;
+            self.left = self.left.saturating_sub(records.len());
+            self.query = (next.is_some() && self.left > 0).then_some(RecordsQuery { after: next, ..query });
+            if !records.is_empty() {
+                return Ok(records);
+            }
+        }
+        Ok(Vec::new())
+    }
+}
+
+impl List {
+    pub fn run(self) -> Result<(), Failure> {
+        self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
+        block_on(async {
+            let RecordQuery { height, time } = self.view.at.unwrap_or_default();
+            let (conditions, owner) = (Some(self.conditions.clone()), self.owner.clone());
+            let query =
+                RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };
+            let (node, record_type) = (self.connect.node().await?, self.record_type.clone());
+            let pages = Pages { node, record_type, query: Some(query), left: self.limit.unwrap_or(usize::MAX) };
+            match self.format.or_else(|| self.out.as_deref().map(format_of)) {
+                Some(format) => self.export(pages, format).await,
+                None => self.print(pages).await,
+            }
+        })
+    }
+
+    async fn print(&self, mut pages: Pages) -> Result<(), Failure> {
+        let mut records = pages.next().await?;
+        if records.is_empty() {
+            say::note(format_args!("no {} found", self.record_type));
+        }
+        while !records.is_empty() {
+            for record in &records {
+                let line = if self.view.json {
+                    json!(record).to_string()
+                } else {
+                    format!("{}  {}", record.name, state(record))
+                };
+                writeln!(say::out(), "{line}")?;
+            }
+            records = pages.next().await?;
+        }
+        Ok(())
+    }
+
+    async fn export(&self, pages: Pages, format: Format) -> Result<(), Failure> {
+        let unfit = (format == Format::Xlsx && say::is_terminal()).then(|| format!("{}.xlsx", self.record_type).into());
+        let mut interrupts = Interrupts::listen()?;
+        // A file that is not complete is removed when the work is dropped.
+        let write = async |out: &Path| {
+            let written = interrupts.unless_told(write(pages, format, out)).await;
+            written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
+        };
+        if let Some(out) = self.out.clone().or(unfit) {
+            format.misfit(&out).iter().for_each(say::warn);
+            let count = write(&out).await?;
+            return Ok(writeln!(say::out(), "{} in {}", counted(count, "record"), out.display())?);
+        }
+        let directory = tempfile::tempdir()?;
+        let out = directory.path().join("records");
+        write(&out).await?;
+        let file = File::open(out)?;
+        drop(directory);
+        // While nobody reads what is printed, this thread must still hear signals.
+        let printed = interrupts.unless_told(actix_rt::task::spawn_blocking(|| print_file(file))).await?;
+        Ok(printed.map_err(Failure::failed)??)
+    }
+}
+
+fn format_of(out: &Path) -> Format {
+    match out.extension().map(|ending| ending.to_ascii_lowercase()) {
+        Some(ending) if ending == "xlsx" => Format::Xlsx,
+        Some(ending) if ending == "csv" => Format::Spreadsheet,
+        _ => Format::Jsonl,
+    }
+}
+
+/// The columns are the type's fields, and those that the first records have besides.
+async fn write(mut pages: Pages, format: Format, out: &Path) -> Result<u64, Failure> {
+    let fields = fields(&existing_type(&pages.node, &pages.record_type).await?);
+    let (mut records, mut columns) = (pages.next().await?, fields.names());
+    let content = |record: &Record| record.content.to_json().ok().and_then(|json| json.as_object().cloned());
+    let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
+    columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
+    columns.retain(|field| field != REVISION && field != OWNER);
+    columns.extend([REVISION, OWNER].map(String::from));
+    let mut file = TableFile::begin(out, format, fields, columns.clone())?;
+    let (mut progress, mut count, mut lacking) = (Meter::new("records"), 0, BTreeSet::new());
+    while !records.is_empty() {
+        for record in &records {
+            let mut row = content(record).unwrap_or_default();
+            let room = NAMED_FIELDS - lacking.len();
+            lacking.extend(row.keys().filter(|field| !columns.contains(field)).take(room).cloned());
+            row.extend([(REVISION.into(), json!(record.revision)), (OWNER.into(), json!(record.owner))]);
+            file.add(&row.into())?;
+            count += 1;
+        }
+        progress.update(count, count, "exported");
+        records = pages.next().await?;
+    }
+    progress.finish();
+    if format != Format::Jsonl && !lacking.is_empty() {
+        let lacking = Vec::from_iter(lacking).join(", ");
+        say::warn(format_args!(
+            "the schema lacks the fields {lacking}, so they have no column; --format jsonl has all"
+        ));
+    }
+    Ok(file.finish()?)
+}
+
+/// Line by line, so that no character is cut in two.
+fn print_file(file: File) -> io::Result<()> {
+    let (mut file, mut line) = (BufReader::new(file), Vec::new());
+    while file.read_until(b'\n', &mut line)? > 0 {
+        say::document(&line)?;
+        line.clear();
+    }
+    Ok(())
+}

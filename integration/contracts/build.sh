@@ -13,7 +13,7 @@ root="$(cd "$contracts/../.." && pwd)"
 mkdir -p "$1"
 out="$(cd "$1" && pwd)"
 shift
-[ "$#" -gt 0 ] || set -- settlement registry board
+[ "$#" -gt 0 ] || set -- settlement registry pledge board
 
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -15,15 +15,17 @@ use std::{
 use minidlt_contract::{
     fake::limits,
     json::{Json, ToJson, read},
-    prelude::{Amount, Ledger, Signers, TransactionId},
+    prelude::{Amount, Ledger, RecordId, Signers, TransactionId},
 };
 use minidlt_integration::{
     contracts::{build, built},
     run,
 };
 use minidlt_protocol::{
+    codec,
     contract::{self, Call, CallOutput, CallResult, CompiledModule, Context, Effort, Engine, ModuleBytes, Overlay},
     crypto::SecretKey,
+    keyed::{self, Moment, Revision},
     state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table, Writes},
     transaction::{Body, Content, Operation, SignedTransaction, TransactionBytes, id_of},
     types::{Hash, Height, Name, Timestamp},
@@ -131,7 +133,7 @@ impl Both {
             transaction: Hash::ZERO,
             height: Height::new(height),
             time: Timestamp::from_millis(self.native.time()),
-            head: Height::new(height),
+            head: Moment::LATEST,
             may_write,
         };
         let (fast, _) = self.fast.run(function, &context, &self.records, self.state.clone());
@@ -180,6 +182,33 @@ impl Both {
         let committed =
             CommittedTransaction { height: Height::new(self.native.height()), position: 0, created, transaction };
         Arc::make_mut(&mut self.records).0.insert(id, committed);
+    }
+
+    /// Makes the next revision of an invoice of Org01 on both ledgers, or cancels it. Each names itself.
+    fn revise(&mut self, number: &str, amount: Option<u64>) {
+        let (author, id) = ("ada@Org01", RecordId::new("invoice", number, "Org01"));
+        let content = amount.map(|amount| json!({"number": number, "amount": amount, "note": "é".repeat(700)}));
+        match &content {
+            Some(content) => self.native.revise(author, &id, &content.to_string(), std::slice::from_ref(&id)),
+            None => self.native.cancel(author, &id),
+        }
+        let id = keyed::RecordId { record_type: name("invoice"), key: number.into(), owner: Some(name("Org01")) };
+        let current = self.state.get(&id.state_key()).and_then(|bytes| Revision::decode(bytes.as_ref()?).ok());
+        let mut transaction = [0; 32];
+        transaction[24..].copy_from_slice(&self.native.height().to_be_bytes());
+        let next = Revision {
+            revision: current.as_ref().map_or(1, |current| current.revision + 1),
+            owner: name("Org01"),
+            cancelled: content.is_none(),
+            content: content.as_ref().map(Content::from_json).or(current.map(|one| one.content)).expect("a content"),
+            links: vec![id.clone()],
+            author: author.parse().expect("an identity"),
+            transaction: Hash::from_bytes(transaction),
+            height: Height::new(self.native.height()),
+            created: Timestamp::from_millis(self.native.time()),
+            previous: None,
+        };
+        self.state.insert(id.state_key(), Some(codec::encode(&next)));
     }
 
     /// Runs a scenario file, as the contract's own test does. The file contains the expected results.
@@ -252,14 +281,16 @@ fn median<T: Ord + Copy>(all: impl Iterator<Item = T>) -> T {
 fn contract_modules_are_accepted_and_export_their_functions() {
     let natively = |functions: &[minidlt_contract::Function]| functions.iter().map(|(of, _)| name(of)).collect();
     let board = ["latest", "pin"].map(name).into();
-    let expected: [(&str, BTreeSet<Name>); 3] = [
+    let expected: [(&str, BTreeSet<Name>); 4] = [
         ("settlement", natively(settlement::FUNCTIONS)),
         ("registry", natively(registry::FUNCTIONS)),
+        ("pledge", natively(pledge::FUNCTIONS)),
         ("board", board),
     ];
     for (of, functions) in expected {
         let accepted = contract::accept(&module(of)).expect("it is accepted");
         assert_eq!(accepted.functions, functions, "{of}");
+        assert_eq!(accepted.since.is_first(), of != "pledge", "the SDK imports only what {of} uses");
         println!("{of}: {} bytes, {} pages of memory", module(of).len(), accepted.pages);
     }
 }
@@ -285,6 +316,35 @@ fn contract_scenarios_have_the_same_results_in_the_engine() {
     let mut registry = Both::new("registry", Ledger::new(registry::FUNCTIONS));
     registry.play(include_str!("../contracts/registry/tests/scenario.json"));
     registry.print_taken();
+}
+
+#[test]
+fn contract_reads_records_by_their_keys() {
+    let mut both = Both::new("pledge", Ledger::new(pledge::FUNCTIONS));
+    let invoice = |key: &str, owner: &str| json!({"type": "invoice", "key": key, "owner": owner});
+    let pledge = |both: &mut Both, by, record: Value| {
+        both.call(true, &Signers::of(by), "pledge", &json!({"record": record, "lender": "Bank"}).to_string()).err()
+    };
+    for (number, amount) in [("I-1", Some(100)), ("I-2", Some(200)), ("I-2", None)] {
+        both.revise(number, amount);
+    }
+    for (by, record, reason) in [
+        ("bo@Org02", invoice("I-1", "Org01"), Some("only Org01 can pledge it")),
+        ("bo@Org02", invoice("I-1", "Org02"), Some("there is no such record")),
+        ("ada@Org01", invoice("I-1", ""), Some("there is no such record")),
+        ("ada@Org01", invoice(&"I".repeat(201), "Org01"), Some("a record's key of more than 200 bytes")),
+        ("ada@Org01", invoice("I-2", "Org01"), Some("it is cancelled")),
+        ("ada@Org01", invoice("I-1", "Org01"), None),
+        ("ada@Org01", invoice("I-1", "Org01"), Some("it is pledged already")),
+    ] {
+        assert_eq!(pledge(&mut both, by, record).as_deref(), reason);
+    }
+    both.revise("I-1", Some(90));
+    let found = both.call(false, &Signers::of("bo@Org02"), "find", &invoice("I-1", "Org01").to_string());
+    let found: Value = serde_json::from_str(&found.expect("it is there")).expect("JSON");
+    assert_eq!(found["pledge"], json!({"lender": "Bank", "revision": 1}));
+    assert_eq!((&found["current"]["revision"], &found["current"]["content"]["amount"]), (&json!(2), &json!(90)));
+    both.print_taken();
 }
 
 #[test]
@@ -383,7 +443,7 @@ fn contract_in_c_stores_and_returns_notices() {
         transaction: Hash::ZERO,
         height: Height::new(2),
         time: Timestamp::from_millis(2),
-        head: Height::new(1),
+        head: Moment::LATEST,
         may_write,
     };
     let call = |function, input: &str, may_write, state: &Writes| {
@@ -416,5 +476,6 @@ fn contract_limits_of_test_ledger_and_real_ledger_are_equal() {
     assert_eq!(limits::MAX_OUTPUT_BYTES, contract::MAX_OUTPUT_BYTES);
     assert_eq!(limits::MAX_ARGUMENTS_BYTES, contract::MAX_ARGUMENTS_BYTES);
     assert_eq!(limits::MAX_RECORD_LOOKS, contract::MAX_RECORD_LOOKS);
+    assert_eq!(limits::MAX_RECORD_KEY_BYTES, keyed::MAX_RECORD_KEY_BYTES);
     assert_eq!(limits::MAX_NAME_CHARS, minidlt_protocol::types::MAX_NAME_CHARS);
 }

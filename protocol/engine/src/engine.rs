@@ -253,6 +253,7 @@ impl Engine {
             written: 0,
             record: None,
             record_looks: 0,
+            keyed_record: None,
         };
         let mut store = Store::new(&self.machine()?.engine, host);
         store.limiter(|host| host);

@@ -10,6 +10,7 @@ use serde::Serialize;
 use wasmtime::{Caller, Linker, Memory, ResourceLimiter};
 
 use super::{
+    keyed,
     overlay::{Overlay, PageLimits, is_key},
     records::CommittedTransaction,
     stop::Stop,
@@ -18,13 +19,14 @@ use minidlt_core::{
     codec,
     content::Content,
     limits::contracts::{
-        BYTES_PER_FUEL, FUEL_PER_GET, FUEL_PER_HOST_CALL, FUEL_PER_KEPT_BYTE, FUEL_PER_RECORD, FUEL_PER_RECORD_BYTE,
-        FUEL_PER_WRITE, MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES, MAX_OUTPUT_BYTES, MAX_RECORD_LOOKS,
-        MAX_TABLE_ELEMENTS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
+        BYTES_PER_FUEL, FUEL_PER_GET, FUEL_PER_HOST_CALL, FUEL_PER_KEPT_BYTE, FUEL_PER_KEYED_RECORD, FUEL_PER_RECORD,
+        FUEL_PER_RECORD_BYTE, FUEL_PER_WRITE, MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES, MAX_OUTPUT_BYTES,
+        MAX_RECORD_LOOKS, MAX_TABLE_ELEMENTS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
     },
-    types::{Hash, Height, Name, Timestamp},
+    types::{Hash, Height, MAX_NAME_CHARS, Name, Timestamp},
 };
 use minidlt_rules::{
+    keyed::{MAX_RECORD_KEY_BYTES, Moment, RecordId, RecordTable},
     result::Event,
     transaction::{Operation, id_of, open},
 };
@@ -44,7 +46,7 @@ pub struct Context {
     pub height: Height,
     pub time: Timestamp,
     /// The last block whose records can be read.
-    pub head: Height,
+    pub head: Moment,
     pub may_write: bool,
 }
 
@@ -64,6 +66,8 @@ pub struct Host {
     /// The last record that was read, and how many were read.
     pub record: Option<(Hash, Option<Arc<str>>)>,
     pub record_looks: usize,
+    /// The last record that was read by its key. A module with too small a buffer asks twice, and pays once.
+    pub keyed_record: Option<(RecordId, Option<Arc<str>>)>,
 }
 
 /// A module gets memory up to its own maximum and our limit, which are the same on every node. If the node does not
@@ -113,6 +117,7 @@ pub fn link(linker: &mut Linker<Host>) -> HostResult<()> {
     linker.func_wrap(INTERFACE, "delete", delete)?;
     linker.func_wrap(INTERFACE, "range", range)?;
     linker.func_wrap(INTERFACE, "record", record)?;
+    linker.func_wrap(INTERFACE, "keyed_record", keyed_record)?;
     linker.func_wrap(INTERFACE, "emit", emit)?;
     linker.func_wrap(INTERFACE, "fail", fail)?;
     Ok(())
@@ -273,7 +278,7 @@ fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
             return Err(stop(Stop::TooMany { what: "looks at records", limit: MAX_RECORD_LOOKS }));
         }
         let committed = host.overlay.reader.committed(&id).map_err(unreadable)?;
-        let text = match committed.filter(|found| found.height <= host.context.head) {
+        let text = match committed.filter(|found| found.height <= host.context.head.height) {
             Some(found) => {
                 charge(&mut call, found.transaction.as_slice().len() as u64 * FUEL_PER_RECORD_BYTE)?;
                 readable(&id, &found).map_err(unreadable)?
@@ -282,9 +287,45 @@ fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
         };
         call.data_mut().record = Some((id, text.map(Arc::from)));
     }
-    match call.data().record.as_ref().and_then(|(_, text)| text.clone()) {
-        Some(text) => give(&mut call, text.as_bytes(), ptr, cap),
-        None => give(&mut call, &[], ptr, cap).map(|_| NONE),
+    let found = call.data().record.as_ref().and_then(|(_, text)| text.clone());
+    give_found(&mut call, found, ptr, cap)
+}
+
+#[expect(clippy::too_many_arguments, reason = "the interface has these")]
+fn keyed_record(
+    mut call: Call<'_>,
+    record_type: u32,
+    type_len: u32,
+    key: u32,
+    key_len: u32,
+    owner: u32,
+    owner_len: u32,
+    ptr: u32,
+    cap: u32,
+) -> HostResult<i32> {
+    charge(&mut call, FUEL_PER_HOST_CALL)?;
+    let mut part = |ptr, len, most, what| text(take(&mut call, ptr, len, most, what)?, what);
+    let record_type = part(record_type, type_len, MAX_NAME_CHARS, "a record's type")?;
+    let key = part(key, key_len, MAX_RECORD_KEY_BYTES, "a record's key")?;
+    let owner = part(owner, owner_len, MAX_NAME_CHARS, "a record's owner")?;
+    let Some(id) = keyed::id(&record_type, key, &owner) else { return give_found(&mut call, None, ptr, cap) };
+    if call.data().keyed_record.as_ref().is_none_or(|(known, _)| *known != id) {
+        charge(&mut call, FUEL_PER_KEYED_RECORD)?;
+        let Host { overlay, context, .. } = call.data();
+        let found =
+            RecordTable::at(&*overlay.reader, context.head).with(&overlay.block).get(&id).map_err(unreadable)?;
+        charge(&mut call, found.as_ref().map_or(0, keyed::fuel))?;
+        let text = found.as_ref().map(keyed::text).transpose().map_err(unreadable)?;
+        call.data_mut().keyed_record = Some((id, text.map(Arc::from)));
+    }
+    let found = call.data().keyed_record.as_ref().and_then(|(_, text)| text.clone());
+    give_found(&mut call, found, ptr, cap)
+}
+
+fn give_found(call: &mut Call<'_>, found: Option<Arc<str>>, ptr: u32, cap: u32) -> HostResult<i32> {
+    match found {
+        Some(text) => give(call, text.as_bytes(), ptr, cap),
+        None => give(call, &[], ptr, cap).map(|_| NONE),
     }
 }
 
@@ -324,7 +365,7 @@ fn readable(id: &Hash, found: &CommittedTransaction) -> Result<Option<String>, S
 fn emit(mut call: Call<'_>, name: u32, name_len: u32, data: u32, data_len: u32) -> HostResult<()> {
     charge(&mut call, FUEL_PER_HOST_CALL)?;
     may_write(&call)?;
-    let name = take(&mut call, name, name_len, minidlt_core::types::MAX_NAME_CHARS, "an event's name")?;
+    let name = take(&mut call, name, name_len, MAX_NAME_CHARS, "an event's name")?;
     let name: Name = text(name, "an event's name")?.parse().map_err(|_| stop(Stop::EventName))?;
     let data = text(take(&mut call, data, data_len, MAX_EVENT_BYTES, "an event's data")?, "an event's data")?;
     charge(&mut call, (name.as_str().len() + data.len()) as u64 * FUEL_PER_KEPT_BYTE)?;
@@ -363,7 +404,7 @@ mod tests {
             transaction: Hash::ZERO,
             height: Height::new(1),
             time: Timestamp::from_millis(0),
-            head: Height::GENESIS,
+            head: Moment::LATEST,
             may_write: false,
         };
         let overlay = Overlay::new(Arc::new(Empty), 0);
@@ -378,6 +419,7 @@ mod tests {
             written: 0,
             record: None,
             record_looks: 0,
+            keyed_record: None,
         };
         let mut may = |desired, declared| host.memory_growing(0, desired, declared).unwrap();
         assert!(may(100, None) && may(100, Some(100)));

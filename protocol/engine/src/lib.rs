@@ -12,6 +12,7 @@
 //! | `host` | the functions that modules import |
 //! | `overlay` | the keys of a contract, as a transaction sees them |
 //! | `records` | reading committed records |
+//! | `keyed` | a record with a key, as a contract reads it |
 //! | `caller` | the signers of a call, as a contract reads them |
 //! | `query` | queries and simulated calls, which change nothing |
 //! | `stop` | why a call was stopped |
@@ -23,6 +24,7 @@ mod caller;
 mod depth;
 mod engine;
 mod host;
+mod keyed;
 mod module_cache;
 mod native;
 mod overlay;

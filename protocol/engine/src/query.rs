@@ -15,6 +15,7 @@ use super::{
 use minidlt_core::types::{Hash, Height, Identity, Timestamp};
 use minidlt_rules::{
     contract::{ContractRefused, Invocation, callable, module_key},
+    keyed::Moment,
     registry::Registry,
     result::CallOutput,
 };
@@ -95,7 +96,7 @@ pub fn ask(
         transaction: Hash::ZERO,
         height,
         time,
-        head: at.height,
+        head: Moment { created: at.created, height: at.height },
         may_write,
     };
     let call = Call {

@@ -86,8 +86,9 @@ pub struct Transaction {
     fits: Option<Schema>,
     /// The rules by which the records were found to fit.
     fits_by: RulesVersion,
-    /// What is known about the module that it contains. `None` before [`Self::verify`], and if it contains none.
-    module: Option<contract::Module>,
+    /// What is known about the module that it contains, and the first rules that allow it. `None` before
+    /// [`Self::verify`], and if it contains none.
+    module: Option<(contract::Module, RulesVersion)>,
     /// What its edits need. `None` before [`Self::verify`], and if it has none.
     consent: Option<Arc<Consent>>,
 }
@@ -301,7 +302,7 @@ impl Transaction {
         self.accused = self.accused_key(registry)?;
         self.fits = self.check_records(registry)?.or(self.check_schema(registry)?);
         self.fits_by = registry.rules;
-        self.module = self.module()?;
+        self.module = self.check_module(registry.rules)?;
         self.consent = self.consent(registry)?;
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
         let verified = Verified::new_unchecked(self);
@@ -389,23 +390,32 @@ impl Transaction {
         self.check_endorsements(registry)?;
         self.check_records(registry)?;
         self.check_schema(registry)?;
-        self.module()?;
+        self.check_module(registry.rules)?;
         Ok(())
     }
 
-    /// What is known about the module that it contains. A block with a module that is not acceptable is invalid. The
-    /// result is kept by [`Self::verify`].
+    /// What is known about the module that it contains.
     pub fn module(&self) -> Result<Option<contract::Module>, ContractRefused> {
+        Ok(self.check_module(RulesVersion::LATEST)?.map(|(module, _)| module))
+    }
+
+    /// A block with a module that is not acceptable by its rules is invalid. The result is kept by [`Self::verify`].
+    fn check_module(
+        &self,
+        in_force: RulesVersion,
+    ) -> Result<Option<(contract::Module, RulesVersion)>, ContractRefused> {
         let Effect::Contract(change) = &self.effect else { return Ok(None) };
-        match (&self.module, change.module()) {
-            (Some(known), _) => Ok(Some(known.clone())),
-            (None, None) => Ok(None),
+        let (module, since) = match (&self.module, change.module()) {
+            (Some(known), _) => known.clone(),
+            (None, None) => return Ok(None),
             (None, Some(brought)) => {
-                let minidlt_wasm::AcceptedModule { functions, work, .. } = minidlt_wasm::accept(brought.as_slice())?;
+                let minidlt_wasm::AcceptedModule { functions, work, since, .. } =
+                    minidlt_wasm::accept(brought.as_slice())?;
                 let bytes = brought.as_slice().len() as u64;
-                Ok(Some(contract::Module { hash: brought.hash(), bytes, work, functions }))
+                (contract::Module { hash: brought.hash(), bytes, work, functions }, since)
             }
-        }
+        };
+        if since > in_force { Err(ContractRefused::Rules { since, in_force }) } else { Ok(Some((module, since))) }
     }
 
     /// Checks that the records fit their type in this registry, and returns its schema. Skips the check if they are

@@ -15,6 +15,10 @@ declare function host_range(
   from: usize, from_len: i32, to: usize, to_len: i32, limit: u32, ptr: usize, cap: i32,
 ): i32;
 @external("minidlt_v1", "record") declare function host_record(id: usize, ptr: usize, cap: i32): i32;
+@external("minidlt_v1", "keyed_record")
+declare function host_keyed_record(
+  kind: usize, kind_len: i32, key: usize, key_len: i32, owner: usize, owner_len: i32, ptr: usize, cap: i32,
+): i32;
 @external("minidlt_v1", "caller") declare function host_caller(ptr: usize, cap: i32): i32;
 @external("minidlt_v1", "transaction") declare function host_transaction(ptr: usize): void;
 @external("minidlt_v1", "emit")
@@ -113,6 +117,21 @@ export function record(id: ArrayBuffer): string | null {
     room = new ArrayBuffer(size);
     host_record(at(id), at(room), size);
   }
+  return String.UTF8.decodeUnsafe(at(room), size);
+}
+
+/**
+ * A record by its key, as JSON text. `null` if there is none. `owner` is empty if the type's keys are common. From
+ * version 3 of the rules on.
+ */
+export function keyedRecord(recordType: string, key: string, owner: string): string | null {
+  let kind = utf8(recordType);
+  let name = utf8(key);
+  let whose = utf8(owner);
+  let size = host_keyed_record(at(kind), kind.byteLength, at(name), name.byteLength, at(whose), whose.byteLength, 0, 0);
+  if (size < 0) return null;
+  let room = new ArrayBuffer(size);
+  host_keyed_record(at(kind), kind.byteLength, at(name), name.byteLength, at(whose), whose.byteLength, at(room), size);
   return String.UTF8.decodeUnsafe(at(room), size);
 }
 

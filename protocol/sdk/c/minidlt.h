@@ -41,6 +41,11 @@ MINIDLT_HOST(transaction) void minidlt_transaction(void *ptr);
 MINIDLT_HOST(height) int64_t minidlt_height(void);
 MINIDLT_HOST(time) int64_t minidlt_time(void);
 
+/* A record by its key; the owner is empty if the type's keys are common. From version 3 of the rules on. */
+MINIDLT_HOST(keyed_record)
+int32_t minidlt_keyed_record(const void *type, size_t type_len, const void *key, size_t key_len, const void *owner,
+                             size_t owner_len, void *ptr, size_t cap);
+
 /* Events. */
 MINIDLT_HOST(emit) void minidlt_emit(const void *name, size_t name_len, const void *data, size_t data_len);
 

@@ -19,6 +19,16 @@ mod raw {
             cap: usize,
         ) -> i32;
         pub fn record(id: *const u8, ptr: *mut u8, cap: usize) -> i32;
+        pub fn keyed_record(
+            record_type: *const u8,
+            type_len: usize,
+            key: *const u8,
+            key_len: usize,
+            owner: *const u8,
+            owner_len: usize,
+            ptr: *mut u8,
+            cap: usize,
+        ) -> i32;
         pub fn caller(ptr: *mut u8, cap: usize) -> i32;
         pub fn transaction(ptr: *mut u8);
         pub fn height() -> u64;
@@ -54,6 +64,11 @@ pub fn range(from: &[u8], to: &[u8], limit: u32, room: &mut [u8]) -> i32 {
 
 pub fn record(id: &[u8; 32], room: &mut [u8]) -> i32 {
     unsafe { raw::record(id.as_ptr(), room.as_mut_ptr(), room.len()) }
+}
+
+pub fn keyed_record(of: &[u8], key: &[u8], owner: &[u8], room: &mut [u8]) -> i32 {
+    let (ptr, cap) = (room.as_mut_ptr(), room.len());
+    unsafe { raw::keyed_record(of.as_ptr(), of.len(), key.as_ptr(), key.len(), owner.as_ptr(), owner.len(), ptr, cap) }
 }
 
 pub fn caller(room: &mut [u8]) -> i32 {

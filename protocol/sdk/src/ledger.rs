@@ -29,7 +29,7 @@ pub(crate) fn ask(room: usize, ask: impl Fn(&mut [u8]) -> i32) -> Option<Vec<u8>
     Some(bytes)
 }
 
-fn ask_text(asked: impl Fn(&mut [u8]) -> i32) -> Option<String> {
+pub(crate) fn ask_text(asked: impl Fn(&mut [u8]) -> i32) -> Option<String> {
     // The host interface guarantees UTF-8.
     ask(ROOM_BYTES, asked).map(|bytes| String::from_utf8(bytes).unwrap_or_default())
 }

@@ -35,6 +35,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `ledger` | caller, time, records, events |
+//! | `keyed` | records with a key |
 //! | `state` | the contract's own keys and values |
 //! | `json` | arguments and results. Numbers are kept as they are written, and never rounded |
 //! | `amount` | exact amounts of money and goods |
@@ -62,6 +63,7 @@ pub mod fake;
 mod host;
 pub mod json;
 mod key;
+pub mod keyed;
 pub mod ledger;
 #[cfg(target_arch = "wasm32")]
 mod runtime;
@@ -91,6 +93,7 @@ pub mod prelude {
         failure::{Failure, Result},
         json::{FromJson, Json, ToJson},
         key::{key, prefix},
+        keyed::{keyed_record, KeyedRecord, RecordId},
         ledger::{caller, emit, height, record, time, transaction, Caller, Member, Record, TransactionId},
         object, state,
     };

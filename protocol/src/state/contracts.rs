@@ -10,6 +10,7 @@ use minidlt_core::{
 use minidlt_engine::{Call, CallResult, Context, Overlay, RecordReader, Stop, caller};
 use minidlt_rules::{
     contract::{self, Contract, ContractChange, ContractRefused, Invocation, Module, migrate, module_key},
+    keyed::Moment,
     registry::{Entry, EntryKey, Registry},
     transaction::Transaction,
 };
@@ -120,7 +121,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             transaction: transaction.id,
             height: self.head.height.next(),
             time: self.created,
-            head: self.head.height,
+            head: Moment { created: self.head.created, height: self.head.height },
             may_write: true,
         }
     }

@@ -4,8 +4,11 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{
+    codec,
     contract::{Call, CallResult, Context, Engine, ModuleBytes, Overlay},
+    keyed::{Moment, RecordId, Revision},
     record_type::Schema,
+    state::Writes,
     transaction::Content,
     types::{Hash, Height},
 };
@@ -13,7 +16,7 @@ use serde_json::json;
 
 use crate::{
     Vectors,
-    common::{MemoryState, NOW, name},
+    common::{MemoryState, NOW, identity, name},
 };
 
 pub fn add(vectors: &mut Vectors) {
@@ -29,6 +32,7 @@ pub fn add(vectors: &mut Vectors) {
         let stop = outcome.expect_err(name);
         vectors.text(&format!("failed call, {name}"), format!("{stop} (fuel used: {fuel})"));
     }
+    keyed_records(&engine, vectors);
     numbers(vectors);
     patterns(vectors);
     extended_schemas(vectors);
@@ -54,17 +58,53 @@ fn run(engine: &Engine, body: &str) -> CallResult {
         r#"(module {data} (memory (export "memory") 1) (table 1 funcref) (elem (i32.const 0) func $nothing)
         (global $global (mut i32) (i32.const 0)) (func $nothing) (func (export "f") {body}))"#
     );
-    let module = ModuleBytes::from(wat::parse_str(&text).unwrap_or_else(|error| panic!("{error}\n{text}")));
+    call(engine, &text, Writes::new())
+}
+
+/// What a contract gets of a record with a key, and what that costs.
+fn keyed_records(engine: &Engine, vectors: &mut Vectors) {
+    let id =
+        |key: &str, owner: Option<&str>| RecordId { record_type: name("lot"), key: key.into(), owner: owner.map(name) };
+    let revision = Revision {
+        revision: 2,
+        owner: name("Org01"),
+        cancelled: false,
+        content: Content::from_json(&json!({"number": "L-1", "kg": 1.5, "from": ["L-0", "M-0"]})),
+        links: vec![id("L-0", Some("Org02")), id("M-0", None)],
+        author: identity("trader@Org01"),
+        transaction: Hash::from_bytes([7; 32]),
+        height: Height::new(1),
+        created: NOW,
+        previous: Some(Hash::ZERO),
+    };
+    let written = Writes::from([(id("L-1", Some("Org01")).state_key(), Some(codec::encode(&revision)))]);
+    let text = r#"(module
+        (import "minidlt_v1" "keyed_record" (func $read (param i32 i32 i32 i32 i32 i32 i32 i32) (result i32)))
+        (import "minidlt_v1" "output" (func $output (param i32 i32)))
+        (memory (export "memory") 1) (data (i32.const 0) "lotL-1Org01")
+        (func (export "f") (local $n i32)
+            (local.set $n (call $read (i32.const 0) (i32.const 3) (i32.const 3) (i32.const 3) (i32.const 6) (i32.const 5)
+                (i32.const 64) (i32.const 1024)))
+            (if (i32.ge_s (local.get $n) (i32.const 0)) (then (call $output (i32.const 64) (local.get $n))))))"#;
+    for (case, block) in [("found", written), ("missing", Writes::new())] {
+        let output = call(engine, text, block).outcome.expect(case);
+        vectors.text(&format!("keyed_record, {case}"), format!("{} (fuel used: {})", output.result, output.fuel));
+    }
+}
+
+/// Calls the function `f` of a module, in a block whose earlier transactions wrote this.
+fn call(engine: &Engine, text: &str, block: Writes) -> CallResult {
+    let module = ModuleBytes::from(wat::parse_str(text).unwrap_or_else(|error| panic!("{error}\n{text}")));
     let context = Context {
         input: "null".into(),
         caller: "null".into(),
         transaction: Hash::ZERO,
         height: Height::new(1),
         time: NOW,
-        head: Height::GENESIS,
+        head: Moment { created: NOW, height: Height::GENESIS },
         may_write: true,
     };
-    let overlay = Overlay::new(Arc::new(MemoryState::default()), 0);
+    let overlay = Overlay { block, ..Overlay::new(Arc::new(MemoryState::default()), 0) };
     let call = Call { contract: name("sample"), function: name("f"), context, fuel: 1_000_000, overlay };
     let compiled = engine.get(&module.hash(), || Ok(Some(module.as_slice().to_vec()))).expect("it compiles");
     engine.run(&compiled, call).expect("it runs")

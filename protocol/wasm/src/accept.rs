@@ -25,7 +25,7 @@ use minidlt_core::{
         MAX_MODULE_BYTES, MAX_OPERANDS, MAX_PAGES, MAX_PARAMETERS, MAX_RESULTS, MAX_SEGMENTS, MAX_TABLE_ELEMENTS,
         MAX_TYPES, MAX_WORK, PAGE_BYTES,
     },
-    types::Name,
+    types::{Name, RulesVersion},
 };
 
 /// The name under which a module exports its memory.
@@ -86,6 +86,8 @@ pub struct AcceptedModule {
     pub work: u64,
     /// The frame of each of its own functions, in bytes.
     pub frames: Vec<u32>,
+    /// The first version of the rules that has all that it imports.
+    pub since: RulesVersion,
 }
 
 /// Checks a module.
@@ -135,6 +137,7 @@ struct Inspection {
     work: u64,
     /// The function that takes most work to compile: its work and its index.
     dearest: (u64, u32),
+    since: RulesVersion,
 }
 
 impl Inspection {
@@ -243,6 +246,7 @@ impl Inspection {
         match (signature, known) {
             (Some(found), Some(known)) if (found.params(), found.results()) == known => {
                 self.functions.push(at);
+                self.since = self.since.max(interface::since(import.name));
                 at_most("imports", self.functions.len() as u64, interface::MAX_IMPORTS)
             }
             _ => Err(refused()),
@@ -312,7 +316,7 @@ impl Inspection {
             let (own, function) = self.dearest;
             return Err(ModuleRefused::TooDear { work: self.work, function, own });
         }
-        Ok(AcceptedModule { functions, pages: self.pages, work: self.work, frames: self.frames })
+        Ok(AcceptedModule { functions, pages: self.pages, work: self.work, frames: self.frames, since: self.since })
     }
 }
 

@@ -1,6 +1,7 @@
 //! The host interface: the functions that a module may import, with their types. `protocol/engine/README.md` describes
 //! what each of them does.
 
+use minidlt_core::types::RulesVersion;
 use wasmparser::ValType;
 
 /// The only module name that contracts import from.
@@ -11,6 +12,8 @@ const I64: ValType = ValType::I64;
 
 type Types = &'static [ValType];
 
+const KEYED_RECORD: &str = "keyed_record";
+
 const FUNCTIONS: &[(&str, Types, Types)] = &[
     ("input", &[I32, I32], &[I32]),
     ("output", &[I32, I32], &[]),
@@ -19,6 +22,7 @@ const FUNCTIONS: &[(&str, Types, Types)] = &[
     ("delete", &[I32, I32], &[]),
     ("range", &[I32, I32, I32, I32, I32, I32, I32], &[I32]),
     ("record", &[I32, I32, I32], &[I32]),
+    (KEYED_RECORD, &[I32; 8], &[I32]),
     ("caller", &[I32, I32], &[I32]),
     ("transaction", &[I32], &[]),
     ("height", &[], &[I64]),
@@ -29,6 +33,11 @@ const FUNCTIONS: &[(&str, Types, Types)] = &[
 
 /// Limit: most imports of a module. It may import the same function more than once.
 pub const MAX_IMPORTS: u64 = 64;
+
+/// The first version of the rules that has a function of the interface.
+pub fn since(name: &str) -> RulesVersion {
+    if name == KEYED_RECORD { RulesVersion::THIRD } else { RulesVersion::FIRST }
+}
 
 /// The parameters and results of a function of the interface.
 pub fn signature(name: &str) -> Option<(&'static [ValType], &'static [ValType])> {

@@ -106,6 +106,10 @@ pub const FUEL_PER_RANGE_KEY: u64 = 1_000;
 /// transactions cannot be read.
 pub const FUEL_PER_RECORD: u64 = 100_000;
 pub const FUEL_PER_RECORD_BYTE: u64 = 100;
+/// Fuel to find a record by its key. Each byte of its content costs [`FUEL_PER_RECORD_BYTE`], and each record that it
+/// names [`FUEL_PER_LINK`].
+pub const FUEL_PER_KEYED_RECORD: u64 = 20_000;
+pub const FUEL_PER_LINK: u64 = 1_000;
 /// Fuel for a write, and [`FUEL_PER_KEPT_BYTE`] for each byte that the ledger keeps for ever.
 pub const FUEL_PER_WRITE: u64 = 20_000;
 pub const FUEL_PER_KEPT_BYTE: u64 = 100;

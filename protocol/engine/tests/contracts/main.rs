@@ -9,6 +9,7 @@ mod compiling;
 mod consent;
 mod depth;
 mod host;
+mod keyed;
 mod lifecycle;
 mod modules;
 mod support;

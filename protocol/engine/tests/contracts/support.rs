@@ -11,6 +11,7 @@ use minidlt_protocol::{
         Call, CallResult, Context, ContractChange, Deploy, Disable, Effort, Enable, Engine, Invoke, ModuleBytes,
         Overlay, PendingProposal, Update,
     },
+    keyed::Moment,
     registry::{EntryKey, Explanation, Policy, Role},
     state::{self, ExecutionResult},
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
@@ -59,7 +60,7 @@ pub fn context(input: &str) -> Context {
         transaction: Hash::from_bytes([7; 32]),
         height: Height::new(5),
         time: NOW,
-        head: Height::new(4),
+        head: Moment { created: NOW, height: Height::new(4) },
         may_write: true,
     }
 }
@@ -115,9 +116,12 @@ impl World {
     }
 
     pub fn with(engine: Arc<Engine>) -> Self {
-        let network = Network::bft();
-        let ledger = Ledger { engine, ..network.ledger() };
-        Self { network, ledger, nonce: 0, blocks: vec![], changed: vec![] }
+        let world = Self::of(Network::bft());
+        Self { ledger: Ledger { engine, ..world.ledger }, ..world }
+    }
+
+    pub fn of(network: Network) -> Self {
+        Self { ledger: network.ledger(), network, nonce: 0, blocks: vec![], changed: vec![] }
     }
 
     pub fn sign(&mut self, author: (&str, u8), operation: Operation) -> SignedTransaction {

@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use crate::registry::{ContractStatus, PolicyError};
-use minidlt_core::types::{Hash, Identity, Name};
+use minidlt_core::types::{Hash, Identity, Name, RulesVersion};
 use minidlt_wasm::ModuleRefused;
 
 /// Why a contract was not changed or called. In a block, this text is part of the execution result, which all nodes
@@ -26,6 +26,11 @@ pub enum ContractRefused {
     Policy { of: String, missing: String },
     #[error("the module: {0}")]
     Module(#[from] ModuleRefused),
+    #[error(
+        "the module imports a function that is there from version {since} of the rules on, and version {in_force} is in \
+         force; the members can agree on newer ones (minidlt rules adopt {since})"
+    )]
+    Rules { since: RulesVersion, in_force: RulesVersion },
     #[error("contract '{0}' is there already; a name is given once, an update makes another version of it")]
     Exists(Name),
     #[error("contract '{name}' has revision {found} by now, this is for revision {named}; look at it and sign anew")]
@@ -55,6 +60,7 @@ impl ContractRefused {
             Self::Invoker { .. } => "not-an-invoker",
             Self::Policy { .. } => "policy-not-met",
             Self::Module(_) => "bad-module",
+            Self::Rules { .. } => "rules-too-old",
             Self::Exists(_) => "already-there",
             Self::Stale { .. } => "stale-revision",
             Self::NotProposed { .. } => "not-proposed",

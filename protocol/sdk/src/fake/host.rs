@@ -9,9 +9,13 @@ use std::{
 
 use super::limits::{
     MAX_EVENTS, MAX_EVENT_BYTES, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE, MAX_REASON_BYTES,
-    MAX_RECORD_LOOKS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
+    MAX_RECORD_KEY_BYTES, MAX_RECORD_LOOKS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
 };
-use crate::ledger::TransactionId;
+use crate::{
+    json::ToJson,
+    keyed::{KeyedRecord, RecordId},
+    ledger::TransactionId,
+};
 
 /// No value, or a buffer that is too small for the header of a range.
 const NONE: i32 = -1;
@@ -34,6 +38,7 @@ pub(super) struct Call {
     pub time: u64,
     pub state: BTreeMap<Vec<u8>, Vec<u8>>,
     pub records: BTreeMap<TransactionId, String>,
+    pub keyed_records: BTreeMap<RecordId, KeyedRecord>,
     pub may_write: bool,
     pub events: Vec<Event>,
     pub output: Option<String>,
@@ -226,6 +231,17 @@ pub fn record(id: &[u8; 32], room: &mut [u8]) -> i32 {
             }
         }
         call.records.get(&id).map_or(Ok(NONE), |record| give(record.as_bytes(), room))
+    })
+}
+
+pub fn keyed_record(record_type: &[u8], key: &[u8], owner: &[u8], room: &mut [u8]) -> i32 {
+    with(|call| {
+        let id = RecordId {
+            record_type: text(record_type, MAX_NAME_CHARS, "a record's type")?,
+            key: text(key, MAX_RECORD_KEY_BYTES, "a record's key")?,
+            owner: Some(text(owner, MAX_NAME_CHARS, "a record's owner")?).filter(|owner| !owner.is_empty()),
+        };
+        call.keyed_records.get(&id).map_or(Ok(NONE), |record| give(record.to_json().write().as_bytes(), room))
     })
 }
 

@@ -13,6 +13,7 @@ use super::{
 use crate::{
     export::Function,
     json::{Json, ToJson},
+    keyed::{KeyedRecord, RecordId},
     ledger::TransactionId,
 };
 
@@ -82,6 +83,7 @@ pub struct Ledger {
     functions: &'static [Function],
     state: BTreeMap<Vec<u8>, Vec<u8>>,
     records: BTreeMap<TransactionId, String>,
+    keyed_records: BTreeMap<RecordId, KeyedRecord>,
     height: u64,
     time: u64,
 }
@@ -90,7 +92,14 @@ impl Ledger {
     /// A ledger with an empty state. `functions` is the contract's `FUNCTIONS`, which [`export!`](crate::export!)
     /// defines.
     pub fn new(functions: &'static [Function]) -> Self {
-        Self { functions, state: BTreeMap::new(), records: BTreeMap::new(), height: 0, time: BEGIN }
+        Self {
+            functions,
+            state: BTreeMap::new(),
+            records: BTreeMap::new(),
+            keyed_records: BTreeMap::new(),
+            height: 0,
+            time: BEGIN,
+        }
     }
 
     /// Calls a function in the next block. Returns its result, or the reason of the failure. A failed call writes
@@ -134,6 +143,34 @@ impl Ledger {
             ("type", record_type.to_json()),
         ]);
         self.records.insert(id, record.write());
+    }
+
+    /// Creates or amends a record with a key in the next block. There are no record types here, so `id` and `links` are
+    /// not taken from the content, which is JSON text. Panics if the ledger would refuse a number, or if the record is
+    /// cancelled.
+    pub fn revise(&mut self, author: &str, id: &RecordId, content: &str, links: &[RecordId]) {
+        let content = exact::kept(parsed(content)).unwrap_or_else(|reason| panic!("{reason}"));
+        let links: BTreeSet<RecordId> = links.iter().cloned().collect();
+        self.next_revision(author, id, content, links.into_iter().collect(), false);
+    }
+
+    /// Cancels a record with a key in the next block. Panics if there is none, or if it is cancelled.
+    pub fn cancel(&mut self, author: &str, id: &RecordId) {
+        let current = self.keyed_records.get(id).unwrap_or_else(|| panic!("there is no record {id:?}")).clone();
+        self.next_revision(author, id, current.content, current.links, true);
+    }
+
+    fn next_revision(&mut self, author: &str, id: &RecordId, content: Json, links: Vec<RecordId>, cancelled: bool) {
+        self.next_block();
+        let first_owner = id.owner.as_deref().or_else(|| author.rsplit('@').next()).unwrap_or_default();
+        let (revision, owner) = match self.keyed_records.get(id) {
+            Some(current) if current.cancelled => panic!("the record {id:?} is cancelled"),
+            Some(current) => (current.revision + 1, current.owner.clone()),
+            None => (1, first_owner.to_owned()),
+        };
+        let (author, transaction, height, created) = (author.to_owned(), id_of(self.height), self.height, self.time);
+        let record = KeyedRecord { revision, owner, cancelled, content, links, author, transaction, height, created };
+        self.keyed_records.insert(id.clone(), record);
     }
 
     /// The value under a key, as text.
@@ -193,6 +230,7 @@ impl Ledger {
             time: self.time,
             state: self.state.clone(),
             records: self.records.clone(),
+            keyed_records: self.keyed_records.clone(),
             may_write: true,
             events: vec![],
             output: None,

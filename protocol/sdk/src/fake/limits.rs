@@ -24,3 +24,5 @@ pub const MAX_REASON_BYTES: usize = 200;
 pub const MAX_ARGUMENTS_BYTES: usize = 48 << 10;
 /// Most transactions whose records a call reads.
 pub const MAX_RECORD_LOOKS: usize = 16;
+/// Most bytes of a record's key.
+pub const MAX_RECORD_KEY_BYTES: usize = 200;

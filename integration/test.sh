@@ -237,6 +237,8 @@ long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation
 
 long_package() { integration/package.sh; }
 
+long_race() { TEST_RACE_KEYS=10000 tests --test everyday race:: -- --nocapture; }
+
 long_python_versions() {
     local pythons python
     pythons="$(node/clients/python/versions.sh)"

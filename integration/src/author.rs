@@ -10,7 +10,7 @@ use std::{
 use minidlt_protocol::{
     codec,
     crypto::SecretKey,
-    transaction::{Body, Content, Operation, SignedTransaction, id_of},
+    transaction::{Body, Content, Endorsement, Operation, SignedTransaction, id_of, statement_of},
     types::{Hash, Identity, Timestamp},
 };
 use serde_json::Value;
@@ -50,9 +50,26 @@ impl Author {
         }
     }
 
+    /// Returns a body with an operation that is given as JSON, created now.
+    pub fn body_of(&self, nonce: u64, operation: &Value) -> Body {
+        let operation =
+            serde_json::from_value(operation.clone()).unwrap_or_else(|error| panic!("{operation}: {error}"));
+        Body { operation, ..self.body(nonce, &Value::Null) }
+    }
+
     /// Signs a body. Returns the encoded transaction, ready to be submitted.
     pub fn sign(&self, body: &Body) -> Vec<u8> {
-        codec::encode(&SignedTransaction::sign(body, &self.key))
+        self.sign_with(body, [])
+    }
+
+    /// The same, with the endorsements of others.
+    pub fn sign_with<'a>(&self, body: &Body, endorsers: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
+        let mut signed = SignedTransaction::sign(body, &self.key);
+        for Self { identity, network, key } in endorsers {
+            let signature = key.sign(&statement_of(network, &signed.body));
+            signed.endorsements.push(Endorsement { endorser: identity.clone(), signature });
+        }
+        codec::encode(&signed)
     }
 
     /// Returns the id of the transaction with this body, in hexadecimal.

@@ -40,6 +40,7 @@ mod proof;
 mod proposals;
 mod proxy;
 mod questions;
+mod race;
 mod record_types;
 mod records;
 mod released;

@@ -35,9 +35,6 @@ use crate::{Cluster, PATIENCE, now, secret_key};
 
 pub type Stream = SslStream<TcpStream>;
 
-/// The versions of the rules that the test claims to know, as ALPN protocols.
-const KNOWN_RULES: &[u8] = b"\x09minidlt/2";
-
 /// A TLS certificate and its key.
 pub struct Credentials {
     certificate: X509,
@@ -123,7 +120,9 @@ pub fn client(credentials: Option<&Credentials>, newest: SslVersion) -> Ssl {
     let make = || {
         let mut context = SslContext::builder(SslMethod::tls())?;
         context.set_max_proto_version(Some(newest))?;
-        context.set_alpn_protos(KNOWN_RULES)?;
+        // The test claims to know the newest rules. Otherwise the nodes of a new network would refuse it.
+        let known = format!("minidlt/{}", RulesVersion::LATEST);
+        context.set_alpn_protos(&[&[known.len() as u8], known.as_bytes()].concat())?;
         if let Some(Credentials { certificate, key }) = credentials {
             context.set_certificate(certificate)?;
             context.set_private_key(key)?;

@@ -2,10 +2,10 @@
 
 use std::{fs, path::PathBuf};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{
-    Cluster,
+    Answer, Author, CBOR, Cluster,
     commands::{done, minidlt},
     program, root, run, until,
 };
@@ -57,6 +57,36 @@ pub fn renew_certificates(cluster: &Cluster) {
     for (member, organisation) in nodes.chain(users) {
         let authority: PathBuf = cluster.network().join(format!("organisations/{organisation}"));
         run(program(&[]).arg("renew").arg(member).arg("--ca").arg(authority));
+    }
+}
+
+/// Has a majority of the admins sign an operation, and submits it.
+fn decide(cluster: &Cluster, operation: &Value) -> Answer {
+    let [author, endorsers @ ..] = ["admin", "admin-Org02", "admin-Org03"].map(|user| Author::of(cluster, user));
+    cluster.post(0, "admin", "?wait=committed", CBOR, &author.sign_with(&author.body_of(0, operation), &endorsers))
+}
+
+/// Tries to set the type `invoice`, whose records have a key.
+pub fn set_keyed_type(cluster: &Cluster) -> Answer {
+    let set = json!({"name": "invoice", "schema": {"type": "object"}, "keyed": {"key": ["number"]}});
+    decide(cluster, &json!({"change": {"set_record_type": set}}))
+}
+
+/// Sets a type with a key, creates and amends the invoice `I-1` of Org01, and checks that each node has its revisions.
+pub fn use_records_with_a_key(cluster: &Cluster) {
+    let [first, second] = [100, 90].map(|amount| json!({"number": "I-1", "amount": amount}));
+    let create = json!({"revise": [{"type": "invoice", "content": first}]});
+    let amend = json!({"revise": [{"type": "invoice", "replaces": 1, "before": first, "content": second}]});
+    for answer in [set_keyed_type(cluster), decide(cluster, &create), decide(cluster, &amend)] {
+        assert_eq!(answer.json()["result"]["status"], "ok", "{answer:?}");
+    }
+    let again = decide(cluster, &create);
+    assert!(again.status == 409 && again.body.contains("record-exists"), "{again:?}");
+    let height = cluster.height(0);
+    for node in 0..NODES {
+        until("the node has the amendment", || cluster.height(node) >= height);
+        let history = cluster.get(node, "/v1/records/invoice/I-1/history");
+        assert_eq!([0, 1].map(|at| &history["revisions"][at]["content"]), [&first, &second], "node {node}");
     }
 }
 

@@ -6,11 +6,16 @@ use std::{fs, path::PathBuf};
 use minidlt_integration::{
     Cluster, Load, Memory, Plan, alone, checker,
     commands::{agree, done, minidlt},
+    contracts::{built, deploy},
     now, program,
-    released::{NODES, check_private_records, commits, expected, has_private_records, renew_certificates, unpack},
+    released::{
+        NODES, check_private_records, commits, expected, has_private_records, renew_certificates, set_keyed_type,
+        unpack, use_records_with_a_key,
+    },
     run, until,
 };
 use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
+use serde_json::json;
 
 const ISIN: &str = "US0378331005";
 
@@ -135,11 +140,33 @@ fn start_with_proposals(cluster: &mut Cluster) {
     until("none has expired", || waiting(cluster).iter().all(|one| one["expires"].as_u64() > Some(now().millis())));
 }
 
-/// The members agree on the rules of today, and one of them takes a key that the first release does not know.
-fn takes_new_rules(cluster: &Cluster) {
-    let latest = RulesVersion::LATEST;
+/// The members agree on the rules of today while clients submit. The first release's network skips a version.
+fn adopts_new_rules(cluster: &Cluster) -> Memory {
+    let early = set_keyed_type(cluster);
+    assert!(early.status == 409 && early.body.contains("minidlt rules adopt 3"), "{early:?}");
+    let (latest, load) = (RulesVersion::LATEST, Load::start(cluster, Plan::default()));
+    until("the clients get answers", || load.known() > 0);
     agree(cluster, 0, &["rules", "adopt", &latest.to_string()], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == latest.get());
+    let has_them = |node| cluster.get(node, "/v1/status")["rules"]["version"] == latest.get();
+    until("the rules are in force", || (0..NODES).all(has_them));
+    let known = load.known();
+    until("the clients get answers by the new rules", || load.known() >= known + 20);
+    load.finish()
+}
+
+/// A contract reads a record by its key, and a user takes a key that the first release does not know.
+fn uses_new_rules(cluster: &Cluster) {
+    use_records_with_a_key(cluster);
+    deploy(cluster, "pledge", &fs::read(built().join("pledge.wasm")).expect("it was built"));
+    let record = json!({"type": "invoice", "key": "I-1", "owner": "Org01"});
+    let offer = json!({"record": record, "lender": "Bank"}).to_string();
+    done(cluster, "trader", &["contract", "invoke", "pledge", "pledge", &offer]);
+    let found = done(cluster, "trader", &["contract", "query", "pledge", "find", &record.to_string()]);
+    assert!(
+        found.contains(r#""pledge":{"lender":"Bank","revision":2}"#) && found.contains(r#""amount":90"#),
+        "{found}"
+    );
+
     let next = cluster.directory.path().join("next.key");
     let path = next.display().to_string();
     assert!(cluster.minidlt(&["keygen", "--kind", "ed25519", "--out", &path]).status.success());
@@ -187,11 +214,12 @@ fn released_network_is_opened_and_continues() {
         renew_certificates(&cluster);
         start_with_proposals(&mut cluster);
         says_the_same(&cluster);
-        let memory = commits_more(&cluster);
+        let mut memory = commits_more(&cluster);
         if has_private_records(&cluster) {
             continues_by_the_second_rules(&cluster);
         }
-        takes_new_rules(&cluster);
+        memory.add(adopts_new_rules(&cluster));
+        uses_new_rules(&cluster);
         let verdict = checker::check(&mut cluster, &memory);
         assert!(verdict.transactions > 570 + 200, "{verdict:?}");
     });

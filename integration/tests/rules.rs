@@ -13,6 +13,8 @@ use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
 use serde_json::{Value, json};
 
 const NODES: usize = 4;
+const LATEST: RulesVersion = RulesVersion::LATEST;
+const UNKNOWN: RulesVersion = RulesVersion::new(LATEST.get() + 1);
 
 fn rules(cluster: &Cluster, node: usize) -> Value {
     cluster.get(node, "/v1/status")["rules"].clone()
@@ -38,11 +40,11 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
         yaml_serde::from_str::<Genesis>(&text).expect("a genesis").rules
     };
     for line in ["init --nodes 1", "init --network network.yaml"] {
-        assert_eq!(rules_of(&[line]), RulesVersion::LATEST, "{line}");
-        assert_eq!(rules_of(&[&format!("{line} --keys p256")]), RulesVersion::LATEST, "{line}");
+        assert_eq!(rules_of(&[line]), LATEST, "{line}");
+        assert_eq!(rules_of(&[&format!("{line} --keys p256")]), LATEST, "{line}");
         assert_eq!(rules_of(&[&format!("{line} --rules 1")]), RulesVersion::FIRST, "{line}");
     }
-    assert_eq!(rules_of(&[founding, genesis]), RulesVersion::LATEST);
+    assert_eq!(rules_of(&[founding, genesis]), LATEST);
     assert_eq!(rules_of(&[founding, &format!("{genesis} --rules 1")]), RulesVersion::FIRST);
 
     let refusals = [
@@ -78,19 +80,21 @@ fn rules_in_force_can_be_adopted_in_every_way() {
     }
     until("it is committed", || cluster.height(0) > height);
     let rules = rules(&cluster, 0);
-    assert_eq!((&rules["version"], &rules["agreed"]), (&json!(RulesVersion::LATEST), &json!([])));
+    assert_eq!((&rules["version"], &rules["agreed"]), (&json!(LATEST), &json!([])));
 }
 
 #[test]
 fn members_agree_on_newer_rules_and_blocks_follow_them() {
     let mut cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let all_know = |node| {
-        rules(&cluster, node) == json!({"version": 1, "known": 2, "agreed": [], "waits_for": [], "left_behind": []})
+        rules(&cluster, node)
+            == json!({"version": 1, "known": LATEST, "agreed": [], "waits_for": [], "left_behind": []})
     };
     (0..NODES).for_each(|node| until("all programs know the rules", || all_know(node)));
     let said = done(&cluster, "trader", &["status"]);
-    assert!(said.contains("rules      version 1; version 2 is to agree on: minidlt rules adopt 2\n"), "{said}");
-    let (code, said) = minidlt(&cluster, "admin", &["rules", "adopt", "3"]);
+    let line = format!("rules      version 1; version {LATEST} is to agree on: minidlt rules adopt {LATEST}\n");
+    assert!(said.contains(&line), "{said}");
+    let (code, said) = minidlt(&cluster, "admin", &["rules", "adopt", &UNKNOWN.to_string()]);
     assert_eq!((code, said.contains("version 1 of the rules is in force, and this node knows")), (2, true), "{said}");
 
     // By the first version, this bound would not be exact.
@@ -105,6 +109,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     assert_eq!((code, said.contains("numbers are not compared exactly")), (2, true), "{said}");
     assert!(said.contains("account.json: /properties/account/maximum is 9007199254740993: from "), "{said}");
 
+    // It need not be the newest version.
     let endorsers = ["admin-Org02", "admin-Org03"];
     let agreed = agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &endorsers);
     (0..NODES).for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == 2));
@@ -139,19 +144,20 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--rules", "1"]);
     (0..3).for_each(|node| cluster.start_node(node));
     (0..3).for_each(|node| cluster.wait_ready(node));
-    agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
+    agree(&cluster, 0, &["rules", "adopt", &LATEST.to_string()], "admin", &["admin-Org02", "admin-Org03"]);
     let trades = cluster.trades().display().to_string();
     let submit = ["submit", "--wait", &trades];
     done(&cluster, "trader", &submit);
-    let waiting = json!({"version": 1, "known": 2, "agreed": [{"version": 2, "from": 0}],
+    let waiting = json!({"version": 1, "known": LATEST, "agreed": [{"version": LATEST, "from": 0}],
         "waits_for": [{"name": "node3", "organisation": "Org04"}], "left_behind": []});
     assert_eq!(rules(&cluster, 0), waiting);
     let said = done(&cluster, "trader", &["status"]);
-    assert!(said.contains("rules      version 1; version 2 is agreed on; it waits for node3@Org04\n"), "{said}");
+    let line = format!("rules      version 1; version {LATEST} is agreed on; it waits for node3@Org04\n");
+    assert!(said.contains(&line), "{said}");
     cluster.start_node(3);
     cluster.wait_ready(3);
     // Nothing is submitted any more.
-    (0..NODES).for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == 2));
+    (0..NODES).for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == LATEST.get()));
 }
 
 #[test]
@@ -160,11 +166,10 @@ fn node_stops_when_most_ledgers_have_rules_that_it_does_not_know() {
     let mut cluster = Cluster::init(NODES, Mode::Bft);
     cluster.start_node(OLD);
     cluster.wait_answers(OLD);
-    let next = RulesVersion::new(RulesVersion::LATEST.get() + 1);
     let say = |cluster: &Cluster, node: usize| {
         let network = cluster.genesis().id();
         let mut stream = tls(cluster.peers_port(OLD), &Credentials::of(&cluster.node(node)));
-        let alive = Voice::of(cluster, node, OLD).alive_under(next, &stream, &network);
+        let alive = Voice::of(cluster, node, OLD).alive_under(UNKNOWN, &stream, &network);
         stream.write_all(&alive).expect("it listens");
         closed(stream, Instant::now());
     };
@@ -172,7 +177,7 @@ fn node_stops_when_most_ledgers_have_rules_that_it_does_not_know() {
     assert_eq!(cluster.get(OLD, "/v1/status")["height"], 0, "one of four could be lying");
     say(&cluster, 1);
     assert_eq!(cluster.exit_code(OLD), Some(2), "starting it again would not help");
-    let expected = format!("install minidlt {} or later", next.release());
+    let expected = format!("install minidlt {} or later", UNKNOWN.release());
     let log = cluster.log(OLD);
     assert!(log.lines().last().is_some_and(|line| line.contains(&expected)), "{log}");
 }

@@ -1,6 +1,6 @@
 //! Upgrades the network of an earlier release while clients submit transactions: node by node to the program of today,
-//! back again, and forward for good, into the newest version of the rules. `integration/upgrade.sh` builds the earlier
-//! program and runs this test.
+//! back again, and forward for good, into the newest version of the rules, where it takes records with a key.
+//! `integration/upgrade.sh` builds the earlier program and runs this test.
 
 use std::{env, fs, path::PathBuf, time::Duration};
 
@@ -8,7 +8,7 @@ use minidlt_integration::{
     Cluster, Load, Plan, alone, binary, checker,
     commands::{agree, done, minidlt},
     figures, now,
-    released::{NODES, check_private_records, has_private_records, renew_certificates, unpack},
+    released::{NODES, check_private_records, has_private_records, renew_certificates, unpack, use_records_with_a_key},
     until,
 };
 use minidlt_protocol::types::RulesVersion;
@@ -96,6 +96,7 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
             }
         }
         (0..NODES).for_each(|node| until("the newest rules are in force", || has_latest(&cluster, node)));
+        use_records_with_a_key(&cluster);
         let known = load.known();
         until("clients get answers by the new rules", || load.known() >= known + 200);
         let memory = load.finish();

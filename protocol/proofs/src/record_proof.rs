@@ -23,7 +23,7 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    keyed::{KeyError, Moment, RecordId, RecordTable, Revision, check_key},
+    keyed::{KeyError, Moment, RecordId, RecordTable, Revision, check_key, entry_of},
     registry::EntryKey,
 };
 use minidlt_state::{NOTHING, RECORDS_ROOT, RecordPath, StateError, StateReader};
@@ -155,15 +155,17 @@ impl RecordProof {
         check_key(&self.key)?;
         let (height, root) = self.verify_root(genesis)?;
         self.check_owners()?;
-        let value = self.revision.as_ref().map(|Base64(bytes)| bytes.as_slice());
+        let encoded = self.revision.as_ref().map(|Base64(bytes)| bytes.as_slice());
+        let revision = encoded.map(Revision::decode).transpose();
+        let revision = revision.map_err(|_| RecordProofError::Part("revision: it is no revision of a record"))?;
+        let entry = revision.as_ref().zip(encoded).map(|(revision, encoded)| entry_of(revision, encoded));
+        let value = entry.as_deref();
         let follow = |OwnerPath { owner, beside, other }: &OwnerPath| {
             let id = RecordId { record_type: self.record_type.clone(), key: self.key.clone(), owner: owner.clone() };
             let leads = RecordPath { beside: beside.clone(), other: *other }.root(&id.state_key(), value) == Some(root);
             leads.then_some(id).ok_or(RecordProofError::Part("paths: one does not lead from the record to the root"))
         };
         let ids = self.paths.iter().map(follow).collect::<Result<_, _>>()?;
-        let revision = value.map(Revision::decode).transpose();
-        let revision = revision.map_err(|_| RecordProofError::Part("revision: it is no revision of a record"))?;
         Ok(ProvenRecord { height, until: self.header.header.created, ids, revision })
     }
 

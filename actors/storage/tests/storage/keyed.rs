@@ -25,11 +25,13 @@ fn records_are_proven_recovered_and_verified_row_by_row() {
     let (dir, mut network) = (tempdir().unwrap(), Network::of(Arc::new(genesis)));
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let id = |n: u32| RecordId { record_type: "lot".parse().unwrap(), key: n.to_string(), owner: None };
-    // Each block makes a record, and amends all before it.
+    // Each block makes a record, and amends all before it. Every other revision is a large one.
     for block in 0..4 {
         let state = reader.state();
         let edits = (0..=block).map(|n| {
-            let content = Content::from_json(&json!({"n": n, "block": block}));
+            let content = Content::from_json(
+                &json!({"n": n, "block": block, "text": "x".repeat((n + block) as usize % 2 * 3_000)}),
+            );
             match RecordTable::at(&*state, Moment::LATEST).get(&id(n)).unwrap() {
                 Some(current) => current.edit(id(n).record_type, Some(content)),
                 None => Edit::create(id(n).record_type, content),
@@ -44,7 +46,7 @@ fn records_are_proven_recovered_and_verified_row_by_row() {
     let snapshot = reader.snapshot().unwrap().unwrap();
     let successor = make_recovery_genesis(&network.genesis, snapshot, [].into(), reader.head().created).unwrap();
     let carried = successor.predecessor.unwrap().initial_state();
-    assert_eq!(carried.keys().filter(|key| is_of_records(key)).count(), 10);
+    assert_eq!(carried.keys().filter(|key| is_of_records(key)).count(), 12);
     verify(&reader).unwrap();
     writer.flush().unwrap();
     drop((writer, reader));
@@ -61,7 +63,7 @@ fn records_are_proven_recovered_and_verified_row_by_row() {
             .collect::<Vec<_>>()
     };
     let rows = put(b"nothing", None);
-    assert_eq!(rows.len(), 10);
+    assert_eq!(rows.len(), 12);
     let is_noticed = || verify_directory(dir.path(), &network.genesis).is_err();
     for (key, value) in rows.iter().step_by(3) {
         for wrong in [None, Some([&value[..value.len() - 1], &[!value[value.len() - 1]]].concat())] {

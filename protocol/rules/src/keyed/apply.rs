@@ -1,25 +1,27 @@
 //! Executes edits: all of a transaction, or none. The rule of blocks has checked them against their types.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
 
 use super::{
     changes::is_same,
-    edit::{Edit, in_place, keyed_type},
-    id::{KeyError, RecordId, check_key, text_of},
+    edit::{Edit, keyed_type},
+    entry::{Entry, digest, entry_of},
+    id::RecordId,
+    links::{Kept, references, resolve},
     refusal::{EditRefusal, EditRefused},
-    revision::{Moment, Revision, digest},
-    table::{Lookup, RecordTable, split_name},
+    revision::{Moment, Revision},
+    table::RecordTable,
 };
-use crate::registry::{KeyRules, Registry};
+use crate::registry::Registry;
 use minidlt_core::{
-    codec::{self, Json},
+    codec,
     content::Content,
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity},
 };
 use minidlt_state::{Row, StateError, StateReader, Writes};
 
-/// Limit: most records that one record names in its references.
-pub const MAX_LINKS: usize = 5_000;
+/// One encoding of a value in CBOR is at most so many times as long as another.
+const ENCODINGS_APART: u64 = 9;
 
 /// Where edits come from, and what they meet.
 pub struct Origin<'a> {
@@ -85,25 +87,35 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             let name = &edit.record_type;
             let (_, rules) = keyed_type(name, registry).ok_or(EditRefused::NoKey(name.clone()))??;
             let id = edit.id(rules, &self.origin.author.organisation).map_err(|error| error.of(at, name))?;
-            let current = self.table().get(&id)?;
+            let entry = self.table().entry(&id)?;
+            check_standing(edit, entry.as_ref()).map_err(|error| error.of(at, &id))?;
+            let current = entry.map(|entry| self.table().whole(&id, entry)).transpose()?;
             let next = self.next(edit, current.as_ref()).map_err(|error| error.of(at, &id))?;
             let previous = current.map(|current| {
                 let encoded = codec::encode(&current);
                 let hash = digest(&encoded);
-                self.put(id.revision_key(current.revision), encoded);
+                // A large one is there already.
+                if let Cow::Borrowed(_) = entry_of(&current, &encoded) {
+                    self.put(id.revision_key(current.revision), encoded);
+                }
                 hash
             });
             let next = Revision { previous, ..next };
-            self.put(id.state_key(), codec::encode(&next));
-            let has_links = !rules.references.is_empty() || !next.links.is_empty();
-            if has_links && !next.cancelled {
+            if next.cancelled || (rules.references.is_empty() && next.links.is_empty()) {
+                self.put_current(&id, &next);
+            } else {
+                // Until its links are known, only its standing counts.
+                let standing = Revision { content: Content::from_json(&().into()), links: vec![], ..next.clone() };
+                self.put_current(&id, &standing);
                 referring.push((at, id, rules, next));
             }
         }
         // References come last, so the order of the edits does not matter.
         for (at, id, rules, revision) in referring {
-            let links = links(&self.table(), rules, &revision, registry)?.map_err(|error| error.of(at, &id))?;
-            self.put(id.state_key(), codec::encode(&Revision { links, ..revision }));
+            let named = references(rules, &revision.content).map_err(|error| error.of(at, &id))?;
+            let kept = Kept::of(rules, &edits[at], &revision.links);
+            let links = resolve(&self.table(), named, &revision.owner, &kept, registry)?;
+            self.put_current(&id, &Revision { links: links.map_err(|error| error.of(at, &id))?, ..revision });
         }
         Ok(())
     }
@@ -112,17 +124,11 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
     fn next(&self, edit: &Edit, current: Option<&Revision>) -> Result<Revision, EditRefusal> {
         let Origin { author, transaction, block: Moment { created, height }, .. } = *self.origin;
         let owner = edit.owner(&author.organisation);
-        match (current, edit.replaces.zip(edit.before.as_ref())) {
-            (None, None) => {}
-            (None, Some(_)) => return Err(EditRefusal::Missing),
-            (Some(current), _) if current.cancelled => return Err(EditRefusal::Cancelled),
-            (Some(current), None) => return Err(EditRefusal::Taken(current.revision)),
-            (Some(current), Some((named, _))) if named != current.revision => {
-                return Err(EditRefusal::Stale { named, found: current.revision });
-            }
-            // The signatures were judged by what the edit says of these.
-            (Some(current), Some((_, before))) if *owner == current.owner && are_same(before, &current.content) => {}
-            (Some(current), Some(_)) => return Err(EditRefusal::OtherContent(current.revision)),
+        // The signatures were judged by what the edit says of these.
+        if let Some((current, before)) = current.zip(edit.before.as_ref())
+            && !(*owner == current.owner && are_same(before, &current.content))
+        {
+            return Err(EditRefusal::OtherContent(current.revision));
         }
         let content = edit.content.as_ref().or(current.map(|current| &current.content));
         Ok(Revision {
@@ -143,6 +149,17 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         RecordTable::at(self.reader, self.origin.head).with(self.writes)
     }
 
+    fn put_current(&mut self, id: &RecordId, revision: &Revision) {
+        let encoded = codec::encode(revision);
+        match entry_of(revision, &encoded) {
+            Cow::Borrowed(_) => self.put(id.state_key(), encoded),
+            Cow::Owned(stub) => {
+                self.put(id.state_key(), stub);
+                self.put(id.revision_key(revision.revision), encoded);
+            }
+        }
+    }
+
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
         let before = self.writes.insert(key.clone(), Some(value));
         self.undo.push((key, before.flatten()));
@@ -158,85 +175,25 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
     }
 }
 
+/// Makes the checks that need no content. So an edit has a large revision read only if it is about as large itself.
+fn check_standing(edit: &Edit, current: Option<&Entry>) -> Result<(), EditRefusal> {
+    match (current, edit.replaces.zip(edit.before.as_ref())) {
+        (None, None) => Ok(()),
+        (None, Some(_)) => Err(EditRefusal::Missing),
+        (Some(current), _) if current.is_cancelled() => Err(EditRefusal::Cancelled),
+        (Some(current), None) => Err(EditRefusal::Taken(current.revision())),
+        (Some(current), Some((named, _))) if named != current.revision() => {
+            Err(EditRefusal::Stale { named, found: current.revision() })
+        }
+        (Some(Entry::Stub(stub)), Some((_, before)))
+            if before.as_bytes().len() as u64 * ENCODINGS_APART < stub.bytes =>
+        {
+            Err(EditRefusal::OtherContent(stub.revision))
+        }
+        (Some(_), Some(_)) => Ok(()),
+    }
+}
+
 pub(crate) fn are_same(one: &Content, other: &Content) -> bool {
     one == other || one.to_json().ok().zip(other.to_json().ok()).is_some_and(|(one, other)| is_same(&one, &other))
-}
-
-/// The records that a revision's content names.
-fn links<R: StateReader + ?Sized>(
-    table: &RecordTable<'_, R>,
-    rules: &KeyRules,
-    Revision { content, links, owner, .. }: &Revision,
-    registry: &Registry,
-) -> Result<Result<Vec<RecordId>, EditRefusal>, StateError> {
-    match references(rules, content) {
-        Ok(named) => resolve(table, named, (owner, links), registry),
-        Err(error) => Ok(Err(error)),
-    }
-}
-
-/// A name in a content: its field, the type that it is of, and the name.
-pub type Reference<'a> = (&'a String, &'a Name, String);
-
-/// The names in a content's references. An empty field names nothing.
-pub(crate) fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
-    let (content, mut named) = (in_place(content)?, BTreeSet::new());
-    for (field, target) in &rules.references {
-        for value in content.at(field).into_iter().flat_map(Json::flattened) {
-            match text_of(value) {
-                Ok(name) => drop(named.insert((field, target, name))),
-                Err(KeyError::Missing) => {}
-                Err(reason) => return Err(EditRefusal::ReferenceKey { field: field.clone(), reason }),
-            }
-            if named.len() > MAX_LINKS {
-                return Err(EditRefusal::Links(MAX_LINKS));
-            }
-        }
-    }
-    Ok(named)
-}
-
-/// Finds the records that `owner`'s record names. Those among `kept`, its links so far, stay what they were, even if
-/// they have been cancelled since or their key has become ambiguous.
-pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
-    table: &RecordTable<'_, R>,
-    named: impl IntoIterator<Item = Reference<'a>>,
-    (owner, kept): (&Name, &[RecordId]),
-    registry: &Registry,
-) -> Result<Result<Vec<RecordId>, EditRefusal>, StateError> {
-    let mut links = BTreeSet::new();
-    for (field, record_type, name) in named {
-        let (field, target) = (|| field.clone(), || format!("{record_type} {name}"));
-        let Some(Ok((_, rules))) = keyed_type(record_type, registry) else {
-            return Ok(Err(EditRefusal::NoTarget { field: field(), target: record_type.to_string() }));
-        };
-        let (key, named_owner) = split_name(&name, rules, registry);
-        if let Err(reason) = check_key(key) {
-            return Ok(Err(EditRefusal::ReferenceKey { field: field(), reason }));
-        }
-        if let Some(link) = kept_link(kept, (record_type, key), named_owner.as_ref(), owner) {
-            links.insert(link.clone());
-            continue;
-        }
-        match table.find((record_type, rules), &name, owner, registry)? {
-            Lookup::Found(id, found) if !found.cancelled => links.insert(id),
-            Lookup::Found(..) => return Ok(Err(EditRefusal::CancelledTarget { field: field(), target: target() })),
-            Lookup::Missing => return Ok(Err(EditRefusal::NoTarget { field: field(), target: target() })),
-            Lookup::Ambiguous(ids) => {
-                let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
-                return Ok(Err(EditRefusal::AmbiguousTarget { field: field(), target: target(), names }));
-            }
-        };
-    }
-    Ok(Ok(links.into_iter().collect()))
-}
-
-/// The link among `kept`, which is sorted, that a name means: as in [`RecordTable::find`], a key alone means the record's
-/// own organisation, or else the only one.
-fn kept_link<'a>(kept: &'a [RecordId], of: (&Name, &str), named: Option<&Name>, own: &Name) -> Option<&'a RecordId> {
-    let place = |link: &RecordId| (&link.record_type, link.key.as_str()).cmp(&of);
-    let same =
-        &kept[kept.partition_point(|link| place(link).is_lt())..kept.partition_point(|link| place(link).is_le())];
-    let of_owner = same.iter().find(|link| link.owner.as_ref() == Some(named.unwrap_or(own)));
-    of_owner.or(same.first().filter(|_| named.is_none() && same.len() == 1))
 }

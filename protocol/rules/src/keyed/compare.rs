@@ -1,16 +1,16 @@
 //! What would become of the rows of a sheet. Nodes answer this for all clients, so that loading is the same everywhere.
 //! It is advice, and no rule of blocks.
 
-use std::collections::BTreeSet;
+use std::{cell::Cell, collections::BTreeSet};
 
 use serde_json::Value;
 
 use super::{
-    apply::{Reference, references, resolve},
     changes::{FieldChange, changes, is_same},
     consent::{Demand, demands},
-    edit::{Edit, check_size},
+    edit::{Edit, check_size, keyed_type},
     id::RecordId,
+    links::{Kept, Reference, references, resolve},
     refusal::EditRefusal,
     revision::Revision,
     table::RecordTable,
@@ -19,8 +19,12 @@ use crate::registry::{KeyRules, RecordType, Registry};
 use minidlt_core::{content::Content, types::Name};
 use minidlt_state::{StateError, StateReader};
 
-/// Limit: a row is compared with so many of its record's latest revisions, to see whether it would bring one back.
-pub const MAX_COMPARED_REVISIONS: u64 = 100;
+/// Limit: bytes of a record's revisions with which a row is compared, to see whether it would bring one back. If it has
+/// more, the row must name its revision, or insist.
+pub const MAX_COMPARED_BYTES: usize = 4 << 20;
+/// About what a revision has besides its content, and what a link has.
+const REVISION_BYTES: usize = 256;
+const LINK_BYTES: usize = 64;
 
 /// Records with their contents: the public ones, or private ones at a holder.
 pub trait Revisions {
@@ -54,11 +58,13 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
     fn check_references(
         &self,
         named: Vec<Reference<'_>>,
-        _: &Edit,
-        of: (&Name, &[RecordId]),
+        edit: &Edit,
+        (owner, links): (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, StateError> {
-        Ok(resolve(self, named, of, registry)?.map(drop))
+        let rules = keyed_type(&edit.record_type, registry).and_then(Result::ok);
+        let kept = rules.map(|(_, rules)| Kept::of(rules, edit, links)).unwrap_or_default();
+        Ok(resolve(self, named, owner, &kept, registry)?.map(drop))
     }
 }
 
@@ -106,6 +112,8 @@ pub struct Comparison {
     /// What the row would change.
     pub changes: Vec<FieldChange>,
     pub verdict: Verdict,
+    /// About how many bytes were read for it.
+    pub read: usize,
 }
 
 impl<T: Revisions> Sheet<'_, T> {
@@ -115,17 +123,24 @@ impl<T: Revisions> Sheet<'_, T> {
         let id = match creation.id(rules, self.author) {
             Ok(id) => id,
             Err(error) => {
-                return Ok(Comparison { id: None, current: None, changes: vec![], verdict: Verdict::Refused(error) });
+                return Ok(Comparison {
+                    id: None,
+                    current: None,
+                    changes: vec![],
+                    verdict: Verdict::Refused(error),
+                    read: 0,
+                });
             }
         };
         let current = self.table.current(&id)?;
+        let read = Cell::new(current.as_ref().map_or(0, size));
         let (changes, verdict) = match &current {
             None if row.revision.is_some() || self.cancel => (vec![], Verdict::Refused(EditRefusal::Missing)),
             None => (vec![], self.check(&creation, &[])?.map_or_else(Verdict::Refused, Verdict::New)),
             Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
-            Some(current) => self.against(row, &id, current)?,
+            Some(current) => self.against(row, &id, current, &read)?,
         };
-        Ok(Comparison { id: Some(id), current, changes, verdict })
+        Ok(Comparison { id: Some(id), current, changes, verdict, read: read.get() })
     }
 
     fn cancellation(&self, row: &Row, current: &Revision) -> Verdict {
@@ -138,17 +153,32 @@ impl<T: Revisions> Sheet<'_, T> {
         }
     }
 
-    fn against(&self, row: &Row, id: &RecordId, current: &Revision) -> Result<(Vec<FieldChange>, Verdict), T::Error> {
+    fn against(
+        &self,
+        row: &Row,
+        id: &RecordId,
+        current: &Revision,
+        read: &Cell<usize>,
+    ) -> Result<(Vec<FieldChange>, Verdict), T::Error> {
         let (given, before) = (json(&row.content), json(&current.content));
         let content = self.merged(&before, &given);
         let changes = changes(&before, &content);
         let is_as = |revision: u64| {
-            let then = json(&self.table.earlier(id, revision)?.content);
+            let then = self.table.earlier(id, revision)?;
+            read.set(read.get() + size(&then));
+            let then = json(&then.content);
             Ok::<_, T::Error>(is_same(&then, &self.merged(&then, &given)))
         };
-        let earlier = || {
-            let mut latest = (1..current.revision).rev().take(MAX_COMPARED_REVISIONS as usize);
-            latest.find_map(|revision| is_as(revision).map(|is| is.then_some(revision)).transpose()).transpose()
+        let undoing = || {
+            for earlier in (1..current.revision).rev().filter(|_| !self.insist) {
+                if read.get() > MAX_COMPARED_BYTES {
+                    return Ok(row.revision.is_none().then_some(EditRefusal::LongHistory));
+                }
+                if is_as(earlier)? {
+                    return Ok(Some(EditRefusal::Earlier { earlier }));
+                }
+            }
+            Ok(None)
         };
         let verdict = match row.revision.filter(|named| *named != current.revision) {
             _ if changes.is_empty() && current.cancelled => Verdict::Cancelled,
@@ -156,8 +186,8 @@ impl<T: Revisions> Sheet<'_, T> {
             Some(named) if (1..current.revision).contains(&named) && is_as(named)? => Verdict::Outdated,
             _ if current.cancelled => Verdict::Refused(EditRefusal::Cancelled),
             Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
-            None => match if self.insist { None } else { earlier()? } {
-                Some(earlier) => Verdict::Refused(EditRefusal::Earlier { earlier }),
+            None => match undoing()? {
+                Some(refusal) => Verdict::Refused(refusal),
                 None => {
                     let edit = current.edit(id.record_type.clone(), Some(Content::from_json(&content)));
                     self.check(&edit, &current.links)?.map_or_else(Verdict::Refused, Verdict::Changed)
@@ -192,6 +222,10 @@ impl<T: Revisions> Sheet<'_, T> {
         let named = named.into_iter().filter(|(_, target, _)| *target != name).collect();
         Ok(self.table.check_references(named, edit, (edit.owner(self.author), kept), self.registry)?.map(|()| demands))
     }
+}
+
+fn size(revision: &Revision) -> usize {
+    REVISION_BYTES + revision.content.as_bytes().len() + revision.links.len() * LINK_BYTES
 }
 
 /// What was scanned can be decoded.

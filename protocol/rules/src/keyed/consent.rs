@@ -20,7 +20,7 @@ use super::{
 };
 use crate::registry::{Explanation, KeyRules, Policy, PolicyContext, RecordType, Registry, Role, States, Step};
 use minidlt_core::{
-    codec::clip,
+    codec::{Json, clip},
     content::Content,
     types::{Identity, Name},
 };
@@ -106,6 +106,7 @@ fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<
 
 /// Checks one edit against all of its type but the schema and the references. Returns the policies that it must meet.
 pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+    edit.content.as_ref().map_or(Ok(()), |content| check_paths(rules, content))?;
     let is_plain = of.policy.is_none() && rules.states.is_none();
     let owner = edit.owner(author);
     match (&edit.before, &edit.content) {
@@ -154,13 +155,26 @@ pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) ->
     Ok(policies.iter().flat_map(|policy| contents.iter().map(move |content| demand(policy, content))).collect())
 }
 
+/// A member named `terms.price` goes before the `price` in `terms`. Beside that, it would hide it from the rules.
+fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
+    let fields = rules.key.iter().chain(&rules.fixed).chain(rules.references.keys());
+    let mut paths = fields.filter_map(|field| Some((field, field.split_once('.')?.0))).peekable();
+    if paths.peek().is_none() {
+        return Ok(());
+    }
+    let content = in_place(content)?;
+    let shadowed = paths.find(|(field, first)| content.member(field).is_some() && content.member(first).is_some());
+    shadowed.map_or(Ok(()), |(field, _)| Err(EditRefusal::Shadowed(field.clone())))
+}
+
 fn check_fixed(rules: &KeyRules, before: &Content, content: &Content) -> Result<(), EditRefusal> {
     let (before, content) = (in_place(before)?, in_place(content)?);
     let new_key = key(rules, content)?;
     if new_key != key(rules, before)? {
         return Err(EditRefusal::OtherKey(new_key));
     }
-    let differs = |field: &&String| !is_same(&json!(before.at(field)), &json!(content.at(field)));
+    let found = |of: Json<'_>, field: &str| json!([of.member(field).is_some(), of.at(field)]);
+    let differs = |field: &&String| !is_same(&found(before, field), &found(content, field));
     rules.fixed.iter().find(differs).map_or(Ok(()), |field| Err(EditRefusal::Fixed(field.clone())))
 }
 

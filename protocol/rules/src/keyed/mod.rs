@@ -14,7 +14,8 @@
 //! | `changes` | what differs between two contents |
 //! | `edit` | the operation, and its form |
 //! | `consent` | what a type allows, and whose signatures it asks for |
-//! | `revision`, `table` | records in the state, now or at an earlier moment |
+//! | `revision`, `entry`, `table` | records in the state, now or at an earlier moment |
+//! | `links` | the records that references name |
 //! | `apply` | the execution of edits |
 //! | `compare` | what would become of the rows of a sheet |
 //! | `refusal` | why an edit is refused, or fails |
@@ -24,24 +25,29 @@ mod changes;
 mod compare;
 mod consent;
 mod edit;
+mod entry;
 mod id;
+mod links;
 mod refusal;
 mod revision;
 mod table;
 
+pub(crate) use self::{
+    apply::are_same,
+    edit::check_size,
+    id::TAGS,
+    links::{Kept, references, resolve},
+};
 pub use self::{
-    apply::{MAX_LINKS, Origin, Reference, apply},
+    apply::{Origin, apply},
     changes::{FieldChange, changes, is_same},
-    compare::{Comparison, MAX_COMPARED_REVISIONS, Revisions, Row, Sheet, Verdict},
+    compare::{Comparison, MAX_COMPARED_BYTES, Revisions, Row, Sheet, Verdict},
     consent::{Consent, Demand, MAX_DEMANDS, demands},
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
+    entry::entry_of,
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
+    links::{MAX_LINKS, Reference},
     refusal::{EditRefusal, EditRefused},
     revision::{Moment, Revision},
     table::{Lookup, RecordTable, check_histories, split_name},
-};
-pub(crate) use self::{
-    apply::{are_same, references, resolve},
-    edit::check_size,
-    id::TAGS,
 };

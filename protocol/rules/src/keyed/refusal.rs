@@ -39,6 +39,8 @@ pub enum EditRefusal {
     OtherOwner(Name),
     #[error("{0}")]
     Misfit(String),
+    #[error("it has both '{0}' and a field named like its first part, so it is not clear which counts; leave one out")]
+    Shadowed(String),
     #[error("it changes nothing")]
     Nothing,
     #[error("'{0}' is fixed, and no amendment changes it")]
@@ -73,6 +75,8 @@ pub enum EditRefusal {
 
     #[error("it would bring back revision {earlier}, which revision {} replaced; insist if you mean that", earlier + 1)]
     Earlier { earlier: u64 },
+    #[error("its record has too many revisions to tell whether it would bring one back; load an export, or insist")]
+    LongHistory,
 }
 
 impl EditRefused {
@@ -94,7 +98,7 @@ impl EditRefusal {
         match self {
             Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
             Self::OtherOwner(_) => "other-organisation",
-            Self::Misfit(_) => "record-does-not-fit",
+            Self::Misfit(_) | Self::Shadowed(_) => "record-does-not-fit",
             Self::Nothing => "no-change",
             Self::Fixed(_) => "fixed-field",
             Self::FirstState { .. } | Self::Step { .. } => "bad-step",
@@ -102,7 +106,7 @@ impl EditRefusal {
             Self::Missing => "not-there",
             Self::Cancelled | Self::Purged => "record-cancelled",
             Self::Stale { .. } | Self::OtherContent(_) => "stale-revision",
-            Self::Earlier { .. } => "earlier-revision",
+            Self::Earlier { .. } | Self::LongHistory => "earlier-revision",
             Self::ReferenceKey { .. }
             | Self::Links(_)
             | Self::NoTarget { .. }

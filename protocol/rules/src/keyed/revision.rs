@@ -1,7 +1,6 @@
 //! One revision of a record, as the state holds it.
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::{edit::Edit, id::RecordId};
 use minidlt_core::{
@@ -68,8 +67,4 @@ impl Revision {
         let (owner, before) = (Some(self.owner.clone()), Some(self.content.clone()));
         Edit { record_type, owner, replaces: Some(self.revision), before, content }
     }
-}
-
-pub(super) fn digest(encoded: &[u8]) -> Hash {
-    Hash::from_bytes(Sha256::digest(encoded).into())
 }

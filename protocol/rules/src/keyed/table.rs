@@ -3,14 +3,18 @@
 //! A store has only the current revision under a record's key, and each replaced one under its number. An earlier
 //! moment is found among these, so it needs no earlier version of the tree.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::{
+    entry::{Entry, digest, entry_of},
     id::{RecordId, TAGS},
-    revision::{Moment, Revision, digest},
+    revision::{Moment, Revision},
 };
 use crate::registry::{KeyRules, Registry};
-use minidlt_core::types::Name;
+use minidlt_core::{codec, types::Name};
 use minidlt_state::{self as state, RECORDS, REVISIONS, StateError, StateReader, Writes};
 
 /// Most owners that are named if a key is ambiguous.
@@ -28,8 +32,8 @@ pub struct RecordTable<'a, R: ?Sized> {
 
 /// What a name finds.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Lookup {
-    Found(RecordId, Box<Revision>),
+pub enum Lookup<T = Revision> {
+    Found(RecordId, Box<T>),
     Missing,
     /// Some of the records that have this key.
     Ambiguous(Vec<RecordId>),
@@ -47,31 +51,54 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
 
     /// The revision of a record that is current. `None` if there is no such record.
     pub fn get(&self, id: &RecordId) -> Result<Option<Revision>, StateError> {
+        self.entry(id)?.map(|entry| self.whole(id, entry)).transpose()
+    }
+
+    /// The same without reading a large revision.
+    pub(super) fn entry(&self, id: &RecordId) -> Result<Option<Entry>, StateError> {
         let key = id.state_key();
-        match self.pending.and_then(|pending| pending.get(&key)) {
-            Some(written) => written.as_deref().map(|bytes| decode(id, bytes)).transpose(),
+        match self.written(&key) {
+            Some(bytes) => decode(id, bytes).map(Some),
             None => state::value(self.reader, u64::MAX, &key)?.map_or(Ok(None), |bytes| self.back_from(id, &bytes)),
         }
     }
 
+    pub(super) fn whole(&self, id: &RecordId, entry: Entry) -> Result<Revision, StateError> {
+        match entry {
+            Entry::Whole(revision) => Ok(revision),
+            Entry::Stub(stub) => self.replaced(id, stub.revision),
+        }
+    }
+
+    fn written(&self, key: &[u8]) -> Option<&[u8]> {
+        self.pending?.get(key)?.as_deref()
+    }
+
     /// A revision that a later one has replaced.
     pub fn replaced(&self, id: &RecordId, revision: u64) -> Result<Revision, StateError> {
-        let found = state::value(self.reader, u64::MAX, &id.revision_key(revision))?;
-        decode(id, &found.ok_or_else(|| StateError(format!("revision {revision} of a record is missing")))?)
+        let key = id.revision_key(revision);
+        let found = match self.written(&key) {
+            Some(bytes) => Some(decode(id, bytes)?),
+            None => state::value(self.reader, u64::MAX, &key)?.map(|bytes| decode(id, &bytes)).transpose()?,
+        };
+        match found {
+            Some(Entry::Whole(found)) => Ok(found),
+            _ => Err(StateError(format!("revision {revision} of a record is missing"))),
+        }
     }
 
     /// Goes back from the latest revision to the one that was current at this table's moment.
-    fn back_from(&self, id: &RecordId, latest: &[u8]) -> Result<Option<Revision>, StateError> {
+    fn back_from(&self, id: &RecordId, latest: &[u8]) -> Result<Option<Entry>, StateError> {
         let latest = decode(id, latest)?;
         if latest.moment() <= self.moment {
             return Ok(Some(latest));
         }
-        let (mut found, mut first, mut too_late) = (None, 1, latest.revision);
+        let (mut found, mut first, mut too_late) = (None, 1, latest.revision());
         while first < too_late {
             let middle = first.midpoint(too_late);
             let revision = self.replaced(id, middle)?;
             if revision.moment() <= self.moment {
-                (found, first) = (Some(revision), middle + 1);
+                (found, first) = (Some(Entry::Whole(revision)), middle + 1);
             } else {
                 too_late = middle;
             }
@@ -87,18 +114,8 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         after: Option<&RecordId>,
         limit: usize,
     ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
-        self.rows(format!("{RECORDS}{record_type}/").as_bytes(), after, limit)
-    }
-
-    fn rows(
-        &self,
-        prefix: &[u8],
-        after: Option<&RecordId>,
-        limit: usize,
-    ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
-        let from = after.map_or_else(|| prefix.to_vec(), |after| [after.state_key(), vec![0]].concat());
-        // UTF-8 never has this byte.
-        self.between(&from, &[prefix, &[u8::MAX]].concat(), limit)
+        let (from, to) = bounds(format!("{RECORDS}{record_type}/").as_bytes(), after);
+        self.between(&from, &to, limit)
     }
 
     /// Like [`Self::page`], for the records whose keys in the state are in `from..to`.
@@ -108,6 +125,14 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         to: &[u8],
         limit: usize,
     ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
+        let whole = |(id, entry): (RecordId, Option<Entry>)| {
+            let revision = entry.map(|entry| self.whole(&id, entry)).transpose()?;
+            Ok((id, revision))
+        };
+        self.rows(from, to, limit)?.into_iter().map(whole).collect()
+    }
+
+    fn rows(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(RecordId, Option<Entry>)>, StateError> {
         let rows = state::range(self.reader, u64::MAX, from, to, limit)?;
         let row = |(key, bytes): (Vec<u8>, Option<Vec<u8>>)| {
             let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
@@ -121,22 +146,36 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
     /// has one, or else that of the only organisation that has one; cancelled ones count only if all are.
     pub fn find(
         &self,
-        (record_type, rules): (&Name, &KeyRules),
+        of_type: (&Name, &KeyRules),
         name: &str,
         own: &Name,
         registry: &Registry,
     ) -> Result<Lookup, StateError> {
+        Ok(match self.find_entry(of_type, name, own, registry)? {
+            Lookup::Found(id, entry) => Lookup::Found(id.clone(), self.whole(&id, *entry)?.into()),
+            Lookup::Missing => Lookup::Missing,
+            Lookup::Ambiguous(ids) => Lookup::Ambiguous(ids),
+        })
+    }
+
+    pub(super) fn find_entry(
+        &self,
+        (record_type, rules): (&Name, &KeyRules),
+        name: &str,
+        own: &Name,
+        registry: &Registry,
+    ) -> Result<Lookup<Entry>, StateError> {
         let (key, owner) = split_name(name, rules, registry);
         let id = RecordId::new(record_type, rules, key.into(), owner.as_ref().unwrap_or(own));
-        if let Some(found) = self.get(&id)? {
+        if let Some(found) = self.entry(&id)? {
             return Ok(Lookup::Found(id, found.into()));
         }
         if rules.common || owner.is_some() {
             return Ok(Lookup::Missing);
         }
-        let mut all = self.namesakes(&RecordId { owner: None, ..id })?;
-        if all.values().any(|revision| !revision.cancelled) {
-            all.retain(|_, revision| !revision.cancelled);
+        let mut all = self.entries_of(&RecordId { owner: None, ..id })?;
+        if all.values().any(|entry| !entry.is_cancelled()) {
+            all.retain(|_, entry| !entry.is_cancelled());
         }
         Ok(match all.pop_first() {
             None => Lookup::Missing,
@@ -147,9 +186,14 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
 
     /// The records of all organisations with the key of `bare`. Each organisation has at most one.
     pub fn namesakes(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Revision>, StateError> {
+        self.entries_of(bare)?.into_iter().map(|(id, entry)| Ok((id.clone(), self.whole(&id, entry)?))).collect()
+    }
+
+    fn entries_of(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Entry>, StateError> {
         let (prefix, mut all, mut after) = (bare.state_key(), BTreeMap::new(), None);
         loop {
-            let rows = self.rows(&prefix, after.as_ref(), OWNERS_READ)?;
+            let (from, to) = bounds(&prefix, after.as_ref());
+            let rows = self.rows(&from, &to, OWNERS_READ)?;
             after = rows.get(OWNERS_READ - 1).map(|(id, _)| id.clone());
             all.extend(rows.into_iter().filter_map(|(id, revision)| Some((id, revision?))));
             if after.is_none() {
@@ -174,13 +218,28 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         for (key, bytes) in latest {
             let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
             let Some(current) = self.back_from(&id, &bytes)? else { continue };
+            let current = self.whole(&id, current)?;
             for revision in 1..current.revision {
-                entries.insert(id.revision_key(revision), minidlt_core::codec::encode(&self.replaced(&id, revision)?));
+                entries.insert(id.revision_key(revision), codec::encode(&self.replaced(&id, revision)?));
             }
-            entries.insert(key, minidlt_core::codec::encode(&current));
+            let encoded = codec::encode(&current);
+            let entry = entry_of(&current, &encoded);
+            if let Cow::Owned(_) = entry {
+                entries.insert(id.revision_key(current.revision), encoded.clone());
+            }
+            entries.insert(key, entry.into());
         }
         Ok(entries)
     }
+}
+
+/// The keys with this prefix that come after a record.
+fn bounds(prefix: &[u8], after: Option<&RecordId>) -> (Vec<u8>, Vec<u8>) {
+    // UTF-8 never has the byte 255.
+    (
+        after.map_or_else(|| prefix.to_vec(), |after| [after.state_key(), vec![0]].concat()),
+        [prefix, &[u8::MAX]].concat(),
+    )
 }
 
 /// Divides a name into key and owner. A key may have an `@` of its own, so only an organisation's name counts as owner.
@@ -198,9 +257,12 @@ pub fn check_histories(entries: &Writes) -> Result<(), StateError> {
     let mut vouched = BTreeSet::new();
     for (id, bytes) in entries.iter().filter_map(|(key, bytes)| RecordId::of_state_key(key).zip(bytes.as_ref())) {
         let mut later = decode(&id, bytes)?;
-        while let Some(previous) = later.previous {
-            let key = id.revision_key(later.revision.saturating_sub(1));
-            let bytes = entries.get(&key).and_then(Option::as_ref).filter(|bytes| digest(bytes) == previous);
+        while let Some((revision, hash)) = match &later {
+            Entry::Whole(later) => later.previous.map(|previous| (later.revision.saturating_sub(1), previous)),
+            Entry::Stub(stub) => Some((stub.revision, stub.sha256)),
+        } {
+            let key = id.revision_key(revision);
+            let bytes = entries.get(&key).and_then(Option::as_ref).filter(|bytes| digest(bytes) == hash);
             later = decode(&id, bytes.ok_or_else(wrong)?)?;
             vouched.insert(key);
         }
@@ -209,6 +271,6 @@ pub fn check_histories(entries: &Writes) -> Result<(), StateError> {
     if all.eq(&vouched) { Ok(()) } else { Err(wrong()) }
 }
 
-fn decode(id: &RecordId, bytes: &[u8]) -> Result<Revision, StateError> {
-    Revision::decode(bytes).map_err(|error| StateError(format!("a record of type {}: {error}", id.record_type)))
+fn decode(id: &RecordId, bytes: &[u8]) -> Result<Entry, StateError> {
+    Entry::decode(bytes).map_err(|error| StateError(format!("a record of type {}: {error}", id.record_type)))
 }

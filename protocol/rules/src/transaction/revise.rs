@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use super::{Content, Effect, Operation, Refusal, Transaction};
 use crate::{
     keyed::{self, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin},
-    record_type::{self, MAX_BLOCK_CHECK_COST},
+    record_type::{self, MAX_BLOCK_CHECK_COST, SchemaMismatch},
     registry::Registry,
     tagged::TagTable,
 };
@@ -80,6 +80,9 @@ fn check_schemas(edits: &[Edit], author: &Name, registry: &Registry) -> Result<(
     for (name, (places, contents)) in by_type {
         let found = record_type::active(name, registry)?;
         found.schema.check_exactly(&contents).map_err(|(nth, misfit)| {
+            if nth > 0 && !matches!(misfit, SchemaMismatch::Value { .. }) {
+                return EditRefused::TooMany("checking its records against their schema takes too long");
+            }
             let at = places[nth];
             let id = found.keyed.as_ref().and_then(|rules| edits[at].id(rules, author).ok());
             EditRefusal::Misfit(misfit.to_string()).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))

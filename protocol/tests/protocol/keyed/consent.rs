@@ -87,6 +87,7 @@ fn bad_edits_are_refused_by_name() {
             "bad-step",
             r#"from "packed" to "lost"; from there it can go to "received""#,
         ),
+        (vec![set(json!({"lines.lot": null}))], "record-does-not-fit", "not clear which counts"),
         (vec![create("shipment", received)], "bad-step", r#"it can have "packed""#),
         (vec![set(json!({"year": 2026}))], "no-change", "changes nothing"),
         (
@@ -117,6 +118,8 @@ fn bad_edits_are_refused_by_name() {
     let lines: Vec<u8> = vec![0; 60_000];
     let large = (0..5).map(|n| create("shipment", json!({"year": n, "number": 1, "lines": lines})));
     assert_eq!(verdict(&food, FARM, large.collect()), "oversized-transaction");
+    let many = (0..12).map(|n| create("lot", json!({"number": n, "lines": lines})));
+    assert_eq!(verdict(&food, FARM, many.collect()), "oversized-transaction", "too much for its schema");
 }
 
 #[test]

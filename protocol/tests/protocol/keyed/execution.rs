@@ -1,7 +1,10 @@
 //! What edits do to the state.
 
+use std::collections::BTreeMap;
+
 use minidlt_protocol::{
-    keyed::{Edit, Moment},
+    keyed::{Edit, Lookup, Moment, RecordTable, check_histories},
+    state::{self, Empty, Memory},
     transaction::Operation,
 };
 use serde_json::json;
@@ -67,6 +70,10 @@ fn nobody_occupies_the_key_of_another_and_no_reference_is_misled() {
     let expected = ["L-1@Org02", "L-3@Org01", "a@b.example@Org02"].map(|name| id("lot", name));
     assert_eq!(links(&food, "2026/S-2@Org01"), expected);
 
+    // A key alone that is new in a record means its own organisation's, whatever it linked before.
+    assert_eq!(food.commit(FARM, vec![food.set("shipment", "2026/S-2@Org01", json!({"lines": {"lot": "L-1"}}))]), "ok");
+    assert_eq!(links(&food, "2026/S-2@Org01"), [id("lot", "L-1@Org01")]);
+
     // A link stays what it was, though the organisation has its own lot by now, and the lot is cancelled.
     assert_eq!(food.commit(FARM, vec![food.cancel("lot", "L-1@Org01")]), "ok");
     assert_eq!(food.commit(SHOP, vec![food.set("shipment", "2026/S-1@Org02", json!({"note": "late"}))]), "ok");
@@ -79,7 +86,6 @@ fn nobody_occupies_the_key_of_another_and_no_reference_is_misled() {
 
 #[test]
 fn key_of_several_others_is_ambiguous() {
-    use minidlt_protocol::keyed::{Lookup, RecordTable};
     let mut food = stocked();
     let find = |food: &super::Food| {
         let (registry, lot) = (&food.ledger.registry, crate::common::name("lot"));
@@ -120,4 +126,37 @@ fn record_is_read_as_it_was_at_any_moment() {
         assert_eq!(food.at(moment, "lot", "L-9@Org01"), then);
         assert_eq!(food.at(Moment::after(moment.created.plus_millis(999)), "lot", "L-9@Org01"), then);
     }
+}
+
+#[test]
+fn large_record_is_named_and_defended_without_being_read() {
+    let mut food = stocked();
+    let large = |kg| create("lot", json!({"number": "L-9", "kg": kg, "report": "x".repeat(30_000)}));
+    let amendment = Edit { replaces: Some(1), before: large(1).content, ..large(2) };
+    assert_eq!(food.block(vec![(FARM, vec![large(1)]), (FARM, vec![amendment])]), ["ok"; 2]);
+    let (moment, second) = (food.now(), food.get("lot", "L-9@Org01"));
+    assert_eq!(Some(&second.content), large(2).content.as_ref());
+    let proof = food.prove(&[id("lot", "L-9@Org01")]);
+    assert_eq!(proof.verify(&food.network.genesis).unwrap().revision.as_ref(), Some(&second));
+
+    // In this state, reading a large revision is an error.
+    let mut entries = RecordTable::at(&*food.ledger.state, moment).entries().unwrap();
+    let writes =
+        |entries: &BTreeMap<_, Vec<u8>>| entries.clone().into_iter().map(|(key, value)| (key, Some(value))).collect();
+    assert_eq!(check_histories(&writes(&entries)), Ok(()));
+    entries.retain(|_, value| value.len() < 1_000);
+    assert!(check_histories(&writes(&entries)).is_err());
+    let stubs = Memory::of(state::update(&Empty, 0, &writes(&entries)).unwrap().entries);
+    let conflict = |edit| {
+        let transaction = food.check(BOTH, Operation::Revise(vec![edit])).unwrap();
+        transaction.conflict(&stubs, &food.ledger.registry).map(|refusal| refusal.map(|refusal| refusal.kind()))
+    };
+    assert_eq!(conflict(create("shipment", shipment("S-2", &["L-9"]))), Ok(None));
+    assert_eq!(conflict(lot("L-9", 1)), Ok(Some("record-exists")));
+    let small = Edit { replaces: Some(2), before: lot("L-9", 1).content, ..lot("L-9", 3) };
+    assert_eq!(conflict(small), Ok(Some("stale-revision")));
+    assert!(conflict(food.cancel("lot", "L-9@Org01")).is_err());
+
+    assert_eq!(food.commit(FARM, vec![food.set("lot", "L-9@Org01", json!({"report": "short"}))]), "ok");
+    assert_eq!((food.at(moment, "lot", "L-9@Org01"), food.get("lot", "L-9@Org01").revision), (Some(second), 3));
 }

@@ -1,7 +1,7 @@
 //! The verdicts on the rows of a sheet.
 
 use minidlt_protocol::{
-    keyed::{Moment, RecordTable, Row, Sheet, Verdict},
+    keyed::{MAX_COMPARED_BYTES, Moment, RecordTable, Row, Sheet, Verdict},
     transaction::Content,
 };
 use serde_json::{Value, json};
@@ -70,4 +70,16 @@ fn sheet_never_undoes_what_others_have_changed() {
     assert_eq!(judge(&food, ("lot", None, false), row("L-1", json!(510)), None), "changed grade");
     let ship = |lots| judge(&food, ("shipment", None, false), shipment("S-2", lots), None);
     assert_eq!([ship(&["L-3"]), ship(&["L-2"]), ship(&["L-9"])], ["new", "bad-reference", "bad-reference"]);
+}
+
+#[test]
+fn row_must_name_its_revision_if_the_history_is_too_long_to_search() {
+    let mut food = stocked();
+    let row = |kg| json!({"number": "L-1", "kg": kg, "report": "x".repeat(60_000)});
+    for kg in 0..MAX_COMPARED_BYTES / 60_000 + 2 {
+        food.commit(FARM, vec![food.set("lot", "L-1@Org01", row(kg))]);
+    }
+    let current = food.get("lot", "L-1@Org01").revision;
+    let found = [None, Some(current)].map(|revision| judge(&food, ("lot", None, false), row(999), revision));
+    assert_eq!(found, ["earlier-revision", "changed kg"]);
 }

@@ -76,7 +76,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
         let sheet = Sheet { table, registry, record_type, author, fields, insist, cancel };
         let rows = each(rows, |row| {
             let comparison = sheet.compare(row).map_err(ReadError::from)?;
-            Ok((size(&comparison), shown(comparison, |demands| judge.public(demands))))
+            Ok((comparison.read, shown(comparison, |demands| judge.public(demands))))
         });
         return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
     };
@@ -100,12 +100,12 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
             let (signers, fields) = judge.private(policies, &holders.scope, keyed)?;
             Ok((signers, fields.filter(|_| keyed.is_some())))
         };
-        Ok((size(&comparison), shown(comparison, signing)))
+        Ok((comparison.read, shown(comparison, signing)))
     });
     Ok(ComparedRows { height, rows: rows?, secret_missing: !sheet.table.has_secret() })
 }
 
-/// Compares rows until their records fill the answer. `compare` also returns the size of the record.
+/// Compares rows until enough was read for one answer. `compare` also returns how much it has read.
 fn each(
     rows: Vec<SheetRow>,
     compare: impl Fn(&Row) -> Result<(usize, ComparedRow), Problem>,
@@ -122,14 +122,13 @@ fn each(
     Ok(compared)
 }
 
-fn size(comparison: &Comparison) -> usize {
-    comparison.current.as_ref().map_or(0, |current| current.content.as_bytes().len())
-}
-
 /// Who must sign a row besides the caller, and its fields if it is private; or why it is refused.
 type Signing = Result<(Vec<NeededSigner>, Option<PrivateFields>), Objection>;
 
-fn shown(Comparison { id, current, changes, verdict }: Comparison, sign: impl Fn(&[Demand]) -> Signing) -> ComparedRow {
+fn shown(
+    Comparison { id, current, changes, verdict, .. }: Comparison,
+    sign: impl Fn(&[Demand]) -> Signing,
+) -> ComparedRow {
     let passed = |status| row_of(status, Ok((vec![], None)));
     let row = match verdict {
         Verdict::New(demands) => row_of(RowStatus::New, sign(&demands)),

@@ -41,6 +41,8 @@ export interface Found {
   readonly transaction: Transaction;
   /** Which of its records meet the conditions, from 0. */
   readonly matches: readonly number[];
+  /** Of `revise`: which of its edits meet them, also cancellations. `transaction.revisions` has one for each. */
+  readonly edits: readonly number[];
 }
 
 /** A block of the chain. */
@@ -111,7 +113,7 @@ export function foundOf(json: api.FoundTransaction): Found {
   const found = new Set(transaction.records.length > 0 ? json.matches : []);
   const places = edits?.flatMap((edit, at) => contentOf(edit).map(() => at));
   const matches = places?.flatMap((place, at) => (found.has(place) ? [at] : [])) ?? [...found];
-  return { height, position, created: new Date(created), result, transaction, matches };
+  return { height, position, created: new Date(created), result, transaction, matches, edits: edits ? json.matches : [] };
 }
 
 function recordsOf({ operation, content }: api.Transaction): readonly unknown[] {

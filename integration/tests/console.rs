@@ -32,7 +32,7 @@ fn console_submits_a_spreadsheet_that_was_mended() {
 
 #[test]
 fn console_finds_shows_and_proves_transactions() {
-    run(&mut tests(&network(), &["ledger"], "trader"));
+    run(&mut tests(&network(), &["ledger", "keyed"], "trader"));
 }
 
 #[test]

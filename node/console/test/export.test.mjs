@@ -21,6 +21,7 @@ test("a record without the fields of the table is exported whole", () => {
     author: { name: "trader", organisation: "Org01" },
     operation: { record: {} },
     records: [record],
+    revisions: [],
     json: {},
   };
   const found = { height: 3, position: 0, created: new Date(0), result: { status: "ok" }, matches: [], transaction };

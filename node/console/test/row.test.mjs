@@ -21,7 +21,7 @@ test("a cell that no record can hold leaves the others as they were", () => {
   const read = { place: "line 2", value: { lot: 7, buyer: "Beta" }, cells: [], fault: null };
   const refused = withCells(reader, columns, read, new Map([["lot", "12345678901234567890123"]]));
   assert.equal(refused.fault, "not exact");
-  assert.deepEqual([textAt(refused, "lot"), textAt(refused, "buyer")], ["12345678901234567890123", "Beta"]);
+  assert.deepEqual([textAt(refused, columns[0]), textAt(refused, columns[1])], ["12345678901234567890123", "Beta"]);
   const corrected = withCells(reader, columns, refused, new Map([["lot", "8"]]));
   assert.deepEqual([corrected.value, corrected.fault], [{ lot: 8, buyer: "Beta" }, null]);
 });

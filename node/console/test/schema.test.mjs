@@ -5,9 +5,10 @@ import { test } from "node:test";
 
 import { bundled } from "./bundled.mjs";
 
-const { compareFields, fieldsOf, isSameSchema, jsonOf, partsOf, shapeOf } = await bundled(`
+const { compareFields, fieldsOf, inlined, isSameSchema, jsonOf, partsOf, shapeOf } = await bundled(`
   export { fieldsOf } from "./formats/schema.js";
   export * from "./formats/schema-changes.js";
+  export { inlined } from "./formats/schema-references.js";
   export { partsOf } from "./screens/submit/faults.js";
   export { jsonOf, shapeOf } from "./screens/submit/shape.js";
 `);
@@ -85,4 +86,38 @@ test("what is new in a schema, whatever the order of its keywords", () => {
   assert.ok(!isSameSchema(before, after));
   assert.ok(isSameSchema(before, { ...before, required: ["buyer", "lot"] }));
   assert.ok(!isSameSchema(before, { ...before, additionalProperties: false }));
+});
+
+test("references and allOf are followed as far as that asks for the same", () => {
+  const $defs = {
+    "a/b c": { $anchor: "text", type: "string" },
+    base: { required: ["lot"], properties: { lot: { $ref: "#/$defs/a~1b%20c" } } },
+    tree: { properties: { parts: { items: { $ref: "#/$defs/tree" } } } },
+  };
+  const lot = { maxLength: 9 };
+  const properties = { lot, note: { $ref: "#text", title: "Note" }, tree: { $ref: "#/$defs/tree" } };
+  const schema = { $defs, allOf: [{ $ref: "#/$defs/base" }], properties, "x-order": ["tree", "gone", "note"] };
+  const rows = fieldsOf(inlined(schema)).map(({ path, kind, isRequired }) => `${path.join("/")} ${kind} ${isRequired}`);
+  assert.deepEqual(rows, [
+    "tree anything false",
+    "tree/parts anything false",
+    "tree/parts/each item anything true",
+    "note text false",
+    "lot text true",
+  ]);
+  assert.deepEqual(inlined(schema).$defs, $defs, "the tree still refers to them");
+  const changed = compareFields(schema, { ...schema, $defs: { ...$defs, base: { required: ["lot"] } } }).changed;
+  assert.deepEqual(
+    changed.map(({ then }) => then.path.join()),
+    ["", "lot"],
+  );
+
+  const closed = { properties: { lot }, additionalProperties: false, allOf: [{ properties: { kg: true } }] };
+  assert.deepEqual(inlined(closed), closed, "kg is not allowed there");
+  const old = { definitions: { lot }, properties: { lot: { $ref: "#/definitions/lot", minLength: 3 } } };
+  assert.deepEqual(inlined({ ...old, $schema: "http://json-schema.org/draft-07/schema#" }), { properties: { lot } });
+
+  const twice = (at) => ({ properties: { a: { $ref: `#/$defs/${at + 1}` }, b: { $ref: `#/$defs/${at + 1}` } } });
+  const vast = { $ref: "#/$defs/0", $defs: { ...Array.from({ length: 30 }, (_, at) => twice(at)), 30: lot } };
+  assert.ok(fieldsOf(inlined(vast)).length < 2000);
 });

@@ -24,3 +24,23 @@ export function clipped(value: unknown, characters: number): string {
   const text = textOf(value);
   return text.length > characters ? `${text.slice(0, characters)} …` : text;
 }
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Sorts the members of objects, which have no order. */
+export function ordered(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(ordered);
+  if (!isObject(value)) return value;
+  const members = Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1));
+  return Object.fromEntries(members.map(([name, value]) => [name, ordered(value)]));
+}
+
+/** Returns what a field holds that is named as in searches, such as `lines.lot`. Lists are looked into. */
+export function valuesAt(record: unknown, field: string): readonly unknown[] {
+  const names = isObject(record) && Object.hasOwn(record, field) ? [field] : field.split(".");
+  const within = (values: readonly unknown[], name: string) =>
+    values.flatMap((value) => (isObject(value) && Object.hasOwn(value, name) ? [value[name]].flat() : []));
+  return names.reduce(within, [record]);
+}

@@ -2,7 +2,9 @@
 
 import { writeJson } from "minidlt/browser";
 
+import { ordered } from "./json.js";
 import { type FieldRow, type Schema, rowsOf } from "./schema.js";
+import { inlined } from "./schema-references.js";
 
 /** What is asked of a field before and after a change. One of them is missing where there is no such field. */
 export interface FieldChange {
@@ -16,7 +18,7 @@ export function compareFields(
   then: Schema,
 ): { same: readonly FieldRow[]; changed: readonly FieldChange[] } {
   const [before, after] = [now, then].map((schema) => {
-    return new Map(rowsOf([], schema, true).map((row) => [row.place, row]));
+    return new Map(rowsOf([], inlined(schema), true).map((row) => [row.place, row]));
   }) as [Map<string, FieldRow>, Map<string, FieldRow>];
   const same: FieldRow[] = [];
   const changed: FieldChange[] = [];
@@ -41,12 +43,4 @@ function textOf({ schema, isRequired, isDescribed }: FieldRow): string {
   if (typeof schema === "boolean") return writeJson([isRequired, isDescribed, schema && {}]);
   const own = Object.entries(schema).filter(([keyword]) => !NESTED.includes(keyword));
   return writeJson([isRequired, isDescribed, ordered(Object.fromEntries(own))]);
-}
-
-/** Sorts the members of objects, which have no order. */
-function ordered(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(ordered);
-  if (typeof value !== "object" || value === null) return value;
-  const members = Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1));
-  return Object.fromEntries(members.map(([name, value]) => [name, ordered(value)]));
 }

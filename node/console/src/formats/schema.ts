@@ -1,10 +1,11 @@
-/** What a JSON Schema asks for, in words. */
+/** What a JSON Schema asks for, in words. It follows no references: `inlined` does that before. */
 
 import { writeJson } from "minidlt/browser";
 
+import type { Schema } from "./schema-references.js";
 import { counted, enumerate } from "./words.js";
 
-export type Schema = Readonly<Record<string, unknown>> | boolean;
+export type { Schema };
 
 /** One field of a record. */
 export interface FieldRow {
@@ -39,6 +40,7 @@ const LIMITS: Readonly<Record<string, (value: number | bigint) => string>> = {
   maximum: (value) => `at most ${value}`,
   exclusiveMinimum: (value) => `more than ${value}`,
   exclusiveMaximum: (value) => `less than ${value}`,
+  multipleOf: (value) => `a multiple of ${value}`,
   minLength: (value) => `at least ${counted(value, "character")}`,
   maxLength: (value) => `at most ${counted(value, "character")}`,
   minItems: (value) => `at least ${counted(value, "item")}`,
@@ -46,6 +48,16 @@ const LIMITS: Readonly<Record<string, (value: number | bigint) => string>> = {
   minProperties: (value) => `at least ${counted(value, "field")}`,
   maxProperties: (value) => `at most ${counted(value, "field")}`,
 };
+
+/** The formats that nodes check. */
+const FORMATS = new Map<unknown, string>([
+  ["date", "a date, as 2024-01-31"],
+  ["date-time", "a date and time, as 2024-01-31T08:30:00Z"],
+  ["time", "a time, as 08:30:00Z"],
+  ["email", "an e-mail address"],
+  ["uuid", "a UUID"],
+  ["uri", "a URI"],
+]);
 
 /** Keywords that are told elsewhere, or that say nothing about values. */
 const TOLD = new Set(["type", "enum", "const", "items", "properties", "required", "pattern", "title", "description"]);
@@ -76,6 +88,9 @@ export function limitsOf(schema: Schema): string[] {
     const value = schema[name];
     return typeof value === "number" || typeof value === "bigint" ? [write(value)] : [];
   });
+  const format = FORMATS.get(schema.format);
+  if (format !== undefined) limits.push(format);
+  if (schema.uniqueItems === true) limits.push("no item twice");
   if (typeof pattern === "string") limits.push(`fits ${pattern}`);
   if (schema.additionalProperties === false) limits.push("no other fields");
   return limits;
@@ -126,7 +141,8 @@ export function rowsOf(
 export function othersOf(schema: Schema): Readonly<Record<string, unknown>> | undefined {
   if (typeof schema === "boolean") return undefined;
   const others = Object.entries(schema).filter(([name, value]) => {
-    return !TOLD.has(name) && !(name in LIMITS) && !(name === "additionalProperties" && value === false);
+    const isLimit = name in LIMITS || (name === "format" && FORMATS.has(value)) || name === "uniqueItems";
+    return !TOLD.has(name) && !isLimit && !(name === "additionalProperties" && value === false);
   });
   return others.length === 0 ? undefined : Object.fromEntries(others);
 }

@@ -8,12 +8,13 @@ import { purposeOf, rulesVersion } from "../registry/policy.js";
 import { type Registry, WithRegistry, memberOf, useRegistry } from "../registry/registry.js";
 import { TransactionLink } from "../ui/values.js";
 import { approvalNote, contractRows } from "./contracts.js";
+import { Edits } from "./edits.js";
 import { ExactValue } from "./exact-value.js";
 import { FieldChanges } from "./fields.js";
 import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
 import { Records } from "./records.js";
 import { type Row, RowTable } from "./rows.js";
-import { policyRow, recordTypeRows } from "./rules.js";
+import { KeptKeyRules, policyRow, recordTypeRows } from "./rules.js";
 
 /** What people are shown of an operation. In the place of a module stand its hash and its size. */
 type DraftOperation = Draft["operation"];
@@ -35,9 +36,10 @@ interface ComparisonProps {
 }
 
 export function Comparison(given: ComparisonProps) {
-  const { record } = given.operation;
+  const { record, revise } = given.operation;
   // Records need not wait for the registry.
   if (record) return <Records of={record.contents} />;
+  if (revise) return <Edits of={revise} />;
   return (
     <WithRegistry>
       <Rows {...given} />
@@ -79,7 +81,8 @@ function compare(operation: DraftOperation, registry: Registry): Difference {
   if (change) return compareChange(change, registry);
   if (contract) return compareContract(contract, registry);
   if (invoke) return { rows: callRows(invoke) };
-  return { rows: custody ? custodyRows(custody) : [] };
+  const note = custody?.purge && "If the record has a key, all its revisions are destroyed.";
+  return { note, rows: custody ? custodyRows(custody) : [] };
 }
 
 function callRows({ arguments: given = null, needs }: api.Invocation): readonly Row[] {
@@ -124,7 +127,14 @@ function compareChange(change: api.Change, registry: Registry): Difference {
   const entry = registry.recordTypes.find((type) => type.name === name);
   return {
     rows: recordTypeRows(set_record_type, entry),
-    ...(entry && { more: <FieldChanges type={name} revision={entry.revision} then={schema} /> }),
+    ...(entry && {
+      more: (
+        <>
+          <FieldChanges type={name} revision={entry.revision} then={schema} />
+          <KeptKeyRules set={set_record_type} now={entry} />
+        </>
+      ),
+    }),
     revisions: [revision, entry?.revision],
   };
 }

@@ -47,7 +47,7 @@ function rowOf(change: api.HistoricChange, before?: api.HistoricChange) {
     key: id,
     cells: [
       <>
-        {titleOf(operation, before?.operation.change?.set_record_type)}
+        {titleOf(operation, { before: before?.operation.change?.set_record_type })}
         <div class="small">
           <TransactionLink id={id} />
         </div>

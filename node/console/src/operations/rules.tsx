@@ -2,8 +2,11 @@
 
 import { type api, writeJson } from "minidlt/browser";
 
+import { counted } from "../formats/words.js";
+import { type KeyedType, KeyFacts, keyFacts } from "../registry/key-rules.js";
 import { PolicyTree } from "../registry/policy-tree.js";
 import { SchemaTable } from "../registry/schema-table.js";
+import { More } from "../ui/more.js";
 import type { Row } from "./rows.js";
 
 export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): Row {
@@ -17,7 +20,7 @@ export function policyRow(then: api.Policy, now: api.Policy | null | undefined, 
 /** What is set of a record type besides the fields of one that is there. */
 export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordType): readonly Row[] {
   const { schema, policy, standing = "active" } = set;
-  const what = "Who has to sign a record";
+  const what = set.keyed ? "Who has to sign a new record" : "Who has to sign a record";
   const before = now?.policy ?? undefined;
   const signers = policy
     ? policyRow(policy, before, what)
@@ -26,5 +29,21 @@ export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordTyp
     ...(standing === (now?.standing ?? "active") ? [] : [{ what: "State", now: now?.standing, then: standing }]),
     ...(now ? [] : [{ what: "Fields", then: <SchemaTable schema={schema} /> }]),
     ...(now && writeJson(policy) === writeJson(before) ? [] : [signers]),
+    ...keyRows(set, now),
   ];
+}
+
+function keyRows(set: KeyedType, now: KeyedType | undefined): readonly Row[] {
+  const before = keyFacts(now ?? {});
+  return keyFacts(set).flatMap(({ what, words, text }, at) => {
+    return text === before[at]?.text ? [] : [{ what, then: words, ...(now && { now: before[at]?.words }) }];
+  });
+}
+
+/** What a change of a type leaves as it is of the key, the revisions and the indexes. */
+export function KeptKeyRules({ set, now }: { readonly set: KeyedType; readonly now: KeyedType }) {
+  const before = keyFacts(now);
+  const kept = keyFacts(set).filter(({ text, isSaid }, at) => isSaid && text === before[at]?.text);
+  if (kept.length === 0) return null;
+  return <More title={`${counted(kept.length, "rule")} without a change`}>{() => <KeyFacts of={kept} />}</More>;
 }

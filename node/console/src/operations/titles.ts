@@ -2,14 +2,19 @@
 
 import { type api, writeJson } from "minidlt/browser";
 
+import { privateEditOf } from "../formats/keys.js";
 import { isSameSchema } from "../formats/schema-changes.js";
 import { counted, enumerate, nameOf } from "../formats/words.js";
+import { keyFacts } from "../registry/key-rules.js";
+import { type Keys, NO_KEYS } from "../registry/keys.js";
 import { CONSENT, rulesVersion } from "../registry/policy.js";
 import { roleName } from "../registry/roles.js";
+import { editsTitle } from "./edit-titles.js";
 
 /** Operations as they are searched for, and what to call them. */
 export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["record", "Records"],
+  ["revise", "Records with a key"],
   ["private", "Private records"],
   ["custody", "Private records shared or destroyed"],
   ["invoke", "Calls of contracts"],
@@ -36,25 +41,41 @@ type ContractChange = api.ContractChange | api.ToldContractChange;
 export type Operation = Omit<api.SignedOperation, "contract"> & { readonly contract?: ContractChange };
 
 /** What a change of a record type sets. The type before it has the same. */
-type RecordType = Pick<api.SetRecordType, "schema" | "standing"> & { readonly policy?: api.Policy | null };
+type RecordType = Pick<api.SetRecordType, "schema" | "standing" | "keyed" | "indexes"> & {
+  readonly policy?: api.Policy | null;
+};
 
-/**
- * Tells what an operation does, such as "Enrol user clerk@Org01 as submitter".
- *
- * @param before the record type that it changes. Changes name all of a type, so without it they do not tell what is new.
- */
-export function titleOf(operation: Operation, before?: RecordType): string {
-  const { record, private: secret, custody, evidence, change, contract, invoke } = operation;
+/** What an operation does not say by itself. */
+interface Context {
+  /** The record type that it changes. Changes name all of a type, so without it they do not tell what is new. */
+  readonly before?: RecordType | undefined;
+  readonly keys?: Keys;
+}
+
+/** Tells what an operation does, such as "Enrol user clerk@Org01 as submitter". */
+export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Context = {}): string {
+  const { record, revise, private: secret, custody, evidence, change, contract, invoke } = operation;
   if (change?.set_record_type) return recordTypeTitle(change.set_record_type, before);
   if (change) return changeTitle(change);
   if (contract) return contractTitle(contract);
   if (invoke) return `Call ${invoke.function} of contract ${invoke.contract}`;
-  if (secret) return `Submit a private ${secret.type ?? "record"} for ${enumerate(secret.holders)}`;
+  if (revise) return editsTitle(revise, keys);
+  if (secret) return privateTitle(secret);
   if (custody?.share) return `Share private record ${short(custody.share.record)} with ${custody.share.with}`;
   if (custody) return `Destroy private record ${short(custody.purge?.record ?? "")}`;
   if (evidence) return evidenceTitle(evidence);
   if (record === undefined) return "Do something that this console does not know";
   return `Submit ${counted(record.contents.length, "record")}${record.type === undefined ? "" : ` of type ${record.type}`}`;
+}
+
+function privateTitle(secret: api.PrivateRecord): string {
+  const { type = "record", holders } = secret;
+  const edit = privateEditOf(secret);
+  const who = enumerate(holders);
+  if (edit?.is === "secret") return `Make the secret that hides the keys of private ${type} records of ${who}`;
+  if (edit?.is === "amend") return `Amend a private ${type} of ${who}: revision ${edit.revision}`;
+  if (edit?.is === "cancel") return `Cancel a private ${type} of ${who}`;
+  return `${edit ? "Create" : "Submit"} a private ${type} for ${who}`;
 }
 
 function evidenceTitle({ votes, proposals }: api.Evidence): string {
@@ -100,11 +121,13 @@ function recordTypeTitle(set: api.SetRecordType, before: RecordType | undefined)
   if (before === undefined) return `Change record type ${name}${standing ? `: now ${standing}` : ""}`;
   const { standing: then = "active" } = set;
   const verb = then === (before.standing ?? "active") ? "Change" : STANDINGS[then];
+  const [facts, earlier] = [keyFacts(set), keyFacts(before)];
   const others = [
     !isSameSchema(schema, before.schema) && "other fields",
     writeJson(policy) !== writeJson(before.policy ?? null) && "other signers",
+    ...facts.map(({ topic, text }, at) => text !== earlier[at]?.text && `other ${topic}`),
   ].filter((part) => part !== false);
-  return `${verb} record type ${name}${others.length > 0 ? `: ${enumerate(others)}` : ""}`;
+  return `${verb} record type ${name}${others.length > 0 ? `: ${enumerate([...new Set(others)])}` : ""}`;
 }
 
 /** What becomes of a user or a node. */

@@ -1,6 +1,6 @@
 /** A record type with its schema, which lists of record types leave out. */
 
-import { refusals } from "minidlt/browser";
+import { type api, refusals } from "minidlt/browser";
 import { useRef } from "preact/hooks";
 
 import { useBlockFeed } from "../ledger/feed.js";
@@ -23,4 +23,20 @@ export function useRecordType(name: string, revision: number | undefined) {
     }
   };
   return useResource(load, [name, revision, found.current === revision ? 0 : blocks[0]?.height]);
+}
+
+type Definition = Omit<api.SetRecordType, "name" | "policy"> & { readonly policy?: api.Policy | undefined };
+
+/** The change that makes a type so. It replaces all of the type: what it does not name is lost. */
+export function changeOf(name: string, type: Definition): api.SetRecordType {
+  const { revision, schema, policy, keyed, indexes = [], standing } = type;
+  return {
+    name,
+    schema,
+    ...(revision !== undefined && { revision }),
+    ...(policy && { policy }),
+    ...(keyed && { keyed }),
+    ...(indexes.length > 0 && { indexes }),
+    ...(standing === "suspended" && { standing }),
+  };
 }

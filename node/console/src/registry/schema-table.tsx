@@ -1,16 +1,24 @@
 import { writeJson } from "minidlt/browser";
 
 import { type FieldRow, type Schema, fieldsOf, limitsOf, othersOf } from "../formats/schema.js";
+import { inlined } from "../formats/schema-references.js";
+import { More } from "../ui/more.js";
 import { Table } from "../ui/table.js";
 
+/** Limit: more characters than this about the whole record are shown when one asks for them. */
+const LONGEST = 500;
+
 /** The fields that a schema names, as a table. */
-export function SchemaTable({ schema }: { readonly schema: Schema }) {
+export function SchemaTable({ schema: written }: { readonly schema: Schema }) {
+  const schema = inlined(written);
   const fields = fieldsOf(schema);
-  const whole = [...limitsOf(schema), ...moreText(othersOf(schema))];
+  const whole = [...limitsOf(schema), ...moreText(othersOf(schema))].join("; ");
+  const said = <p class="small lines">The whole record: {whole}</p>;
   return (
     <div class="stack">
-      {fields.length === 0 ? <p>{schema === false ? "No record fits." : "Any fields."}</p> : <FieldTable of={fields} />}
-      {whole.length > 0 && <p class="small">The whole record: {whole.join("; ")}</p>}
+      {fields.length > 0 && <FieldTable of={fields} />}
+      {fields.length === 0 && !othersOf(schema) && <p>{schema === false ? "No record fits." : "Any fields."}</p>}
+      {whole.length > LONGEST ? <More title="What else the schema asks for">{() => said}</More> : whole && said}
     </div>
   );
 }

@@ -101,6 +101,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   "stale-revision": CHANGED,
   "already-there": CHANGED,
   "not-there": CHANGED,
+  "record-exists": CHANGED,
+  "record-cancelled": CHANGED,
   "key-replaced": "Reload the page, and choose the new key.",
   "bad-signature": "Your key may have been replaced. Reload the page, and choose the new one.",
 };

@@ -11,7 +11,7 @@ export function Preview({ draft: { operation, author, expires, id } }: { readonl
   return (
     <>
       <Comparison operation={operation} />
-      <More title="All that is signed" open={operation.record === undefined}>
+      <More title="All that is signed" open={(operation.record ?? operation.revise) === undefined}>
         {() => (
           // It is scrolled, also by keyboard.
           <div class="stack whole" tabIndex={0} role="group" aria-label="All that is signed">

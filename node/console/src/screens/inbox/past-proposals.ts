@@ -4,7 +4,9 @@ import type { api } from "minidlt/browser";
 import { useEffect, useRef, useState } from "preact/hooks";
 
 import { useSession } from "../../ledger/session.js";
-import { titleOf } from "../../operations/titles.js";
+import { typesOf } from "../../operations/edit-titles.js";
+import { type Operation, titleOf } from "../../operations/titles.js";
+import { useKeys } from "../../registry/keys.js";
 
 export interface PastProposal {
   readonly id: string;
@@ -18,13 +20,14 @@ const KEPT = 10;
 /** The last proposals that have left the list while somebody looked at it, the last first. */
 export function usePastProposals(proposals: readonly api.WaitingProposal[]): readonly PastProposal[] {
   const { owner } = useSession().keys;
+  const keys = useKeys(proposals.flatMap(({ operation }) => typesOf((operation as Operation | null)?.revise)));
   const before = useRef<readonly api.WaitingProposal[]>([]);
   const [gone, setGone] = useState(() => recall(owner));
   useEffect(() => {
     const there = new Set(proposals.map(({ id }) => id));
     const left = before.current
       .filter(({ id }) => !there.has(id))
-      .map(({ id, operation }) => ({ id, title: operation ? titleOf(operation) : "A large change" }));
+      .map(({ id, operation }) => ({ id, title: operation ? titleOf(operation, { keys }) : "A large change" }));
     before.current = proposals;
     // One comes back if the node had not heard of it for a moment.
     setGone((gone) => [...left, ...gone.filter(({ id }) => !there.has(id))].slice(0, KEPT));

@@ -2,6 +2,7 @@
 
 import { type Found, type Ledger, refusals } from "minidlt/browser";
 
+import { privateEditOf } from "../../formats/keys.js";
 import type { Writer } from "./export.js";
 import { type Query, without } from "./query.js";
 
@@ -22,7 +23,8 @@ export async function* whole(
 ): AsyncGenerator<Found, void> {
   for await (const one of found) {
     const { transaction } = one;
-    if (transaction.json.content !== null) {
+    const { is } = privateEditOf(transaction.operation.private) ?? {};
+    if (transaction.json.content !== null || is === "secret" || is === "cancel") {
       yield one;
       continue;
     }

@@ -46,10 +46,10 @@ export class Writer {
       const [kind = ""] = Object.keys(operation);
       return [lineOf([height, position, created, id, name, kind, result.status, writeJson(body)])];
     }
-    const type = (operation.record ?? operation.private)?.type ?? null;
     return rowsOf(found)
       .filter(({ record }) => record !== undefined)
-      .map(({ index, record: content }) => {
+      .map(({ index, edit, record: content }) => {
+        const type = (edit ?? operation.record ?? operation.private)?.type ?? null;
         const row = { height, position, index, created, id, author, type, result, content };
         if (this.format === "jsonl") return `${writeJson(row)}\n`;
         const fields = this.columns.map((column) => valueAt(content, column));

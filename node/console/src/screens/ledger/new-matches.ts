@@ -2,11 +2,11 @@
 
 import type { Condition, Transaction } from "minidlt/browser";
 
+import { valuesAt } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 import type { BlockFeed } from "../../ledger/feed.js";
 import { kindsOf } from "../../operations/titles.js";
 import type { Query } from "./query.js";
-import { valueAt } from "./rows.js";
 
 export interface NewMatches {
   readonly count: number;
@@ -26,21 +26,25 @@ export function newerThan(height: number, { blocks }: BlockFeed, query: Query): 
   return { count: found.length, isLeast: (blocks.at(-1)?.height ?? 0) > height + 1 };
 }
 
-function finds(query: Query, { author, operation, records }: Transaction): boolean {
+function finds(query: Query, { author, operation, records, result }: Transaction): boolean {
   const { where = [], author: wanted, organisation, operation: kind, recordType, contract } = query;
   const { name = undefined } = Object.values(operation.contract ?? {})[0] ?? {};
+  const edits = result?.status === "failed" ? [] : operation.revise;
+  const typed = edits?.filter(({ type }) => [undefined, type].includes(recordType));
+  const contents = typed?.map(({ content, before }) => content ?? before) ?? records;
+  const meetsAll = (record: unknown) =>
+    where.every((one) => valuesAt(record, one[0]).some((value) => meets(value, one)));
   return (
     [undefined, nameOf(author)].includes(wanted) &&
     [undefined, author.organisation].includes(organisation) &&
     (kind === undefined || kindsOf(operation).includes(kind)) &&
-    [undefined, operation.record?.type, operation.private?.type].includes(recordType) &&
+    [undefined, operation.record?.type, operation.private?.type, typed?.[0]?.type].includes(recordType) &&
     [undefined, operation.invoke?.contract, name].includes(contract) &&
-    (where.length === 0 || records.some((record) => where.every((condition) => meets(record, condition))))
+    (where.length === 0 || contents.some(meetsAll))
   );
 }
 
-function meets(record: unknown, [field, test, wanted]: Condition): boolean {
-  const value = valueAt(record, field);
+function meets(value: unknown, [, test, wanted]: Condition): boolean {
   if (value === undefined || (typeof value === "object" && value !== null)) return false;
   const isNumber = (one: unknown) => typeof one === "number" || typeof one === "bigint";
   // A number and a bigint of the same value are equal only so.

@@ -1,8 +1,9 @@
 /** The rows and columns of the table of what was found. */
 
-import type { Found } from "minidlt/browser";
+import type { Found, api } from "minidlt/browser";
 
 import { cellOf } from "../../formats/csv.js";
+import { isObject } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 
 /** A record, or a transaction that holds none that this user sees. */
@@ -11,6 +12,10 @@ export interface Row {
   /** The record's place in its transaction. */
   readonly index: number;
   readonly record?: unknown;
+  /** Of a record with a key: what was done to it. A cancellation has no `record`. */
+  readonly edit?: api.Edit;
+  /** Whether a later revision has replaced it. Nodes tell that of what was searched for. */
+  readonly isSuperseded?: boolean;
   /** How many more records of this transaction are not in the table. */
   readonly left: number;
 }
@@ -20,13 +25,24 @@ const DEEPEST = 3;
 
 /** Returns the records of a transaction that were searched for: all, if there was no condition. */
 export function rowsOf(found: Found, most = Infinity): readonly Row[] {
-  const { matches, transaction } = found;
-  const places = matches.length > 0 ? matches : [...transaction.records.keys()];
+  const { transaction, result } = found;
+  const { operation, records, revisions } = transaction;
+  const edits = operation.revise;
+  const matches = edits ? found.edits : found.matches;
+  const places = result.status === "failed" ? [] : matches.length > 0 ? matches : [...(edits ?? records).keys()];
   if (places.length === 0) return [{ found, index: 0, left: 0 }];
   const shown = places.slice(0, most);
   const left = places.length - shown.length;
   return shown.map((index, at) => {
-    return { found, index, record: transaction.records[index], left: at === shown.length - 1 ? left : 0 };
+    const [edit, status] = [edits?.[index], revisions[at]];
+    return {
+      found,
+      index,
+      record: edit ? (edit.content ?? undefined) : records[index],
+      ...(edit && { edit }),
+      ...(status && { isSuperseded: status.current > status.revision }),
+      left: at === shown.length - 1 ? left : 0,
+    };
   });
 }
 
@@ -61,10 +77,6 @@ export function valueAt(record: unknown, field: string): unknown {
     value = value[name];
   }
   return value;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** The column of authors. Records may have a field with any name. */

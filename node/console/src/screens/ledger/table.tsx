@@ -4,7 +4,10 @@ import { useState } from "preact/hooks";
 import { href } from "../../browser/router.js";
 import { cellOf } from "../../formats/csv.js";
 import { clipped } from "../../formats/json.js";
+import { privateEditOf } from "../../formats/keys.js";
+import { typesOf } from "../../operations/edit-titles.js";
 import { titleOf } from "../../operations/titles.js";
+import { type Keys, useKeys } from "../../registry/keys.js";
 import { Mark } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Json, Member } from "../../ui/values.js";
@@ -30,6 +33,9 @@ interface TableProps {
 export function Table({ rows, columns, order, isNewestFirst, sort, sortByTime }: TableProps) {
   // Most records are of no type, and public.
   const hasKinds = columns.length === 0 || rows.some(({ record, found }) => record !== undefined && isSpecial(found));
+  const keys = useKeys(
+    rows.flatMap(({ edit, found }) => (edit ? [edit.type] : typesOf(found.transaction.operation.revise))),
+  );
   // Blocks follow each other in time.
   const time = order === undefined ? { column: "", isFalling: isNewestFirst } : undefined;
   return (
@@ -59,7 +65,7 @@ export function Table({ rows, columns, order, isNewestFirst, sort, sortByTime }:
         </thead>
         <tbody>
           {rows.map((row) => (
-            <Line key={`${row.found.transaction.id}.${row.index}`} row={row} columns={columns} hasKinds={hasKinds} />
+            <Line key={`${row.found.transaction.id}.${row.index}`} {...{ row, columns, hasKinds, keys }} />
           ))}
         </tbody>
       </table>
@@ -88,21 +94,23 @@ function Heading({ order, sort, isCalm = false, children }: HeadingProps) {
 
 /** Whether there is more to say of its records than what they hold. */
 function isSpecial({ transaction: { operation } }: Found): boolean {
-  return operation.record?.type !== undefined || operation.private !== undefined;
+  return operation.record?.type !== undefined || (operation.private ?? operation.revise) !== undefined;
 }
 
 interface LineProps {
   readonly row: Row;
   readonly columns: readonly string[];
   readonly hasKinds: boolean;
+  readonly keys: Keys;
 }
 
-function Line({ row, columns, hasKinds }: LineProps) {
+function Line({ row, columns, hasKinds, keys }: LineProps) {
   const [isOpen, setOpen] = useState(false);
-  const { found, record, left } = row;
+  const { found, record, edit, isSuperseded, left } = row;
   const { id, author, operation, json } = found.transaction;
   const width = columns.length + Number(hasKinds);
   const isFailed = found.result.status === "failed";
+  const title = () => titleOf(edit ? { revise: [edit] } : operation, { keys });
   return (
     <>
       <tr>
@@ -127,6 +135,11 @@ function Line({ row, columns, hasKinds }: LineProps) {
               <Mark tone="bad">failed</Mark>
             </div>
           )}
+          {isSuperseded && (
+            <div>
+              <Mark tone="warn">superseded</Mark>
+            </div>
+          )}
         </td>
         <td class="calm">
           <BlockLink height={found.height} />
@@ -136,15 +149,21 @@ function Line({ row, columns, hasKinds }: LineProps) {
         </td>
         {record === undefined ? (
           <td colSpan={width} class="deed">
-            {titleOf(operation)}
+            <bdi>{title()}</bdi>
           </td>
         ) : (
           <>
-            {hasKinds && (
-              <td>
-                {(operation.record ?? operation.private)?.type ?? (operation.record && "Record")}{" "}
-                {operation.private && <Mark>private</Mark>}
+            {(edit ?? privateEditOf(operation.private)) ? (
+              <td class="edit">
+                <bdi>{title()}</bdi>
               </td>
+            ) : (
+              hasKinds && (
+                <td>
+                  {(operation.record ?? operation.private)?.type ?? (operation.record && "Record")}{" "}
+                  {operation.private && <Mark>private</Mark>}
+                </td>
+              )
             )}
             {columns.some((column) => cellOf(valueAt(record, column)) !== "") ? (
               columns.map((column) => <Cell key={column} value={valueAt(record, column)} />)

@@ -2,9 +2,10 @@ import type { api } from "minidlt/browser";
 
 import { hasRole, useSession } from "../../ledger/session.js";
 import { History } from "../../operations/history.js";
+import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { StandingMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
-import { useRecordType } from "../../registry/record-type.js";
+import { changeOf, useRecordType } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { SchemaTable } from "../../registry/schema-table.js";
 import { useSigning } from "../../signing/provider.js";
@@ -56,15 +57,13 @@ interface FactsProps {
 }
 
 function Facts({ name, type, edit }: FactsProps) {
-  const { schema, policy, standing = "active", revision } = type;
+  const { schema, policy, keyed, standing = "active" } = type;
   const maySet = hasRole(useSession(), "policyinvoker");
   const isActive = standing === "active";
   const sign = useSigning();
+  const facts = keyFacts(type);
   const set_record_type = {
-    name,
-    revision,
-    schema,
-    ...(policy && { policy }),
+    ...changeOf(name, type),
     standing: isActive ? ("suspended" as const) : ("active" as const),
   };
   return (
@@ -73,8 +72,14 @@ function Facts({ name, type, edit }: FactsProps) {
         <StandingMark of={standing} />
       </div>
       <SchemaTable schema={schema} />
-      <h2>Who has to sign a record</h2>
+      <h2>Who has to sign a {keyed && "new "}record</h2>
       {policy ? <PolicyTree policy={policy} /> : <p>Only its author.</p>}
+      {facts.some(({ isSaid }) => isSaid) && (
+        <>
+          <h2>{keyed ? "Key and revisions" : "Searches"}</h2>
+          <KeyFacts of={facts} />
+        </>
+      )}
       <details>
         <summary>JSON Schema</summary>
         <Json value={schema} />

@@ -1,7 +1,7 @@
 /** The fields of a schema as a list that can be edited. What has no place in the list stays as it was written. */
 
-import { readJson } from "../../formats/json.js";
-import type { Schema } from "../../formats/schema.js";
+import { isObject, readJson } from "../../formats/json.js";
+import { type Schema, inOrder } from "../../formats/schema-references.js";
 
 export interface Field {
   readonly name: string;
@@ -63,7 +63,8 @@ export function kindOf(schema: Schema): Kind {
 export function fieldsOf(schema: Readonly<Record<string, unknown>>): Fields {
   const { properties = {}, required = [], ...rest } = schema;
   const names = new Set(required as readonly string[]);
-  const fields = Object.entries(properties as Readonly<Record<string, Schema>>).map(([name, schema]) => {
+  const described = inOrder(properties as Readonly<Record<string, Schema>>, rest["x-order"]);
+  const fields = Object.entries(described).map(([name, schema]) => {
     const isRequired = names.delete(name);
     return { name, isRequired, schema };
   });
@@ -82,6 +83,15 @@ export function schemaOf({ fields, rest }: Fields): Readonly<Record<string, unkn
   };
 }
 
+/** The schema with the order of its fields, which the ledger would not keep otherwise. It needs version 3 of the rules. */
+export function orderedSchemaOf(edited: Fields): Readonly<Record<string, unknown>> {
+  const { fields, rest } = edited;
+  const names = fields.map(({ name }) => name);
+  const isSorted = names.join() === names.toSorted().join() && !("x-order" in rest);
+  // With these, there are fields that the list does not have.
+  return isSorted || "$ref" in rest || "allOf" in rest ? schemaOf(edited) : { ...schemaOf(edited), "x-order": names };
+}
+
 /**
  * Reads the schema of an object from JSON that a person wrote. The nodes check the keywords.
  *
@@ -89,8 +99,6 @@ export function schemaOf({ fields, rest }: Fields): Readonly<Record<string, unkn
  */
 export function readSchema(text: string): Readonly<Record<string, unknown>> {
   const schema = readJson(text);
-  const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-    typeof value === "object" && value !== null && !Array.isArray(value);
   if (!isObject(schema)) throw new TypeError("A schema is a JSON object.");
   const { properties = {}, required = [] } = schema;
   if (!isObject(properties)) throw new TypeError("properties is a JSON object: each field with its schema.");

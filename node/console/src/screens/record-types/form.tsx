@@ -2,13 +2,16 @@ import { type api, writeJson } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { isSameSchema } from "../../formats/schema-changes.js";
+import { useNodeStatus } from "../../ledger/status.js";
+import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { isMeetable } from "../../registry/policy.js";
 import { PolicyBuilder } from "../../registry/policy-builder.js";
+import { changeOf } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
 import { JsonField } from "../../ui/json-field.js";
 import { FieldRow } from "./field-row.js";
-import { type Field, KINDS, fieldsOf, readSchema, schemaOf, without } from "./fields.js";
+import { type Field, KINDS, fieldsOf, orderedSchemaOf, readSchema, schemaOf, without } from "./fields.js";
 
 interface SetRecordTypeProps {
   /** The type that is changed. Left out for a new one. */
@@ -16,10 +19,14 @@ interface SetRecordTypeProps {
   readonly close: () => void;
 }
 
+/** The version of the rules that allows `x-order`. */
+const ORDER_RULES = 3;
+
 const NEW_FIELD: Field = { name: "", isRequired: true, schema: KINDS.text.schema };
 
 export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const registry = useRegistry();
+  const { status } = useNodeStatus();
   const [name, setName] = useState(entry?.name ?? "");
   const given = entry?.schema ?? { type: "object" };
   const [edited, setEdited] = useState(() => fieldsOf(typeof given === "boolean" ? {} : given));
@@ -35,14 +42,9 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
     isSameSchema(schemaOf(edited), entry.schema) &&
     writeJson(policy) === writeJson(entry.policy);
   const canBeSigned = policy === undefined || isMeetable(policy, "record-type", registry);
-  const set_record_type = {
-    name,
-    schema: schemaOf(edited),
-    ...(policy && { policy }),
-    ...(entry && { revision: entry.revision }),
-    // Else it would be resumed by the way.
-    ...(entry?.standing === "suspended" && { standing: entry.standing }),
-  };
+  const schema = (status?.rules.version ?? 0) >= ORDER_RULES ? orderedSchemaOf(edited) : schemaOf(edited);
+  const set_record_type = changeOf(name, { ...entry, schema, policy });
+  const kept = keyFacts(entry ?? {});
   return (
     <Form
       title={entry ? `Change record type ${name}` : "Make a record type"}
@@ -103,6 +105,15 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
         Each record needs certain signatures; its author's counts, too
       </label>
       {policy && <PolicyBuilder label="Who has to sign" use="record-type" value={policy} set={setPolicy} />}
+      {kept.some(({ isSaid }) => isSaid) && (
+        <fieldset>
+          <legend>This stays as it is</legend>
+          <KeyFacts of={kept} />
+          <p class="quiet small">
+            To change it, give a file with the whole type to <code>minidlt record-type set {name} --from FILE</code>.
+          </p>
+        </fieldset>
+      )}
     </Form>
   );
 }

@@ -32,12 +32,13 @@ function List() {
       </FormButton>
       <EntryTable
         label="Record types"
-        columns={["Type", "Whose signatures a record needs", "State"]}
+        columns={["Type", "Key", "Whose signatures a record needs", "State"]}
         none="There are no record types. Records without a type can hold anything."
-        rows={recordTypes.map(({ name, policy, standing }) => ({
+        rows={recordTypes.map(({ name, keyed, policy, standing }) => ({
           key: name,
           cells: [
             <a href={href("record-types", name)}>{name}</a>,
+            keyed ? <bdi>{keyed.key.join(", ")}</bdi> : <span class="quiet">none</span>,
             policy ? <PolicyTree policy={policy} /> : <span class="quiet">only its author's</span>,
             <StandingMark of={standing} />,
           ],

@@ -2,6 +2,8 @@
 
 import { writeJson } from "minidlt/browser";
 
+import { isObject } from "../../formats/json.js";
+import { type Schema, inlined } from "../../formats/schema-references.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import { Faults } from "./faults.js";
@@ -28,6 +30,8 @@ export class Batch extends Observable {
   bad = 0;
   #reading: Reading = {};
   #rules: Rules = { schema: null, private: null };
+  /** Whether the type has a key. Then the ledger may have what a row lacks. */
+  #isKeyed = false;
   #reader: Reader | undefined;
   /** Tells all faults of a record, by these rules. */
   #faults: Faults | undefined;
@@ -60,10 +64,11 @@ export class Batch extends Observable {
   }
 
   /** Has all records satisfy other rules. Corrections stay. */
-  async want(rules: Rules): Promise<void> {
+  async want(rules: Rules, isKeyed = false): Promise<void> {
     // The file may have changed on the disk since, and could not be read again.
-    if (writeJson(rules) === writeJson(this.#rules) && !(this.refusal instanceof ReaderUnavailable)) return;
-    this.#rules = rules;
+    const isSame = writeJson(rules) === writeJson(this.#rules) && isKeyed === this.#isKeyed;
+    if (isSame && !(this.refusal instanceof ReaderUnavailable)) return;
+    [this.#rules, this.#isKeyed] = [rules, isKeyed];
     await this.#read(this.#known());
   }
 
@@ -131,8 +136,20 @@ export class Batch extends Observable {
   #change(at: number, change: (row: Row, reader: Reader) => Row): void {
     const row = this.rows[at];
     if (row === undefined || this.#reader === undefined) return;
-    this.rows[at] = change(row, this.#reader);
+    this.rows[at] = this.#settled(this.#reader, change(row, this.#reader));
     this.#tell();
+  }
+
+  /** Prepares a row of a type with a key for the node, which judges it together with its record. */
+  #settled(reader: Reader, row: Row): Row {
+    if (!this.#isKeyed || !isObject(row.value)) return row;
+    // In an export as JSON, these stand among the fields.
+    const { _revision, _owner, ...value } = row.value;
+    if (typeof _revision === "number" && typeof _owner === "string") {
+      return { ...row, ...reader.check(writeJson(value)), _revision, _owner };
+    }
+    const isPart = this.columns.length > 0 && /^at \/[^:]*: missing propert/.test(row.fault ?? "");
+    return isPart ? { ...row, fault: null } : row;
   }
 
   async #checker(): Promise<Reader> {
@@ -167,7 +184,7 @@ export class Batch extends Observable {
         if (!isLast()) return;
         for (const row of rows) {
           const changed = changes.get(row.place);
-          this.rows.push(changed ? changedAgain(reader, this.columns, row, changed) : row);
+          this.rows.push(this.#settled(reader, changed ? changedAgain(reader, this.columns, row, changed) : row));
         }
         this.#tell();
       }
@@ -196,7 +213,7 @@ export class Batch extends Observable {
     await turn();
     if (!isLast()) return;
     const { columns, notes } = reader.open(bytes, file.name, this.#reading);
-    [this.columns, this.notes] = [columns, notes];
+    [this.columns, this.notes] = [withPaths(columns, this.#rules.schema), notes];
     for (let count = STEP; count === STEP;) {
       const end = performance.now() + STEP_MS;
       const rows: ReadRecord[] = [];
@@ -222,6 +239,16 @@ export class Batch extends Observable {
     this.#unloadGuard.ask(this.isChanged);
     this.tell();
   }
+}
+
+/** A dot in a column's name leads into a field of the schema, unless a field has this very name. */
+function withPaths(columns: readonly Column[], schema: unknown): readonly Column[] {
+  const whole = inlined((schema ?? true) as Schema);
+  const fields = typeof whole === "object" && isObject(whole.properties) ? whole.properties : {};
+  return columns.map((column) => {
+    const path = column.name.split(".");
+    return Object.hasOwn(fields, column.name) || !Object.hasOwn(fields, path[0] ?? "") ? column : { ...column, path };
+  });
 }
 
 /** Lets the page draw and answer. */

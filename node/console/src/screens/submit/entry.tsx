@@ -130,6 +130,8 @@ function Single({ field, written = "", set, isAsked }: EntryProps) {
         </select>
       ) : shape.is === "json" ? (
         <textarea class="mono" rows={3} {...given} />
+      ) : shape.is === "text" && shape.isDate ? (
+        <input {...given} type="date" />
       ) : (
         <input {...given} inputMode={shape.is === "number" ? "decimal" : "text"} />
       )}

@@ -5,7 +5,7 @@
 
 import { writeJson } from "minidlt/browser";
 
-import type { Schema } from "../../formats/schema.js";
+import { type Schema, hasReferences, inlined } from "../../formats/schema-references.js";
 import { Reader } from "./reader.js";
 
 /** Larger records would keep the page busy. */
@@ -17,9 +17,11 @@ export class Faults {
     readonly parts: readonly Schema[],
   ) {}
 
-  /** There are none if the parts together are too large for a schema. */
+  /** There are none if the parts depend on each other, or are together too large for a schema. */
   static async load(schema: unknown): Promise<Faults | undefined> {
-    const parts = schema === null ? [] : partsOf(schema as Schema);
+    const whole = inlined((schema ?? true) as Schema);
+    if (hasReferences(whole) || writeJson(whole).includes('"unevaluated')) return undefined;
+    const parts = partsOf(whole);
     if (parts.length < 2) return undefined;
     const reader = await Reader.load();
     try {

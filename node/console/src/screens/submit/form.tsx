@@ -1,8 +1,8 @@
 /** A record that is written in the page, with a field for each property of its type's schema. */
 
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 
-import type { Schema } from "../../formats/schema.js";
+import { type Schema, inlined } from "../../formats/schema-references.js";
 import type { Batch } from "./batch.js";
 import { Group } from "./entry.js";
 import { type FormValue, jsonOf, shapeOf } from "./shape.js";
@@ -18,7 +18,7 @@ interface FormProps {
 }
 
 export function Form({ name, schema, batch }: FormProps) {
-  const shape = shapeOf((schema ?? true) as Schema);
+  const shape = useMemo(() => shapeOf(inlined((schema ?? true) as Schema)), [schema]);
   const [written, setWritten] = useState(begun.get(name) ?? "");
   const [faults, setFaults] = useState<readonly string[]>([]);
   const write = (written: FormValue) => {

@@ -4,7 +4,7 @@ import { writeJson } from "minidlt/browser";
 
 import type { Column } from "./reader.js";
 
-export type Kind = Column["kind"] | "json";
+export type Kind = Column["kind"];
 
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/;
 /** A thousand and more to some readers, and one and a fraction to others. */

@@ -17,11 +17,20 @@ export interface Reading {
   readonly sheet?: string;
   readonly text?: readonly string[];
   readonly number?: readonly string[];
+  /** Headings, each with its field. A column whose field is empty is left out. */
+  readonly map?: readonly (readonly [heading: string, field: string])[];
+  /** `dmy`, `mdy` or `ymd`. */
+  readonly dates?: string;
+  /** That of times without one, such as `+01:00`. */
+  readonly offset?: string;
 }
 
 export interface Column {
+  /** Its field, with dots if that stands in another. */
   readonly name: string;
-  readonly kind: "text" | "number" | "boolean";
+  /** Where its field stands, if that is in another. */
+  readonly path?: readonly string[];
+  readonly kind: "text" | "number" | "boolean" | "json";
 }
 
 /** A record, as it would be signed. */
@@ -36,6 +45,9 @@ export interface CheckResult {
 export interface ReadRecord extends CheckResult {
   /** Such as `line 3`. */
   readonly place: string;
+  /** Of a row that was exported from records with a key. */
+  readonly _revision?: number;
+  readonly _owner?: string;
 }
 
 /** What records must satisfy. */

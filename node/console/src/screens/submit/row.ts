@@ -2,7 +2,7 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { textOf } from "../../formats/json.js";
+import { isObject, readJson, textOf } from "../../formats/json.js";
 import { type Input, recordOf, typed } from "./input.js";
 import type { Column, ReadRecord, Reader } from "./reader.js";
 
@@ -34,38 +34,75 @@ export function withCells(
   row: Row,
   retyped: ReadonlyMap<string, string>,
 ): Row {
-  const before = (row.value ?? {}) as Readonly<Record<string, unknown>>;
   const refused = new Map(row.cells);
-  const fields = columns.map(({ name, kind }): readonly [string, Input] => {
-    const text = retyped.get(name);
-    if (text !== undefined) return [name, typed(kind, text)];
-    return [name, refused.has(name) || before[name] === undefined ? {} : { json: writeJson(before[name]) }];
+  const fields = columns.map((column): readonly [Column, Input] => {
+    const [text, before] = [retyped.get(column.name), valueIn(row.value, column)];
+    if (text !== undefined) return [column, typedCell(column.kind, text)];
+    return [column, refused.has(column.name) || before === undefined ? {} : { json: writeJson(before) }];
   });
-  const cells = fields.flatMap(([name, { wrong }]) => {
+  const cells = fields.flatMap(([{ name }, { wrong }]) => {
     const text = retyped.get(name) ?? refused.get(name);
     const isRefused = retyped.has(name) ? wrong !== undefined : refused.has(name);
     return isRefused && text !== undefined ? [[name, text] as const] : [];
   });
-  const checked = reader.check(recordOf(fields));
+  const checked = reader.check(nested(fields.map(([column, input]) => [pathOf(column), input])));
   const [first] = cells;
   // What cannot be a record has no value. The cells that were read must not be lost with it.
   const value = checked.value === undefined ? row.value : checked.value;
   return { ...row, ...checked, value, cells, retyped, ...(first && { fault: refusalOf(columns, first) }) };
 }
 
+function typedCell(kind: Column["kind"], text: string): Input {
+  const input = typed(kind, text);
+  try {
+    if (kind === "json" && input.json !== undefined) readJson(input.json);
+    return input;
+  } catch {
+    return { wrong: `“${text}” is not JSON. Write a list like ["a", "b"]` };
+  }
+}
+
+/** Puts cells together as a record, each in its place. */
+function nested(cells: readonly (readonly [path: readonly string[], input: Input])[]): string {
+  const given = cells.filter(([, { json }]) => json !== undefined);
+  const names = new Set(given.map(([[name = ""]]) => name));
+  return recordOf(
+    [...names].map((name) => {
+      const within = given.flatMap(([[first, ...rest], input]) => (first === name ? [[rest, input] as const] : []));
+      return [name, within.find(([rest]) => rest.length === 0)?.[1] ?? { json: nested(within) }];
+    }),
+  );
+}
+
+export function pathOf({ name, path = [name] }: Column): readonly string[] {
+  return path;
+}
+
+/** The fields at the top level that a table has columns for. */
+export function fieldsOf(columns: readonly Column[]): readonly string[] {
+  return [...new Set(columns.map((column) => pathOf(column)[0] ?? ""))];
+}
+
+function valueIn(record: unknown, column: Column): unknown {
+  const within = (value: unknown, name: string) =>
+    isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+  return pathOf(column).reduce(within, record);
+}
+
 /** Says why a cell does not fit its column. */
 export function refusalOf(columns: readonly Column[], [name, text]: readonly [column: string, text: string]): string {
   const { kind = "number" } = columns.find((column) => column.name === name) ?? {};
   // The file may write numbers in another way than people do here.
-  return `${name}: ${typed(kind, text).wrong ?? `“${text}” may mean two numbers. Write it like 1234.5`}`;
+  const otherwise = kind === "number" ? "may mean two numbers. Write it like 1234.5" : "does not fit this field";
+  return `${name}: ${typedCell(kind, text).wrong ?? `“${text}” ${otherwise}`}`;
 }
 
 /** What stands in a cell. */
-export function textAt({ cells = [], value, retyped }: Row, column: string): string {
-  const own = retyped?.get(column);
+export function textAt({ cells = [], value, retyped }: Row, column: Column): string {
+  const own = retyped?.get(column.name);
   if (own !== undefined) return own;
-  const refused = cells.find(([name]) => name === column);
-  return refused ? refused[1] : textOf((value as Readonly<Record<string, unknown>> | null)?.[column]);
+  const refused = cells.find(([name]) => name === column.name);
+  return refused ? refused[1] : textOf(valueIn(value, column));
 }
 
 /** A row that was read again, as the person had changed it before. */

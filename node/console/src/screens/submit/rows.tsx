@@ -3,17 +3,39 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { clipped, textOf } from "../../formats/json.js";
+import { changesText } from "../../operations/edit-titles.js";
 import { Mark } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
-import { type Row, isChanged, textAt } from "./row.js";
+import type { Column } from "./reader.js";
+import { type Row, isChanged, pathOf, textAt } from "./row.js";
+import type { Verdict } from "./sheet.js";
 
 /** How many rows are drawn at once. */
 const PAGE = 50;
 const MAX_TEXT = 400;
 
-export function Rows({ batch }: { readonly batch: Batch }) {
-  const hasFaults = batch.bad > 0;
+/** What becomes of a row of a type with a key. */
+const STATES: Readonly<Record<Verdict["status"], string>> = {
+  new: "new",
+  changed: "differs",
+  unchanged: "unchanged",
+  outdated: "amended since it was exported",
+  cancelled: "cancelled",
+  refused: "",
+};
+
+interface RowsProps {
+  readonly batch: Batch;
+  /** What the ledger says of rows of a type with a key. */
+  readonly verdicts?: ReadonlyMap<Row, Verdict>;
+}
+
+export function Rows({ batch, verdicts }: RowsProps) {
+  const isDisputed = (row: Row) => ["changed", "refused"].includes(verdicts?.get(row)?.status ?? "");
+  // Changed records stay in sight, so that the person sees what became of them.
+  const isOfInterest = (row: Row | undefined) => row && (row.fault !== null || isChanged(row) || isDisputed(row));
+  const hasFaults = batch.bad > 0 || (verdicts !== undefined && batch.rows.some(isDisputed));
   /** What the person chose to see, with or without faults. When the last fault is corrected, they see all rows again. */
   const [choice, setChoice] = useState<{ readonly all: boolean; readonly hadFaults: boolean }>();
   /** A row of the page that is shown. It stays in sight when other rows come or go. */
@@ -23,7 +45,7 @@ export function Rows({ batch }: { readonly batch: Batch }) {
   const places = [...batch.rows.keys()].filter((at) => showsAll || isOfInterest(batch.rows[at]));
   const found = places.findIndex((at) => at >= near);
   const first = Math.floor(Math.max(0, found === -1 ? places.length - 1 : found) / PAGE) * PAGE;
-  const columns = batch.columns.length > 0 ? batch.columns.map(({ name }) => name) : undefined;
+  const columns = batch.columns.length > 0 ? batch.columns : undefined;
   return (
     <section class="card" aria-label="Records">
       <div class="head">
@@ -44,7 +66,7 @@ export function Rows({ batch }: { readonly batch: Batch }) {
           <thead>
             <tr>
               <th>Place</th>
-              {columns?.map((name) => <th key={name}>{name}</th>) ?? <th>Record</th>}
+              {columns?.map(({ name }) => <th key={name}>{name}</th>) ?? <th>Record</th>}
               <th>State</th>
             </tr>
           </thead>
@@ -54,18 +76,25 @@ export function Rows({ batch }: { readonly batch: Batch }) {
               hold(element);
               setNear(at);
             };
-            return row && <RowView key={at} batch={batch} at={at} row={row} columns={columns} touch={touch} />;
+            return (
+              row && (
+                <RowView
+                  key={at}
+                  batch={batch}
+                  at={at}
+                  row={row}
+                  verdict={verdicts?.get(row)}
+                  columns={columns}
+                  touch={touch}
+                />
+              )
+            );
           })}
         </table>
       </div>
       <Pager count={places.length} size={PAGE} first={first} show={(first) => setNear(places[first] ?? 0)} />
     </section>
   );
-}
-
-/** Changed records stay in sight, so that the person sees what became of them. */
-function isOfInterest(row: Row | undefined): boolean {
-  return row !== undefined && (row.fault !== null || isChanged(row));
 }
 
 /** Returns a function that keeps an element where it is on the screen while the page is drawn anew. */
@@ -83,20 +112,23 @@ interface RowProps {
   readonly batch: Batch;
   readonly at: number;
   readonly row: Row;
+  readonly verdict: Verdict | undefined;
   /** Of a table. */
-  readonly columns: readonly string[] | undefined;
+  readonly columns: readonly Column[] | undefined;
   /** Told of the row before the person changes it. */
   readonly touch: (row: Element) => void;
 }
 
-function RowView({ batch, at, row, columns, touch }: RowProps) {
+function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
   const { place, fault, isLeftOut, corrected, retyped } = row;
   const isCorrected = corrected !== undefined || retyped !== undefined;
-  const isBad = fault !== null && !isLeftOut;
+  const { refusal, changes = [] } = verdict ?? {};
+  const isBad = (fault !== null || Boolean(refusal)) && !isLeftOut;
+  const differs = verdict?.status === "changed";
   // What was corrected can be corrected again.
   const isOpen = !isLeftOut && (isBad || isCorrected);
   const isTable = columns !== undefined && !row.isTyped;
-  const faults = isBad ? batch.faultsOf(row) : [];
+  const faults = !isBad ? [] : refusal ? [refusal.detail] : batch.faultsOf(row);
   const reason = isBad ? `fault-${at}` : undefined;
   const body = useRef<HTMLTableSectionElement>(null);
   const change = (work: () => void) => {
@@ -109,12 +141,13 @@ function RowView({ batch, at, row, columns, touch }: RowProps) {
     </button>
   );
   return (
-    <tbody ref={body} class={isBad ? "bad" : isLeftOut ? "out" : ""}>
+    <tbody ref={body} class={isBad ? "bad" : isLeftOut ? "out" : differs ? "differs" : ""}>
       <tr>
         <td class="quiet">{place}</td>
         {isTable ? (
-          columns.map((name) => {
-            const text = textAt(row, name);
+          columns.map((column) => {
+            const { name } = column;
+            const text = textAt(row, column);
             if (!isOpen) return <td key={name}>{clipped(text, MAX_TEXT)}</td>;
             return (
               <td key={name}>
@@ -123,7 +156,7 @@ function RowView({ batch, at, row, columns, touch }: RowProps) {
                   defaultValue={text}
                   size={Math.min(30, Math.max(6, text.length))}
                   aria-label={`${name}, ${place}`}
-                  aria-invalid={isBad && isAt(row, name, faults)}
+                  aria-invalid={isBad && isAt(row, column, faults)}
                   aria-describedby={reason}
                   onChange={({ currentTarget: { value } }) => change(() => batch.correctCell(at, name, value))}
                 />
@@ -147,9 +180,16 @@ function RowView({ batch, at, row, columns, touch }: RowProps) {
             )}
           </td>
         )}
-        <td>{isLeftOut ? leaveOut : !isBad && isCorrected && <Mark tone="good">corrected</Mark>}</td>
+        <td>
+          {isLeftOut ? leaveOut : !isBad && isCorrected && <Mark tone="good">corrected</Mark>}{" "}
+          {verdict && !isBad && (
+            <Mark tone={differs ? "warn" : verdict.status === "new" ? "good" : undefined}>
+              {STATES[verdict.status]}
+            </Mark>
+          )}
+        </td>
       </tr>
-      {isBad && (
+      {(isBad || differs) && (
         <tr class="why">
           <td />
           <td colSpan={(columns?.length ?? 1) + 1}>
@@ -157,6 +197,11 @@ function RowView({ batch, at, row, columns, touch }: RowProps) {
               {faults.map((fault) => (
                 <li key={fault}>{fault}</li>
               ))}
+              {changes.length > 0 && (
+                <li>
+                  From the ledger to this row: <bdi>{changesText(changes)}</bdi>
+                </li>
+              )}
             </ul>
             {leaveOut}
           </td>
@@ -167,10 +212,13 @@ function RowView({ batch, at, row, columns, touch }: RowProps) {
 }
 
 /** Whether a fault is about this field. The checker names it by a pointer, such as `at /price`. */
-function isAt({ cells = [] }: Row, name: string, faults: readonly string[]): boolean {
-  const pointer = `at /${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+function isAt({ cells = [] }: Row, column: Column, faults: readonly string[]): boolean {
+  const { name } = column;
+  const pointer = `at /${pathOf(column)
+    .map((step) => step.replaceAll("~", "~0").replaceAll("/", "~1"))
+    .join("/")}`;
   // One fault can name several fields.
   const isNamed = (fault: string) =>
     [`${pointer}:`, `${pointer}/`, `at /: missing properties '${name}'`].some((start) => fault.includes(start));
-  return cells.some(([column]) => column === name) || faults.some(isNamed);
+  return cells.some(([refused]) => refused === name) || faults.some(isNamed);
 }

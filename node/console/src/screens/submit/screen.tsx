@@ -18,7 +18,11 @@ import { useObservable } from "../../ui/observable.js";
 import { Batch } from "./batch.js";
 import { Form } from "./form.js";
 import { Interruption, MissingRecords } from "./interruption.js";
+import { KeyedRows } from "./keyed-rows.js";
+import type { Load } from "./load.js";
+import { LoadProgress } from "./load-progress.js";
 import { Progress } from "./progress.js";
+import { fieldsOf } from "./row.js";
 import { Rows } from "./rows.js";
 import { Run } from "./run.js";
 import "./screen.css";
@@ -27,7 +31,7 @@ import { type Choice, TermsChoice, chosen } from "./terms.js";
 
 /** The records that are prepared, and then the submission under way. Both are kept while the person looks at other screens. */
 const batch = new Batch();
-let current: State = { choice: {}, usual: {}, rest: undefined, again: undefined, run: undefined };
+let current: State = { choice: {}, usual: {}, rest: undefined, again: undefined, run: undefined, load: undefined };
 
 interface State {
   /** What the person chose for the records that are prepared. */
@@ -39,14 +43,17 @@ interface State {
   /** Those of records that are submitted once more. */
   readonly again: Terms | undefined;
   readonly run: Run | undefined;
+  /** The same for a type with a key. */
+  readonly load: Load | undefined;
 }
 
 export function Submit() {
   const { ledger, journal } = useSession();
-  const [{ run, choice, usual, rest, again }, setState] = useState(current);
+  const [{ run, load, choice, usual, rest, again }, setState] = useState(current);
   const keep = (change: Partial<State>) => setState((current = { ...current, ...change }));
   useObservable(batch);
   useObservable(run);
+  useObservable(load);
   useObservable(journal);
   const { interrupted, unknown } = journal;
   const isEmpty = batch.file === undefined && batch.rows.length === 0;
@@ -72,7 +79,9 @@ export function Submit() {
       </div>
       {run?.isDone !== false &&
         interrupted.filter((log) => !unknown.includes(log)).map((log) => <MissingRecords key={log.name} log={log} />)}
-      {run ? (
+      {load ? (
+        <LoadProgress load={load} end={() => keep({ load: undefined })} />
+      ) : run ? (
         <Progress
           run={run}
           next={(records) => {
@@ -91,6 +100,13 @@ export function Submit() {
         <Preparation
           terms={terms}
           choose={(change) => keep({ choice: { ...current.choice, ...change } })}
+          load={(load) => {
+            // After an error the rows stay, to be compared again.
+            load.follow(() => {
+              if (load.isDone && !load.error) batch.clear();
+            });
+            keep({ load, usual: lasting(terms) });
+          }}
           begin={(run) => {
             batch.clear();
             keep({ run, choice: {}, usual: lasting(run.terms), rest: undefined, again: undefined });
@@ -110,10 +126,11 @@ interface PreparationProps {
   readonly terms: Terms;
   readonly choose: (choice: Choice) => void;
   readonly begin: (run: Run) => void;
+  readonly load: (load: Load) => void;
 }
 
 /** Everything before the first record is signed. */
-function Preparation({ terms, choose, begin }: PreparationProps) {
+function Preparation({ terms, choose, begin, load }: PreparationProps) {
   const session = useSession();
   const { journal } = session;
   const consent = useConsent();
@@ -124,10 +141,11 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
   const [areAllThere, setAllThere] = useState(false);
   const known = type.state === "ready" && type.value.name === recordType ? type.value : undefined;
   const schema = known?.schema;
+  const isKeyed = Boolean(known?.keyed);
   useEffect(() => {
     if (known === undefined) return;
     const files = attachments?.map(({ name, size }) => ({ name, bytes: size, sha256: "0".repeat(64) })) ?? [];
-    void batch.want({ schema: schema ?? null, private: privateTo ? files : null });
+    void batch.want({ schema: schema ?? null, private: privateTo ? files : null }, isKeyed);
   }, [known, privateTo === undefined, attachments]);
   // Other records, or corrected ones, may not be there.
   useEffect(() => batch.follow(() => setAllThere(false)), []);
@@ -186,7 +204,7 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
         <TermsChoice terms={terms} choose={choose} />
         {type.state === "failed" && <Notice tone="bad">{`${recordType}: ${type.error.message}`}</Notice>}
         <DropZone batch={batch} />
-        {duplicates && <Notice tone="warn">{warningOf(duplicates, batch.rows.length)}</Notice>}
+        {duplicates && !isKeyed && <Notice tone="warn">{warningOf(duplicates, batch.rows.length)}</Notice>}
         <ReadingNotes batch={batch} />
         <details>
           <summary>Fill in a form instead</summary>
@@ -196,21 +214,31 @@ function Preparation({ terms, choose, begin }: PreparationProps) {
         </details>
       </section>
       {areAllThere && <Notice>All of these records are on the ledger already.</Notice>}
-      {batch.rows.length > 0 && (
-        <>
-          <Rows key={batch.file?.name} batch={batch} />
-          <div class="tally row">
-            <span role="status">
-              {batch.isReading && "Reading … "}
-              {counted(batch.good, "record")} ready
-            </span>
-            {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with faults</Mark>}
-            {problem !== undefined && <span class="quiet small">{problem}</span>}
-            <Action class="main" disabled={problem !== undefined || batch.isReading} run={submit}>
-              {asksPeople ? "Sign, and ask the others" : "Sign and submit"}
-            </Action>
-          </div>
-        </>
+      {batch.rows.length > 0 && recordType !== undefined && isKeyed ? (
+        <KeyedRows
+          key={`${recordType}/${batch.file?.name}`}
+          batch={batch}
+          type={recordType}
+          terms={terms}
+          begin={load}
+        />
+      ) : (
+        batch.rows.length > 0 && (
+          <>
+            <Rows key={batch.file?.name} batch={batch} />
+            <div class="tally row">
+              <span role="status">
+                {batch.isReading && "Reading … "}
+                {counted(batch.good, "record")} ready
+              </span>
+              {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with faults</Mark>}
+              {problem !== undefined && <span class="quiet small">{problem}</span>}
+              <Action class="main" disabled={problem !== undefined || batch.isReading} run={submit}>
+                {asksPeople ? "Sign, and ask the others" : "Sign and submit"}
+              </Action>
+            </div>
+          </>
+        )
       )}
       {batch.isReading && batch.rows.length === 0 && <p class="quiet">Reading {batch.file?.name} …</p>}
     </>
@@ -253,7 +281,7 @@ function Preview({ records, terms, warning, leftOut, changed }: PreviewProps) {
       <p class="quiet">
         You sign {records.length === 1 ? "this record" : `all of these ${counted(records.length, "record")}`}:
       </p>
-      <Records of={records} columns={batch.columns.map(({ name }) => name)} />
+      <Records of={records} columns={fieldsOf(batch.columns)} />
     </>
   );
 }

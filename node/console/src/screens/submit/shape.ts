@@ -6,7 +6,7 @@ import type { Schema } from "../../formats/schema.js";
 import { type Input, recordOf, typed } from "./input.js";
 
 export type Shape = (
-  | { readonly is: "text" | "number" }
+  | { readonly is: "text" | "number"; readonly isDate?: boolean }
   /** For what has no other form. */
   | { readonly is: "json" }
   | { readonly is: "choice"; readonly of: readonly unknown[] }
@@ -28,6 +28,7 @@ export interface Field {
 /** What a person has written: a text, the members of a group by their names, or the rows of a list. */
 export type FormValue = string | { readonly [name: string]: FormValue } | readonly FormValue[];
 
+/** It follows no references: `inlined` does that before. One that is left is written as JSON. */
 export function shapeOf(schema: Schema): Shape {
   if (typeof schema === "boolean") return { is: "json" };
   const { enum: choices, properties, required, items } = schema;
@@ -42,7 +43,7 @@ export function shapeOf(schema: Schema): Shape {
 
 function ofType(type: unknown, schema: Readonly<Record<string, unknown>>): Shape {
   const { items, prefixItems } = schema;
-  if (type === "string") return { is: "text" };
+  if (type === "string") return { is: "text", isDate: schema.format === "date" };
   if (type === "number" || type === "integer") return { is: "number" };
   if (type === "boolean") return { is: "choice", of: [true, false] };
   const fields = type === "object" ? fieldsOf(schema) : [];

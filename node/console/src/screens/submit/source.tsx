@@ -23,8 +23,8 @@ export function DropZone({ batch }: { readonly batch: Batch }) {
         {batch.file && <strong>{batch.file.name}</strong>}
         <span class="button">{batch.file ? "Choose another file" : "Choose a file"}</span>
         <span>
-          or drop it anywhere on this page: CSV, Excel (.xlsx), OpenDocument (.ods), JSON or JSON lines. Nothing is sent
-          before you have seen it.
+          or drop it anywhere on this page: CSV, Excel (.xlsx), OpenDocument (.ods), JSON or JSON lines. Nothing is
+          submitted before you have seen it.
         </span>
       </Drop>
       {asked && (
@@ -96,6 +96,9 @@ function Refusal({ of: refusal }: { readonly of: Error }) {
 
 /** The choices, by the flags of the command line, which the reader names. */
 const CHOICES = {
+  map: { label: "Fields of columns", hint: "Weight=kg, Remark=" },
+  dates: { label: "Order of dates", hint: "dmy, mdy or ymd" },
+  "utc-offset": { label: "Zone of times", hint: "+01:00, or Z for UTC" },
   decimal: { label: "Decimal sign", hint: "point or comma" },
   number: { label: "Columns of numbers", hint: "price, volume" },
   text: { label: "Columns of text", hint: "lot, account" },
@@ -108,12 +111,20 @@ const CHOICES = {
 
 type Choice = keyof typeof CHOICES;
 
+/** What the browser checks of them. */
+const FORMS: Partial<Record<Choice, { readonly pattern: string; readonly title: string }>> = {
+  rows: { pattern: "[1-9][0-9]*-([1-9][0-9]*)?", title: "two lines such as 3-562, or 3-" },
+  map: { pattern: ".+=[^,]*", title: "headings with their fields, such as Weight=kg; Remark= leaves a column out" },
+};
+
 /** Names the choices by their labels, and gives their values without the quotation marks that a shell needs. */
 function inWordsOfThePage(text: string): string {
   return text
     .replace(/(?<=--rows \S+) (?=--names)/, " and ")
     .replace(/(?<=(?:--[a-z]+|is written) )'((?:[^']|'\\'')*)'/g, (_, value: string) => value.replaceAll("'\\''", "'"))
-    .replace(/--([a-z]+)/g, (flag, name: string) => (name in CHOICES ? `“${CHOICES[name as Choice].label}”` : flag));
+    .replace(/--([a-z]+(?:-[a-z]+)?)/g, (flag, name: string) =>
+      name in CHOICES ? `“${CHOICES[name as Choice].label}”` : flag,
+    );
 }
 
 function Choices({ read }: { readonly read: (reading: Reading) => void }) {
@@ -133,8 +144,7 @@ function Choices({ read }: { readonly read: (reading: Reading) => void }) {
             <input
               placeholder={hint}
               value={texts[name as Choice] ?? ""}
-              pattern={name === "rows" ? "[1-9][0-9]*-([1-9][0-9]*)?" : undefined}
-              title={name === "rows" ? "two lines such as 3-562, or 3-" : undefined}
+              {...FORMS[name as Choice]}
               onInput={({ currentTarget }) => setTexts({ ...texts, [name]: currentTarget.value })}
             />
           </label>
@@ -149,16 +159,24 @@ function Choices({ read }: { readonly read: (reading: Reading) => void }) {
 }
 
 function readingOf(texts: Partial<Record<Choice, string>>): Reading {
-  const { rows, names, number, text, separator, ...others } = texts;
+  const { rows, names, number, text, separator, map, "utc-offset": offset, ...others } = texts;
   const [first, last] = rows?.split("-") ?? [];
   const split = (list: string) => list.split(/(?<!\\),/).map((name) => name.replaceAll("\\,", ",").trim());
   const given = Object.entries(others).flatMap(([name, value]) => (value.trim() ? [[name, value.trim()]] : []));
   return {
     ...(Object.fromEntries(given) as Reading),
+    ...(map?.trim() && { map: split(map).filter(Boolean).map(pairOf) }),
+    ...(offset?.trim() && { offset: offset.trim() }),
     ...(separator && { separator: separator === "tab" ? "\t" : separator }),
     ...(first && { rows: [Number(first), last ? Number(last) : null] }),
     ...(names?.trim() && { names: split(names) }),
     ...(number && { number: split(number).filter(Boolean) }),
     ...(text && { text: split(text).filter(Boolean) }),
   };
+}
+
+/** Reads `HEADING=FIELD`. A heading may have `=` in it. */
+function pairOf(text: string): readonly [heading: string, field: string] {
+  const at = text.lastIndexOf("=");
+  return at === -1 ? [text, text] : [text.slice(0, at).trim(), text.slice(at + 1).trim()];
 }

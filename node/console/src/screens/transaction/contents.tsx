@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
 import { ChangeView } from "../../operations/comparison.js";
+import { Edits } from "../../operations/edits.js";
 import { TransactionLink } from "../../ui/values.js";
 import { Fields, Value } from "./fields.js";
 import { type OpeningMap, Openings, hasHashes, placeOf } from "./openings.js";
@@ -14,6 +15,14 @@ const PORTION = 20;
 export function Contents({ transaction }: { readonly transaction: Transaction }) {
   const { operation, records, result } = transaction;
   if (operation.record) return <Records records={records} />;
+  if (operation.revise) {
+    return (
+      <section class="card" aria-labelledby="contents">
+        <h2 id="contents">{result?.status === "failed" ? "What it would have done" : "What it does"}</h2>
+        <Edits of={operation.revise} />
+      </section>
+    );
+  }
   const [[kind = "", what] = []] = Object.entries(operation);
   // A change has one member, which names it.
   const [[, details] = [undefined, what]] = kind === "invoke" ? [] : Object.entries(what ?? {});

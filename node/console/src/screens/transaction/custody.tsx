@@ -1,6 +1,7 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
+import { privateEditOf } from "../../formats/keys.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { useSigning } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
@@ -12,7 +13,9 @@ interface CustodyProps {
 }
 
 /** Gives a private record to others, or has it destroyed. */
-export function Custody({ id, secret: { root, holders }, again }: CustodyProps) {
+export function Custody({ id, secret, again }: CustodyProps) {
+  const { root, holders } = secret;
+  const isKeyed = privateEditOf(secret) !== undefined;
   const session = useSession();
   const sign = useSigning();
   const [organisations] = useResource(() => session.ledger.entries("organisations"), [session]);
@@ -45,7 +48,9 @@ export function Custody({ id, secret: { root, holders }, again }: CustodyProps) 
             </select>
           </label>
           <button>Share</button>
-          <span class="quiet small">It gets the whole record. This cannot be taken back.</span>
+          <span class="quiet small">
+            It gets {isKeyed ? "all of this revision, and no other" : "the whole record"}. This cannot be taken back.
+          </span>
         </form>
       )}
       <div class="row">
@@ -53,7 +58,8 @@ export function Custody({ id, secret: { root, holders }, again }: CustodyProps) 
           Destroy
         </button>
         <span class="quiet small">
-          For ever, at all holders. An admin of each of them must agree: {holders.join(", ")}.
+          For ever, {isKeyed && "with all its revisions, "}at all holders. An admin of each of them must agree:{" "}
+          {holders.join(", ")}.
         </span>
       </div>
     </section>

@@ -2,6 +2,7 @@ import { type Transaction, type api, refusals, toHex } from "minidlt/browser";
 
 import { save } from "../../browser/download.js";
 import { href } from "../../browser/router.js";
+import { privateEditOf } from "../../formats/keys.js";
 import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
@@ -24,7 +25,14 @@ interface Content {
 }
 
 /** A private record as its holders see it, and beside it what all others see. */
-export function PrivateRecord({ transaction, secret, again }: PrivateProps) {
+export function PrivateRecord(given: PrivateProps) {
+  const { transaction, secret } = given;
+  // A secret has nothing to show, and the content of what failed is destroyed.
+  const isRecord = privateEditOf(secret)?.is !== "secret" && transaction.result?.status !== "failed";
+  return isRecord ? <Held {...given} /> : <Outside secret={secret} height={transaction.height} />;
+}
+
+function Held({ transaction, secret, again }: PrivateProps) {
   const { ledger, me } = useSession();
   const { id, height, json } = transaction;
   const [content] = useResource(async (): Promise<Content> => {

@@ -1,4 +1,4 @@
-import { type Proof, type api, adviceFor, explain } from "minidlt/browser";
+import { type Proof, type Transaction, type api, adviceFor, explain } from "minidlt/browser";
 
 import { save } from "../../browser/download.js";
 import { sizeInWords } from "../../formats/words.js";
@@ -6,14 +6,17 @@ import { useSession } from "../../ledger/session.js";
 import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { ResourceView, Notice } from "../../ui/notice.js";
+import { Superseded } from "./superseded.js";
 
 /** Fetches the receipt, and checks it before the reader's eyes. */
-export function Receipt({ id }: { readonly id: string }) {
+export function Receipt({ transaction }: { readonly transaction: Transaction }) {
+  const { id } = transaction;
   const { ledger } = useSession();
   const [receipt, again] = useResource(() => ledger.receipt(id), [ledger, id]);
   return (
     <section class="card" aria-labelledby="receipt">
       <h2 id="receipt">Receipt</h2>
+      <Superseded transaction={transaction}>The receipt proves what was signed then, not what holds now.</Superseded>
       {receipt.state === "loading" && (
         <p class="quiet loading">Waiting for the next block, which confirms the result. This takes about a second …</p>
       )}

@@ -6,7 +6,9 @@ import { useEffect, useRef } from "preact/hooks";
 import { type ScreenProps, href } from "../../browser/router.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
+import { typesOf } from "../../operations/edit-titles.js";
 import { titleOf } from "../../operations/titles.js";
+import { useKeys } from "../../registry/keys.js";
 import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { ResourceView, Mark, Notice } from "../../ui/notice.js";
@@ -16,6 +18,7 @@ import { Facts } from "./facts.js";
 import { PrivateRecord } from "./private-record.js";
 import { Receipt } from "./receipt.js";
 import "./screen.css";
+import { Superseded, supersededIn } from "./superseded.js";
 
 export function Transaction({ path: [id = ""] }: ScreenProps) {
   if (/^[0-9a-f]{64}$/.test(id)) return <Lookup key={id} id={id} />;
@@ -61,16 +64,20 @@ function Lookup({ id }: { readonly id: string }) {
 }
 
 function Details({ transaction, again }: { readonly transaction: Found; readonly again: () => void }) {
-  const { id, operation, height, result, json } = transaction;
+  const { operation, height, result, json } = transaction;
   const isFailed = result?.status === "failed";
+  const keys = useKeys(typesOf(operation.revise));
+  const isSuperseded = supersededIn(transaction).length > 0;
   return (
     <>
       <div class="head">
-        <h1>{titleOf(operation)}</h1>
+        <h1>{titleOf(operation, { keys })}</h1>
         {height === undefined ? (
           <Mark tone="warn">waits for a block</Mark>
         ) : (
-          <Mark tone={isFailed ? "bad" : "good"}>{isFailed ? "failed" : "committed"}</Mark>
+          <Mark tone={isFailed ? "bad" : isSuperseded ? "warn" : "good"}>
+            {isFailed ? "failed" : isSuperseded ? "committed, changed since" : "committed"}
+          </Mark>
         )}
       </div>
       {isFailed && (
@@ -78,6 +85,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
           It is in block {height}, but it changed nothing. The reason: <bdi>{result.reason}</bdi>
         </Notice>
       )}
+      <Superseded transaction={transaction} />
       <Facts transaction={transaction} />
       {operation.private ? (
         <PrivateRecord transaction={transaction} secret={operation.private} again={again} />
@@ -87,7 +95,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
       {height === undefined ? (
         <Notice>There is a receipt as soon as the transaction is in a block. This page waits for it.</Notice>
       ) : (
-        <Receipt id={id} />
+        <Receipt transaction={transaction} />
       )}
       <section class="card" aria-label="JSON">
         <More title="All of it as JSON">

@@ -1,0 +1,87 @@
+/** The edits of a transaction: some at a time, and in the end all of them. */
+
+import { type api, visible } from "minidlt/browser";
+import { useMemo, useState } from "preact/hooks";
+
+import { isObject } from "../formats/json.js";
+import { changesOf } from "../formats/keys.js";
+import { counted } from "../formats/words.js";
+import { useKeys } from "../registry/keys.js";
+import { More } from "../ui/more.js";
+import { Pager } from "../ui/pager.js";
+import { Table } from "../ui/table.js";
+import { editName, typesOf, verbOf } from "./edit-titles.js";
+import { ExactValue } from "./exact-value.js";
+import { Records } from "./records.js";
+import "./records.css";
+
+/** Limit: how many are drawn at once. */
+const PAGE = 20;
+
+export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
+  const [first, setFirst] = useState(0);
+  const types = useMemo(() => typesOf(edits), [edits]);
+  const keys = useKeys(types);
+  const created = useMemo(() => {
+    const isTable = edits.length > 1 && types.length === 1 && edits.every((edit) => verbOf(edit) === "Create");
+    return isTable ? edits.map(({ content }) => content) : undefined;
+  }, [edits]);
+  const key = keys.get(types[0] ?? "") ?? [];
+  if (created) return <Records key={key.join()} of={created} columns={key.filter((field) => !field.includes("."))} />;
+  return (
+    <div class="stack">
+      {/* Each page begins at its top. */}
+      <div key={first} class="records" tabIndex={0} role="group" aria-label="Edits">
+        <ol class="bare edits">
+          {edits.slice(first, first + PAGE).map((edit, at) => (
+            <li key={at} class="stack">
+              <p>
+                <strong>
+                  <bdi>{editName(edit, keys)}</bdi>
+                </strong>
+                <span class="quiet">
+                  {edit.owner && ` of ${edit.owner}`}
+                  {verbOf(edit) !== "Create" && `, at revision ${edit.replaces}`}
+                  {verbOf(edit) === "Cancel" && ". This is for ever, and its key stays taken."}
+                </span>
+              </p>
+              {verbOf(edit) === "Amend" ? <Amendment of={edit} /> : <ExactValue of={edit.content ?? edit.before} />}
+            </li>
+          ))}
+        </ol>
+      </div>
+      <Pager count={edits.length} size={PAGE} first={first} show={setFirst} />
+    </div>
+  );
+}
+
+function Amendment({ of: { before, content } }: { readonly of: api.Edit }) {
+  const changes = changesOf(before, content);
+  const changed = new Set(changes.map(({ field }) => field));
+  const same = Object.entries(isObject(content) ? content : {}).filter(([field]) => !changed.has(field));
+  return (
+    <>
+      <Changes of={changes} />
+      {same.length > 0 && (
+        <More title={`${counted(same.length, "field")} without a change`}>
+          {() => <ExactValue of={Object.fromEntries(same)} />}
+        </More>
+      )}
+    </>
+  );
+}
+
+/** Fields, each with its old and its new value. */
+function Changes({ of: changes }: { readonly of: readonly api.FieldChange[] }) {
+  const shown = (value: unknown) =>
+    value === undefined ? <em class="quiet">no such field</em> : <ExactValue of={value} />;
+  return (
+    <Table
+      columns={["Field", "Before", "Afterwards"]}
+      rows={changes.map(({ field, from, to }) => ({
+        key: field,
+        cells: [<bdi>{visible(field)}</bdi>, shown(from), shown(to)],
+      }))}
+    />
+  );
+}

@@ -1,0 +1,115 @@
+/** What a record type says of its key, of changes to its records, and of its indexes, in words. */
+
+import { type api, visible, writeJson } from "minidlt/browser";
+import { type ComponentChildren, Fragment } from "preact";
+
+import { href } from "../browser/router.js";
+import { ordered } from "../formats/json.js";
+import { enumerate } from "../formats/words.js";
+import { PolicyTree } from "./policy-tree.js";
+
+export type KeyedType = Pick<api.SetRecordType, "keyed" | "indexes">;
+
+export interface KeyFact {
+  readonly what: string;
+  /** What a title calls it, such as `signers`. */
+  readonly topic: string;
+  readonly words: ComponentChildren;
+  /** Is the same for two types exactly if they say the same of this. */
+  readonly text: string;
+  /** Whether the type says anything of it. */
+  readonly isSaid: boolean;
+}
+
+/** The same facts for each type, in the same order. */
+export function keyFacts({ keyed, indexes = [] }: KeyedType): readonly KeyFact[] {
+  const { key, common = false, amend, cancel, fixed = [], references = {}, states } = keyed ?? {};
+  const fact = (
+    [what, topic]: readonly [string, string],
+    value: unknown,
+    words: ComponentChildren,
+    isSaid = Boolean(keyed),
+  ): KeyFact => {
+    return { what, topic, words: isSaid ? words : "none", text: isSaid ? writeJson(ordered(value)) : "", isSaid };
+  };
+  const whose = common
+    ? "All organisations share the keys: each is taken once."
+    : "Each organisation has its own keys.";
+  const byDefault = "whoever has to sign a new record, and a submitter of the organisation that created it";
+  const named = Object.entries(references);
+  return [
+    fact(["Key", "keys"], key, listed(key ?? [])),
+    fact(["Whose keys", "keys"], common, whose),
+    fact(["Who has to sign an amendment", "signers"], amend, signers(amend, "an amendment", byDefault)),
+    fact(
+      ["Who has to sign a cancellation", "signers"],
+      cancel,
+      signers(cancel, "a cancellation", "the same as for an amendment"),
+    ),
+    fact(["Fields that never change", "fixed fields"], fixed, listed(fixed), fixed.length > 0),
+    fact(["References", "references"], references, <References of={named} />, named.length > 0),
+    fact(["States", "states"], states, states && <States of={states} />, Boolean(states)),
+    fact(["Indexes", "indexes"], indexes, listed(indexes), indexes.length > 0),
+  ];
+}
+
+export function KeyFacts({ of }: { readonly of: readonly KeyFact[] }) {
+  return (
+    <dl>
+      {of
+        .filter(({ isSaid }) => isSaid)
+        .map(({ what, words }) => (
+          <Fragment key={what}>
+            <dt>{what}</dt>
+            <dd>{words}</dd>
+          </Fragment>
+        ))}
+    </dl>
+  );
+}
+
+function listed(names: readonly string[], joint: "and" | "or" = "and"): string {
+  return enumerate(names.map(quoted), joint);
+}
+
+/** So that one name cannot pass for two, or for a part of the sentence. */
+function quoted(name: string): string {
+  return /^[\p{L}\p{N}_.-]+$/u.test(name) ? name : visible(writeJson(name));
+}
+
+function signers(policy: api.Policy | null | undefined, what: string, otherwise: string): ComponentChildren {
+  return policy ? <PolicyTree policy={policy} label={`Who has to sign ${what}`} /> : otherwise;
+}
+
+function References({ of }: { readonly of: readonly (readonly [field: string, type: string])[] }) {
+  return (
+    <ul class="bare">
+      {of.map(([field, type]) => (
+        <li key={field}>
+          <bdi>{quoted(field)}</bdi> names records of type <a href={href("record-types", type)}>{type}</a>, which must
+          be there and not cancelled
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function States({ of: { field, first, steps } }: { readonly of: api.States }) {
+  return (
+    <ul class="bare">
+      <li>
+        <bdi>{quoted(field)}</bdi> begins as <bdi>{listed(first, "or")}</bdi>, and changes only by these steps:
+      </li>
+      {steps.map(({ from, to, policy, fields = [] }, at) => (
+        <li key={at}>
+          <strong>
+            <bdi>{quoted(from)}</bdi> → <bdi>{quoted(to)}</bdi>
+          </strong>
+          {fields.length > 0 && `, with which ${listed(fields)} may change`}, signed{" "}
+          {policy ? "by" : "as an amendment is"}
+          {policy && <PolicyTree policy={policy} label={`Who has to sign the step from ${from} to ${to}`} />}
+        </li>
+      ))}
+    </ul>
+  );
+}

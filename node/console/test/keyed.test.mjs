@@ -1,0 +1,333 @@
+// Records with a key in a running network: a sheet is loaded, corrected and loaded again, a step is signed in the inbox, and
+// the ledger tells what became of each revision.
+
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+
+import { Failed, Ledger, edits } from "minidlt";
+
+import { violations } from "./axe.mjs";
+import { keyOf, launch, skip } from "./browser.mjs";
+import { directory, fresh, pagesOf, part, setRecordType, sign } from "./people.mjs";
+
+const [LOT, SHIPMENT] = [fresh("lot"), fresh("shipment")];
+const MARKUP = "<img src=x onerror=alert(1)>";
+
+const lot = {
+  name: LOT,
+  schema: {
+    $schema: "http://json-schema.org/draft-07/schema#",
+    definitions: {
+      numbered: { required: ["number"], properties: { number: { type: "string", title: "Lot no." } } },
+      day: { type: "string", format: "date" },
+    },
+    allOf: [{ $ref: "#/definitions/numbered" }],
+    required: ["kg", "picked"],
+    properties: {
+      kg: { type: "number", minimum: 0 },
+      picked: { $ref: "#/definitions/day" },
+      farm: { type: "object", properties: { town: { type: "string" }, field: { type: "string" } } },
+    },
+    "x-order": ["number", "kg", "picked", "farm"],
+  },
+  keyed: { key: ["number"], fixed: ["picked"] },
+  indexes: ["kg"],
+};
+
+const shipment = {
+  name: SHIPMENT,
+  schema: {
+    type: "object",
+    properties: { number: { type: "string" }, status: { type: "string" }, lots: { type: "array" } },
+  },
+  keyed: {
+    key: ["number"],
+    common: true,
+    cancel: { majority: "admin" },
+    references: { lots: LOT },
+    states: {
+      field: "status",
+      first: ["packed"],
+      steps: [{ from: "packed", to: "received", policy: { organisation: "Org02", role: "admin" }, fields: ["note"] }],
+    },
+  },
+  indexes: ["status"],
+};
+
+const sheet = (name, lines) => ({ name, mimeType: "text/csv", buffer: Buffer.from(lines.join("\n")) });
+const lots = (count) =>
+  Array.from({ length: count }, (_, at) => `L-${String(at + 1).padStart(4, "0")},${439 + at},2/1/2024,Ely,north,x`);
+const HEADING = "Lot no.,Weight,PICKED,farm.town,farm.field,Remark";
+
+/** Checks what is shown by the rules of WCAG. With TEST_SCREENSHOTS, it also saves a picture there. */
+async function look(page, name) {
+  assert.deepEqual(await violations(page), [], name);
+  const { TEST_SCREENSHOTS: place } = process.env;
+  if (place)
+    await page.screenshot({ path: join(place, `${name}.png`), fullPage: !(await page.getByRole("dialog").count()) });
+}
+
+describe("records with a key", { skip }, () => {
+  let browser, people, ledger;
+  before(async () => {
+    browser = await launch();
+    people = pagesOf(browser);
+    ledger = await Ledger.open(directory);
+    await setRecordType(lot);
+    await setRecordType(shipment);
+  });
+  after(async () => {
+    await people.leave().finally(() => Promise.all([ledger.close(), browser.close()]));
+  });
+
+  /** Drops a file onto the screen for submissions. */
+  async function drop(type, file) {
+    const page = await people.show("trader", "submit");
+    await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
+    await page.locator(".drop input").setInputFiles(file);
+    return page;
+  }
+
+  async function map(page, fields) {
+    await page.getByLabel("Fields of columns").fill(fields);
+    await page.getByLabel("Order of dates").fill("dmy");
+    await page.getByRole("button", { name: "Read it again" }).click();
+  }
+
+  /** Signs what the dialog shows, and waits for this summary. */
+  async function agree(page, summary) {
+    const dialog = page.getByRole("dialog");
+    const button = dialog.getByRole("button", { name: "Sign and submit" });
+    await button.waitFor();
+    const key = dialog.locator("input[type=file]");
+    if ((await key.count()) > 0) await key.setInputFiles(await keyOf(directory));
+    await button.click();
+    await part(page, "Progress").getByText(summary).waitFor();
+  }
+
+  const submit = (page) => page.getByRole("button", { name: /^Sign(,| and submit)/ });
+  const others = (page) => page.getByRole("button", { name: "Submit others" }).click();
+
+  test("a sheet is loaded again: only what is new, and what differs if the person says so", async () => {
+    const page = await drop(LOT, sheet("week1.csv", [HEADING, ...lots(300)]));
+    await page.getByText("say “Order of dates” dmy").first().waitFor();
+    await map(page, "Weight=kg, Remark=");
+    await page.getByText("300 new").waitFor();
+    await submit(page).click();
+    await page.getByRole("heading", { name: `Create 300 records of type ${LOT}` }).waitFor();
+    await agree(page, "300 created.");
+    await others(page);
+
+    const next = [HEADING, ...lots(310), lots(1)[0]];
+    next[42] = next[42].replace(",480,", ",510,");
+    next[7] = next[7].replace("2/1/2024", "3/1/2024");
+    await drop(LOT, sheet("week2.csv", next));
+    await map(page, "Weight=kg, Remark=");
+    await page.getByText("10 new, 1 different, 298 unchanged").waitFor();
+    const rows = part(page, "Records");
+    await rows.getByText("kg 480 → 510").waitFor();
+    await look(page, "sheet");
+    await rows.getByLabel("picked, line 8").fill("2024-01-02");
+    await rows.getByLabel("picked, line 8").blur();
+    await rows.getByRole("row", { name: "line 2 has the same key" }).getByRole("button", { name: "Leave out" }).click();
+    await page.getByText("10 new, 1 different, 299 unchanged").waitFor();
+    assert.ok(await submit(page).isDisabled());
+    await page.getByLabel("Amend 1 record").check();
+    await submit(page).click();
+    await page
+      .getByRole("dialog")
+      .getByRole("row", { name: /^kg .*480 .*510$/ })
+      .waitFor();
+    await look(page, "consent");
+    await agree(page, "10 created, 1 amended, 299 passed over.");
+    await look(page, "loaded");
+    await others(page);
+    const { revision, content } = await ledger.records(LOT).get("L-0042");
+    const farm = { field: "north", town: "Ely" };
+    assert.deepEqual([revision, content], [2, { number: "L-0042", kg: 510, picked: "2024-01-02", farm }]);
+  });
+
+  test("a sheet with some of the fields keeps the others, and undoes nothing that came after it was seen", async () => {
+    const records = ledger.records(LOT);
+    const page = await drop(LOT, sheet("towns.csv", ["number,farm.town", `L-0005,${MARKUP}`]));
+    await page.getByLabel("Amend 1 record").check();
+    await submit(page).click();
+    await page.getByRole("heading", { name: `L-0005: farm.town "Ely" → "${MARKUP}"` }).waitFor();
+    await page.getByRole("dialog").getByText(MARKUP, { exact: true }).waitFor();
+    await records.set("L-0005", { farm: { town: "Ely", field: "south" } });
+    await agree(page, "Somebody changed some of these records");
+    await page.getByRole("button", { name: "Compare again" }).click();
+    await page.getByLabel("Amend 1 record").check();
+    await submit(page).click();
+    await agree(page, "1 amended.");
+    await others(page);
+    const { revision, content } = await records.get("L-0005");
+    assert.deepEqual([revision, content.kg, content.farm], [3, 443, { town: MARKUP, field: "south" }]);
+  });
+
+  test("a step that another must sign is told in the inbox", async () => {
+    await ledger.records(SHIPMENT).load([{ number: "S-1", status: "packed", lots: ["L-0041", "L-0042"] }]);
+    const page = await drop(SHIPMENT, sheet("arrived.csv", ["number,status", "S-1,received"]));
+    await page.getByLabel("Amend 1 record").check();
+    await page.getByRole("button", { name: "Sign, and ask the others" }).click();
+    await agree(page, "1 proposed.");
+    await others(page);
+    const title = `Amend ${SHIPMENT} S-1: status "packed" → "received"`;
+    const inbox = await people.show("admin-Org02", "inbox");
+    await inbox
+      .getByRole("article", { name: title })
+      .getByRole("row", { name: /^status .*packed .*received$/ })
+      .waitFor();
+    await look(inbox, "inbox");
+    await inbox.getByRole("button", { name: "Read and sign" }).click();
+    await inbox.getByRole("dialog", { name: title }).waitFor();
+    await sign(inbox, "admin-Org02");
+    await inbox.getByText(`${title}: everybody has signed, and it was committed`).waitFor();
+  });
+
+  test("the ledger shows each revision, which are superseded, and what failed", async () => {
+    const records = ledger.records(LOT);
+    await records.cancel("L-0300");
+    const amended = await records.get("L-0042");
+    const first = await records.get("L-0001");
+    const page = await people.show("trader", `transaction/${first.transaction}`);
+    await page.getByRole("heading", { name: `Create 300 records of type ${LOT}` }).waitFor();
+    const receipt = part(page, "Receipt");
+    await receipt.getByText("This receipt holds").waitFor();
+    await receipt.getByText("3 of its 300 revisions are superseded.").waitFor();
+    await receipt.getByText("L-0300@Org01 is superseded by revision 2, which cancels it.").waitFor();
+    await look(page, "superseded");
+    await receipt.getByRole("listitem").filter({ hasText: "L-0042" }).getByRole("link").click();
+    await page.getByRole("heading", { name: `Amend ${LOT} L-0042: kg 480 → 510` }).waitFor();
+    assert.ok(page.url().endsWith(amended.transaction));
+    assert.equal(await page.getByText("superseded").count(), 0);
+
+    // Of two at once, the later one is refused at the gateway only if the other is committed by then.
+    let failed;
+    for (let round = 0; failed === undefined; round++) {
+      assert.ok(round < 20, "none was committed as failed");
+      const create = (kg) => ledger.revise([edits.create(LOT, { number: `R-${round}`, kg, picked: "2024-01-02" })]);
+      const outcomes = await Promise.allSettled([create(1), create(2)]);
+      failed = outcomes.find(({ reason }) => reason instanceof Failed)?.reason;
+    }
+    await people.show("trader", `transaction/${failed.transaction}`);
+    await part(page, "What it would have done").waitFor();
+    await look(page, "failed");
+    await people.show("trader", "ledger/operation/revise");
+    await page
+      .getByRole("row", { name: new RegExp(`failed .* Create ${LOT} R-`) })
+      .first()
+      .waitFor();
+    await page.getByRole("row", { name: `Cancel ${LOT} L-0300` }).waitFor();
+    await look(page, "ledger");
+
+    const search = async (text) => {
+      await people.show("trader", "ledger");
+      await page.getByRole("search").getByRole("textbox").fill(text);
+      await page.getByRole("search").getByRole("textbox").press("Enter");
+    };
+    const rows = page.locator("table.ledger tbody tr");
+    await search("number = L-0300");
+    await rows
+      .filter({ hasText: "superseded" })
+      .filter({ hasText: `Create ${LOT} L-0300` })
+      .waitFor();
+    assert.equal(await rows.count(), 2);
+    await search("number = L-0042");
+    await rows
+      .filter({ hasText: "superseded" })
+      .filter({ hasText: `Create ${LOT} L-0042` })
+      .waitFor();
+    await look(page, "search");
+    await page.getByRole("button", { name: "Export" }).click();
+    const saved = page.waitForEvent("download");
+    await page.getByRole("dialog").getByRole("button", { name: "Download" }).click();
+    const lines = (await readFile(await (await saved).path(), "utf8")).trim().split("\n").slice(1);
+    assert.deepEqual(
+      lines.map((line) => new RegExp(`,${LOT},ok,.*,(510|480),L-0042`).exec(line)?.[1]),
+      ["510", "480"],
+    );
+  });
+
+  test("private records with a key are loaded, and told as far as one may see them", async () => {
+    const load = async (kg) => {
+      const page = await people.show("trader", "submit");
+      await page.getByLabel("Who gets the records").selectOption("some");
+      await page.getByLabel("Org03").check();
+      return drop(LOT, sheet("private.csv", ["number,kg,picked", `P-1,${kg},2024-01-02`]));
+    };
+    const page = await load(5);
+    await submit(page).click();
+    await page.getByRole("dialog").getByText("Only Org01 and Org03 can read it.").waitFor();
+    await agree(page, "1 created.");
+    const first = await page.getByRole("list", { name: "Transactions" }).getByRole("link").innerText();
+    await others(page);
+    await load(6);
+    await page.getByLabel("Amend 1 record").check();
+    await submit(page).click();
+    await agree(page, "1 amended.");
+    await others(page);
+
+    const outsider = await people.show("admin-Org02", `transaction/${first}`);
+    await part(outsider, "Receipt")
+      .getByText(`Revision 1 of this private ${LOT} is superseded by revision 2.`)
+      .waitFor();
+    await people.show("admin-Org02", "ledger/operation/private");
+    await outsider
+      .getByText(`Make the secret that hides the keys of private ${LOT} records of Org01 and Org03`)
+      .waitFor();
+    await people.show("trader", `transaction/${first}`);
+    await part(page, "Receipt").getByRole("listitem").filter({ hasText: "P-1" }).getByRole("link").click();
+    await page.getByRole("heading", { name: `Amend a private ${LOT} of Org01 and Org03: revision 2` }).waitFor();
+    await page.getByText("For ever, with all its revisions, at all holders.").waitFor();
+    await page.getByText("This receipt holds").waitFor();
+    await look(page, "private");
+  });
+
+  test("a type is told in words, and its form loses nothing of it", async () => {
+    const page = await people.show("admin", `record-types/${LOT}`);
+    const type = page.getByRole("region", { name: "Record type", exact: true });
+    await type.getByRole("row", { name: /^picked .*a date, as 2024-01-31/ }).waitFor();
+    assert.match(await type.getByRole("row").nth(1).innerText(), /^number/);
+    await type.getByText("Each organisation has its own keys.").waitFor();
+
+    await people.show("admin", `record-types/${SHIPMENT}`);
+    await type.getByText("packed → received, with which note may change").waitFor();
+    await type.getByText(`lots names records of type ${LOT}`).waitFor();
+    await look(page, "type");
+    const dialog = page.getByRole("dialog");
+    await page.getByRole("button", { name: "Suspend" }).click();
+    await dialog.getByRole("heading", { name: `Suspend record type ${SHIPMENT}`, exact: true }).waitFor();
+    await dialog.getByRole("button", { name: "Cancel" }).click();
+    await page.getByRole("button", { name: "Change" }).click();
+    await page.getByRole("button", { name: "Add a field" }).click();
+    await page.getByLabel("Name of the field").last().fill("carrier");
+    await look(page, "form");
+    await page.getByRole("form").getByRole("button", { name: "Change" }).click();
+    await sign(page, "admin");
+    const [{ id, operation }] = await ledger.proposals();
+    const { keyed, indexes, schema, revision } = operation.change.set_record_type;
+    assert.deepEqual([keyed, indexes, schema["x-order"].at(-1)], [shipment.keyed, shipment.indexes, "carrier"]);
+
+    const admin = await Ledger.open(join(directory, "../admin"));
+    await admin.withdraw(id);
+    const looser = {
+      ...shipment,
+      revision,
+      indexes: undefined,
+      keyed: { ...keyed, cancel: undefined, states: undefined },
+    };
+    const made = await admin.propose({ change: { set_record_type: looser } });
+    const inbox = await people.show("admin-Org02", "inbox");
+    const title = `Change record type ${SHIPMENT}: other signers, other states and other indexes`;
+    await inbox
+      .getByRole("article", { name: title })
+      .getByRole("row", { name: /^States .*packed → received.* none$/ })
+      .waitFor();
+    await look(inbox, "type-change");
+    await admin.withdraw(made.id);
+    await admin.close();
+  });
+});

@@ -7,6 +7,7 @@ use minidlt_protocol::{
     governance::{Change, SetRecordType},
     keyed::{Edit, Moment, RecordId},
     registry::{Organisation, Role, User},
+    state::ExecutionResult,
     transaction::{Content, Operation, Transaction},
     types::{Height, Name, RulesVersion},
 };
@@ -46,7 +47,9 @@ fn genesis() -> Genesis {
     let mut genesis = Genesis { rules: RulesVersion::THIRD, ..support::genesis("food") };
     let (who, key) = (FARMER.0.parse().unwrap(), support::key(FARMER.1).public_key());
     genesis.organisations.insert(0, Organisation::new(name("Farm"), "another certificate".into()));
+    genesis.users.iter_mut().find(|user| user.roles.contains(&Role::Admin)).unwrap().roles.insert(Role::PolicyInvoker);
     genesis.users.push(User::new(who, key, [Role::Admin, Role::Submitter].into(), [identity(0)].into()));
+    genesis.policies.insert(name("policies"), genesis.policies[&name("orderers")].clone());
     genesis.record_types = BTreeMap::from([
         (name("lot"), definition(json!({"key": ["a"]}), &["b"])),
         (name("box"), definition(json!({"key": ["id"], "references": {"lots": "lot", "in.box": "box"}}), &["c.d"])),
@@ -107,7 +110,7 @@ impl Model {
         let change = self.signed(ADMIN, Operation::Change(Change::SetRecordType(set).into()));
         let id = change.id;
         self.commit(vec![change]);
-        assert!(self.world.reader.outcomes(&[id]).unwrap()[0].is_ok());
+        assert_eq!(self.world.reader.outcomes(&[id]).unwrap(), [ExecutionResult::Ok]);
     }
 
     fn at(&self, block: usize) -> BTreeMap<&RecordId, &Revision> {

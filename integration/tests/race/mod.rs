@@ -133,6 +133,9 @@ fn check_answers(model: &Model, attempts: &[Attempt]) -> Memory {
             let mut heights = *before..=after.saturating_add(1).min(model.height);
             let is_right = heights.any(|height| model.judge(transaction, height).0.contains(kind));
             assert!(is_right, "refused from height {before} to {after}: {transaction}: {answer}");
+            // These two are for ever, so whoever hears them must have lost.
+            let has_won = model.results.get(id).is_some_and(|result| result["status"] == "ok");
+            assert!(!has_won || !matches!(kind, "record-exists" | "record-cancelled"), "{id} won, and heard {answer}");
             format!("refused_{kind}")
         } else {
             assert_eq!(model.results.get(id), Some(answer), "{transaction}");

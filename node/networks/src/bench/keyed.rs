@@ -18,6 +18,7 @@ use minidlt_protocol::{
     transaction::{Content, Operation},
     types::{Height, Name},
 };
+use minidlt_wire::{ProblemKind, Record, RecordQuery};
 use serde_json::{Value, json};
 
 use super::{
@@ -62,7 +63,7 @@ impl Series {
             let (change, what) = (Operation::Change(Change::SetRecordType(set).into()), format!("setting type {TYPE}"));
             commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what).await?;
         }
-        while node.keyed_record(&series.record_type, &series.key(0)).await?.is_some() {
+        while series.find(node, &series.key(0)).await?.is_some() {
             series.id += 1;
         }
         Ok(series)
@@ -121,13 +122,20 @@ impl Series {
         let mut times = Vec::new();
         for (number, node) in numbers.filter(is_committed).zip(nodes.iter().cycle()) {
             let (key, began) = (self.key(number), Instant::now());
-            let found = node.keyed_record(&self.record_type, &key).await?;
+            let found = self.find(node, &key).await?;
             times.push(began.elapsed());
             if found.is_none_or(|found| found.content != Content::from_json(&self.content(number))) {
                 return Err(BenchError::Unread { url: node.url().to_string(), key });
             }
         }
         Ok(times)
+    }
+
+    async fn find(&self, node: &NodeClient, key: &str) -> Result<Option<Record>, BenchError> {
+        match node.record(&self.record_type, key, &RecordQuery::default()).await {
+            Err(error) if error.is(ProblemKind::NotFound) => Ok(None),
+            found => Ok(Some(found?)),
+        }
     }
 
     fn create(&self, numbers: impl Iterator<Item = usize>) -> Operation {

@@ -6,7 +6,6 @@ pub mod blocks;
 mod contracts;
 pub mod entries;
 pub mod events;
-mod keyed;
 pub(crate) mod ownership;
 pub mod proposals;
 pub mod record_types;

@@ -36,6 +36,7 @@ mod members;
 mod one_missing;
 mod organisations_cas;
 mod private;
+mod private_keys;
 mod proof;
 mod proposals;
 mod proxy;

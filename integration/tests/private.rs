@@ -27,7 +27,7 @@ const NODES: usize = 4;
 const SECRET: &str = "39.81, for the broker alone";
 
 /// Whether any file below a directory contains these bytes.
-fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
+pub fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
     let entries = fs::read_dir(directory).expect("a directory").flatten().map(|entry| entry.path());
     entries.into_iter().any(|path| match path.is_dir() {
         true => is_somewhere(&path, bytes),

@@ -181,6 +181,7 @@ impl From<ClientError> for Failure {
             | ClientError::BadStateProof { .. }
             | ClientError::BadRecordProof { .. }
             | ClientError::OtherRevision { .. }
+            | ClientError::Edit(_)
             | ClientError::BadIntroduction { .. }
             | ClientError::NoTransaction { .. }
             | ClientError::Undecided { .. }

@@ -27,16 +27,18 @@ use minidlt_protocol::{
     genesis::make_recovery_genesis,
     governance::{Change, SetRecordType},
     hiding,
+    keyed::{Moment, Origin},
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
     merkle,
     message::{Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient, SyncContent},
-    private::{Attachment, CustodyChange, Disclosure, PrivateContent, PrivateRecord, Purge, Share, WithContent},
+    private::{Attachment, CustodyChange, Disclosure, Keyed, PrivateContent, PrivateRecord, Purge, Share, WithContent},
     proposals::{ProposalDigest, ProposalMessage},
     receipt::CertifiedHeader,
     record_type::{RecordType, Schema},
     registry::{MemberStatus, Policy, Role},
     state::{self, ExecutionResult, ResultLeaf, genesis_head, genesis_writes, prove},
     state_proof::StateProof,
+    tagged::TagTable,
     transaction::{self, Body, Operation, TransactionBytes, id_of},
     types::{Hash, Height, Round, RulesVersion},
     vote::{CommitSignature, ConsensusMode, Phase, Proposal, SignedProposal, SignedVote, Vote},
@@ -274,6 +276,23 @@ fn private(vectors: &mut Vectors, network: &Network) {
         ..private_record()
     };
     let share = Share { record: Hash::ZERO, root: typed.root, with: name("Org02") };
+    let tag = Hash::from_bytes([0xc3; 32]);
+    let needs = Policy::Leaf { organisation: name("Org03"), role: Role::Admin.into() };
+    let amended = PrivateRecord {
+        until: None,
+        keyed: Some(Keyed::Amend { tag, replaces: 2 }),
+        needs: Some(needs),
+        ..typed.clone()
+    };
+    vectors.encoded("private record, with a key", &amended);
+    vectors.encoded("private edits", &[Keyed::Secret, Keyed::Create { tag }, Keyed::Cancel { tag, replaces: 1 }]);
+    let (head, block) = (Moment::LATEST, Moment { created: NOW, height: Height::new(7) });
+    let origin = Origin { author: &content.author, transaction: Hash::ZERO, head, block, registry: &network.registry };
+    let created = PrivateRecord { keyed: Some(Keyed::Create { tag }), ..amended };
+    let written = TagTable::at(&state::Empty, head).execute(&created, &origin).expect("read");
+    let (key, entry) = written.expect("it is free").expect("it has a key");
+    vectors.text("state, private record, key", key.escape_ascii().to_string());
+    vectors.text("state, private record", hex::encode(entry.expect("an entry")));
     let purge = Purge { record: Hash::ZERO, holders: typed.holders.clone() };
     for (name, operation) in [
         ("body, private", Operation::Private(private_record().into())),

@@ -9,8 +9,8 @@
 mod catching_up;
 mod counts;
 mod frames;
-mod node;
-mod private;
+pub mod node;
+pub mod private;
 mod proposals;
 mod standings;
 mod votes;

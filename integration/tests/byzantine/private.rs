@@ -53,7 +53,7 @@ fn record(cluster: &Cluster, nonce: u64, content: &PrivateContent) -> (Hash, Vec
 
 /// Proposes a private record to its holder, as the author's gateway. Returns why it is not endorsed. `other` hears all
 /// that comes before the answer.
-fn refusal(
+pub fn refusal(
     byzantine: &ByzantineNode,
     transaction: Vec<u8>,
     content: PrivateContent,

@@ -100,7 +100,7 @@ pub struct Delivery {
     out: Option<PathBuf>,
     /// Let the transaction wait at the nodes until all who must sign it have signed: see minidlt proposals
     #[arg(long, conflicts_with = "out")]
-    propose: bool,
+    pub propose: bool,
     /// Let the transaction expire if it is not committed within this time, such as 30m, at most 24h [default: 1h, or
     /// 24h with --out or --propose]
     #[arg(long, value_name = "TIME", value_parser = lifetime)]

@@ -18,7 +18,7 @@ use minidlt_protocol::{
     transaction::Operation,
     types::{Hash, Height},
 };
-use minidlt_wire::{Objection, ProblemKind, WaitingProposals};
+use minidlt_wire::{NeededSigner, Objection, ProblemKind, WaitingProposals};
 use thiserror::Error;
 
 use crate::{
@@ -45,8 +45,20 @@ enum NotDone {
 
 /// The signatures of people that are missing.
 #[derive(Debug, Error)]
-#[error("this needs the signature of {0}; with --propose, it waits at the nodes until all have signed")]
-pub struct NeedsPeople(pub String);
+pub enum NeedsPeople {
+    #[error("this needs the signature of {0}; with --propose, it waits at the nodes until all have signed")]
+    Public(String),
+    #[error("this needs the signature of {0}; --out FILE writes it to a file, for them to endorse and you to send")]
+    Private(String),
+}
+
+impl NeedsPeople {
+    pub fn of<'a>(people: impl IntoIterator<Item = &'a NeededSigner>, is_private: bool) -> Self {
+        let each = people.into_iter().map(|NeededSigner { organisation, role }| format!("{role} of {organisation}"));
+        let all = each.collect::<Vec<_>>().join(", ");
+        if is_private { Self::Private(all) } else { Self::Public(all) }
+    }
+}
 
 /// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
 /// the reason may be gone by the time it is sent.

@@ -46,7 +46,8 @@ struct ShareCommand {
 
 /// Have all holders destroy a private record
 ///
-/// The ledger keeps that there was one, by whom and for whom. An admin of each holder must agree.
+/// The ledger keeps that there was one, by whom and for whom. An admin of each holder must agree. A record with a key
+/// is destroyed with all its revisions, and the key stays taken.
 #[derive(Debug, clap::Args)]
 struct PurgeCommand {
     #[command(flatten)]

@@ -53,6 +53,8 @@ pub enum ClientError {
     BadRecordProof { url: String, record: String, reason: Box<RecordProofError> },
     #[error("{record} has revision {found}, and not {named}; look at it again; nothing was signed")]
     OtherRevision { record: String, named: u64, found: u64 },
+    #[error("the record cannot be changed so: {0}")]
+    Edit(String),
     #[error("{url} gave an introduction that proves nothing: {reason}; it is not kept; give another --node")]
     BadIntroduction { url: String, reason: Box<MembershipProofError> },
     #[error("no transaction {id} on this ledger; is it the right --node and id? ({refusal})")]

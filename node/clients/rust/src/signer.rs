@@ -10,9 +10,12 @@ use minidlt_protocol::{
     keyed::Edit,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{Attachment, PrivateContent, PrivateRecord, WithContent},
+    record_type::RecordType,
+    tagged::needs,
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Hash, Identity, Name, Timestamp},
 };
+use minidlt_wire::PrivateFields;
 
 use crate::{error::ClientError, notices::Notices, time};
 
@@ -56,6 +59,8 @@ pub const UNSIGNED: Signature = Signature::from_bytes([0; 64]);
 
 /// Signs as one user.
 pub struct Signer {
+    /// The type of its private records, if that is known.
+    definition: Option<RecordType>,
     network: Hash,
     author: Identity,
     /// `None` if a token signs later.
@@ -88,6 +93,7 @@ impl Signer {
         let mut nonce = [0; 8];
         openssl::rand::rand_bytes(&mut nonce)?;
         Ok(Self {
+            definition: None,
             network: user.network,
             author: user.identity.clone(),
             key,
@@ -112,11 +118,32 @@ impl Signer {
         self.sign_operation(Operation::Record { record_type, contents }, now)
     }
 
+    /// Tells it the type of its private records, whose policy may find signers in their contents.
+    pub fn with_type(self, definition: Option<RecordType>) -> Self {
+        Self { definition, ..self }
+    }
+
     /// Signs a private record. What is sent has the content, too: only the holders get it.
     pub fn sign_private(
         &mut self,
         record_type: Option<Name>,
-        Private { holders, keep_for, attachments }: Private,
+        private: Private,
+        record: Content,
+        now: Timestamp,
+    ) -> Result<Envelope, ClientError> {
+        let of_type = |(name, definition): (&Name, &RecordType)| {
+            needs(name, definition.policy_for_private(&record), &private.holders, &self.author.organisation)
+        };
+        let needs = record_type.as_ref().zip(self.definition.as_ref()).map_or(Ok(None), of_type);
+        let needs = needs.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
+        self.sign_private_with(record_type, (private, PrivateFields { keyed: None, needs }), record, now)
+    }
+
+    /// The same, with the fields that a node has told.
+    pub fn sign_private_with(
+        &mut self,
+        record_type: Option<Name>,
+        (Private { holders, keep_for, attachments }, PrivateFields { keyed, needs }): (Private, PrivateFields),
         record: Content,
         now: Timestamp,
     ) -> Result<Envelope, ClientError> {
@@ -126,8 +153,7 @@ impl Signer {
         let refused = |reason: &dyn Display| ClientError::Usage(format!("it would not be accepted: {reason}"));
         let root = content.root().map_err(|error| refused(&error))?;
         let until = keep_for.map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
-        let operation =
-            Operation::Private(PrivateRecord { record_type, until, ..PrivateRecord::new(root, holders) }.into());
+        let operation = Operation::Private(PrivateRecord { root, holders, record_type, until, keyed, needs }.into());
         let prepared = self.sign_operation(operation, now).map_err(|refusal| refused(&refusal))?;
         let item = codec::encode(&WithContent { transaction: prepared.bytes, content });
         if item.len() > MAX_BULK_TRANSACTION_BYTES {

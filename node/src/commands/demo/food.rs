@@ -97,8 +97,15 @@ pub async fn load(site: &Site) -> Result<(), Failure> {
         let file = input::open(&files.join(sheet), None)?.whole().map_err(ClientError::from)?;
         let schema = Some(fields(&existing_type(&node, &record_type).await?));
         let layout = look(&file, &Options { schema, ..Options::default() })?;
-        let rows =
-            Sheet { node: &node, file: &file, layout: &layout, record_type: &record_type, amend: false, insist: false };
+        let rows = Sheet {
+            node: &node,
+            file: &file,
+            layout: &layout,
+            record_type: &record_type,
+            amend: false,
+            insist: false,
+            holders: None,
+        };
         let survey = rows.survey(&mut ()).await?;
         if survey.objections.count > 0 {
             say::note(format_args!("{sheet} differs from the ledger by now, and is not loaded again"));

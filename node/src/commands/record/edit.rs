@@ -3,26 +3,27 @@
 use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
-    ClientError, NodeClient,
+    ClientError, NodeClient, Session,
     api::{
         proposals::lacking_of,
         record_types::{existing_type, fields},
     },
     block_on,
     files::read_text,
-    keyed::{Keys, Request},
+    keyed::{Holders, Keys, Request},
 };
 use minidlt_import::exact;
 use minidlt_protocol::{
     draft::Draft,
     keyed::{Edit, FieldChange, changes},
     limits::MAX_BULK_TRANSACTION_BYTES,
+    registry::SignerRole,
 };
-use minidlt_wire::{ProblemKind, RecordQuery};
+use minidlt_wire::{OneRecordQuery, ProblemKind, Record};
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::Target;
+use super::{Privacy, Target};
 use crate::{
     change::{
         author::{Author, Delivery},
@@ -60,6 +61,8 @@ pub struct Cancel {
 struct One {
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    privacy: Privacy,
     /// Do it only if the record has this revision, such as the one that you looked at
     #[arg(long, value_name = "N")]
     revision: Option<u64>,
@@ -84,6 +87,11 @@ fn assignment(text: &str) -> Result<(String, String), String> {
 }
 
 impl One {
+    async fn current(&self, node: &NodeClient, holders: Option<&Holders<'_>>) -> Result<Record, ClientError> {
+        let query = OneRecordQuery { holders: holders.map(Holders::joined), ..OneRecordQuery::default() };
+        node.held_record(&self.target.record_type, &self.target.key, &query).await
+    }
+
     fn request(&self) -> Request {
         Request { revision: self.revision, ..Request::of(self.target.record_type.clone(), &self.target.key) }
     }
@@ -91,9 +99,8 @@ impl One {
 
 impl Set {
     pub fn run(self) -> Result<(), Failure> {
-        revise(self.author, async |node| {
-            let Target { record_type, key } = &self.one.target;
-            let current = node.record(record_type, key, &RecordQuery::default()).await?;
+        revise(self.author, &self.one.privacy, async |node, holders| {
+            let (record_type, current) = (&self.one.target.record_type, self.one.current(node, holders).await?);
             let fields = fields(&existing_type(node, record_type).await?);
             let before = current.content.to_json().unwrap_or_default();
             let (mut content, mut request) = (before.clone(), self.one.request());
@@ -114,7 +121,9 @@ impl Set {
 impl Cancel {
     pub fn run(self) -> Result<(), Failure> {
         let request = Request { cancel: true, ..self.one.request() };
-        revise(self.author, async |node| Request::edits(&[request], node).await)
+        revise(self.author, &self.one.privacy, async |node, holders| {
+            Ok(Vec::from_iter(request.replace(&self.one.current(node, holders).await?)?))
+        })
     }
 }
 
@@ -128,36 +137,63 @@ impl Apply {
         };
         let read = |(at, item)| Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")));
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
-        revise(self.author, async |node| Request::edits(&requests, node).await)
+        revise(self.author, &Privacy { private_to: vec![] }, async |node, _| Request::edits(&requests, node).await)
     }
 }
 
 /// Tells the edits, signs them as one transaction, and submits, proposes or writes that.
 fn revise(
     author: Author,
-    make: impl AsyncFnOnce(&NodeClient) -> Result<Vec<Edit>, ClientError>,
+    privacy: &Privacy,
+    make: impl AsyncFnOnce(&NodeClient, Option<&Holders<'_>>) -> Result<Vec<Edit>, ClientError>,
 ) -> Result<(), Failure> {
     let (connect, how): (_, Delivery) = (author.connect, author.how);
     block_on(async {
-        let session = connect.session()?;
+        let mut session = connect.session()?;
+        if how.propose && !privacy.private_to.is_empty() {
+            return Err(ClientError::Usage("a private record cannot be proposed; use --out FILE".into()).into());
+        }
+        let holders = privacy.holders(&mut session).await?;
         let (node, _) = session.first_to_sign_for().await?;
-        let edits = make(&node).await?;
+        let edits = make(&node, holders.as_ref()).await?;
         if edits.is_empty() {
             return Ok(writeln!(say::out(), "it is so already; nothing was signed")?);
         }
-        node.check_edits(&edits).await?;
-        let (keys, user) = (Keys::of_node(&node).await, session.user.clone());
-        for edit in &edits {
-            // If nobody reads this, the exit code must not say that it was done.
-            writeln!(say::out(), "{}", keys.tell(edit, &user.identity.organisation)).map_err(Failure::failed)?;
+        if let Some((holders, edit)) = holders.zip(edits.first()) {
+            return revise_private(&how, (&session, &node), &holders, edit).await;
         }
-        let draft = Draft::of(how.signer(&user)?.sign_edits(edits)?.bytes, &user.network).map_err(Failure::usage)?;
+        node.check_edits(&edits).await?;
+        let user = &session.user;
+        tell(&edits, &session, &node).await?;
+        let draft = Draft::of(how.signer(user)?.sign_edits(edits)?.bytes, &user.network).map_err(Failure::usage)?;
         if !how.asks_others() {
             let report = node.explain(&draft).await?;
             if report.refusal.is_some_and(|refusal| refusal.kind == ProblemKind::PolicyNotMet.name()) {
-                return Err(Failure::failed(NeedsPeople(lacking_of(&report.policies))));
+                return Err(Failure::failed(NeedsPeople::Public(lacking_of(&report.policies))));
             }
         }
         how.deliver(&session, &node, &draft).await
     })
+}
+
+async fn revise_private(
+    how: &Delivery,
+    (session, node): (&Session, &NodeClient),
+    holders: &Holders<'_>,
+    edit: &Edit,
+) -> Result<(), Failure> {
+    let (fields, mut people) = holders.judge(node, edit).await?;
+    tell(std::slice::from_ref(edit), session, node).await?;
+    people.retain(|needed| matches!(needed.role, SignerRole::User(_)));
+    if !people.is_empty() && !how.asks_others() {
+        return Err(Failure::failed(NeedsPeople::of(&people, true)));
+    }
+    let signed = holders.sign(&mut how.signer(&session.user)?, edit, fields)?;
+    how.deliver(session, node, &Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?).await
+}
+
+async fn tell(edits: &[Edit], session: &Session, node: &NodeClient) -> Result<(), Failure> {
+    let (keys, own) = (Keys::of_node(node).await, &session.user.identity.organisation);
+    // If nobody reads this, the exit code must not say that it was done.
+    edits.iter().try_for_each(|edit| writeln!(say::out(), "{}", keys.tell(edit, own))).map_err(Failure::failed)
 }

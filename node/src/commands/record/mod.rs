@@ -5,6 +5,9 @@ mod links;
 mod list;
 mod read;
 
+use std::collections::BTreeSet;
+
+use minidlt_client::{ClientError, Session, keyed::Holders};
 use minidlt_protocol::{keyed::check_key, types::Name};
 use minidlt_wire::Record;
 use serde_json::json;
@@ -42,6 +45,27 @@ struct Target {
     /// Its key, or KEY@OWNER
     #[arg(value_name = "KEY", value_parser = key)]
     key: String,
+}
+
+/// Whether a record is private.
+#[derive(Debug, clap::Args)]
+struct Privacy {
+    /// It is the private record that exactly these organisations hold, and your own
+    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',')]
+    private_to: Vec<Name>,
+}
+
+impl Privacy {
+    /// `None` if it is public. Otherwise, the session keeps only nodes of the user's organisation: a request has the key.
+    async fn holders(&self, session: &mut Session) -> Result<Option<Holders<'static>>, ClientError> {
+        if self.private_to.is_empty() {
+            return Ok(None);
+        }
+        let own = [session.user.identity.organisation.clone()];
+        session.only_of(&own).await?;
+        let names: BTreeSet<Name> = self.private_to.iter().cloned().chain(own).collect();
+        Ok(Some(Holders { names: Vec::from_iter(names), attached: &[] }))
+    }
 }
 
 /// Refuses what could not be a part of a path. The node judges the rest.

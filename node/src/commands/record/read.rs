@@ -2,11 +2,16 @@
 
 use std::io::Write as _;
 
-use minidlt_client::{block_on, keyed::differences, proofs::records, time::rfc3339};
-use minidlt_wire::{HistoricRecord, Record, RecordHistory, RecordQuery, RevisionsQuery};
+use minidlt_client::{
+    block_on,
+    keyed::{Holders, differences},
+    proofs::records,
+    time::rfc3339,
+};
+use minidlt_wire::{HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordQuery, RevisionsQuery};
 use serde_json::json;
 
-use super::Target;
+use super::{Privacy, Target};
 use crate::{
     failure::Failure,
     flags::{connect::ConnectNode, proof::ProofFlags, values::moment},
@@ -20,6 +25,8 @@ pub struct Show {
     connect: ConnectNode,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    privacy: Privacy,
     #[command(flatten)]
     view: View,
 }
@@ -41,6 +48,8 @@ pub struct History {
     connect: ConnectNode,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    privacy: Privacy,
     /// Print each revision as one line of JSON
     #[arg(long)]
     json: bool,
@@ -59,9 +68,14 @@ pub struct Proof {
 
 impl Show {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, target, view } = self;
-        let at = view.at.unwrap_or_default();
-        let record = block_on(async { connect.node().await?.record(&target.record_type, &target.key, &at).await })?;
+        let Self { connect, target, privacy, view } = self;
+        let RecordQuery { height, time } = view.at.unwrap_or_default();
+        let record = block_on(async {
+            let mut session = connect.session()?;
+            let holders = privacy.holders(&mut session).await?.as_ref().map(Holders::joined);
+            let query = OneRecordQuery { height, time, holders };
+            session.into_node().await?.held_record(&target.record_type, &target.key, &query).await
+        })?;
         if view.json {
             return Ok(writeln!(say::out(), "{}", json!(record))?);
         }
@@ -76,8 +90,10 @@ impl Show {
 impl History {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
-            let (node, Target { record_type, mut key }) = (self.connect.node().await?, self.target);
-            let mut query = RevisionsQuery::default();
+            let mut session = self.connect.session()?;
+            let holders = self.privacy.holders(&mut session).await?.as_ref().map(Holders::joined);
+            let (node, Target { record_type, mut key }) = (session.into_node().await?, self.target);
+            let mut query = RevisionsQuery { holders, ..RevisionsQuery::default() };
             loop {
                 let RecordHistory { revisions, next } = node.record_history(&record_type, &key, &query).await?;
                 for revision in revisions {

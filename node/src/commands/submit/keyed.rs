@@ -8,10 +8,12 @@ use std::{
 
 use minidlt_client::{
     ClientError, Progress, Session,
+    api::attachments::AttachmentFile,
     changes::write_new_draft,
     counted,
-    keyed::{Counts, Load, LoadError, Objections, RowEdit, Sheet, Survey},
+    keyed::{Counts, Holders, Load, LoadError, Objections, RowEdit, Sheet, Survey},
     proofs::receipts::{ReceiptCounts, fetch_all},
+    signer::Signer,
     submission::input::InputFile,
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
@@ -20,6 +22,7 @@ use minidlt_wire::{NeededSigner, limits::COMPARED_ROWS};
 use thiserror::Error;
 
 use super::{
+    check::check_holders,
     flags::Submit,
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
 };
@@ -34,6 +37,9 @@ use crate::{
     progress::Meter,
     say,
 };
+
+/// How long the holders' secret may wait for its commit.
+const SECRET_LIFETIME_MILLIS: u64 = 600_000;
 
 #[derive(Debug, Error)]
 enum NotLoaded {
@@ -59,13 +65,32 @@ impl Progress for Amendments {
 }
 
 impl Submit {
-    pub async fn load(&self, file: &InputFile, of: (&Name, &RecordType), session: &Session) -> Result<(), Failure> {
+    pub async fn load(
+        &self,
+        file: &InputFile,
+        of: (&Name, &RecordType),
+        attached: &[AttachmentFile],
+        mut session: Session,
+    ) -> Result<(), Failure> {
         let (name, record_type) = of;
         self.check_flags(name)?;
         let layout = look(file, &self.reading.options(record_type.schema.content().to_json().ok().as_ref())?)?;
-        let node = session.clone().into_node().await?;
-        let sheet =
-            Sheet { node: &node, file, layout: &layout, record_type: name, amend: self.amend, insist: self.insist };
+        let holders = Holders { names: self.holders(&session.user.identity), attached };
+        let holders = Some(&holders).filter(|holders| !holders.names.is_empty());
+        if holders.is_some() {
+            session.only_of(std::slice::from_ref(&session.user.identity.organisation.clone())).await?;
+        }
+        let (session, node) = (&session, session.clone().into_node().await?);
+        check_holders(&node, holders.map_or(&[], |holders| &holders.names)).await?;
+        let sheet = Sheet {
+            node: &node,
+            file,
+            layout: &layout,
+            record_type: name,
+            amend: self.amend,
+            insist: self.insist,
+            holders,
+        };
         let mut progress = Meter::new("records");
         let survey = sheet.survey(&mut progress).await;
         progress.finish();
@@ -75,10 +100,15 @@ impl Submit {
         })?;
         refuse(&survey.objections, &self.file, file.name())?;
         let (counts, asks_others) = (survey.counts, self.propose || self.out.is_some());
+        let rows = counts.new + counts.amended + counts.unchanged + counts.outdated + counts.cancelled;
+        if !attached.is_empty() && rows != 1 {
+            let what = format!("--attach: {} holds {rows} records; attachments belong to a single one", file.name());
+            return Err(ClientError::Usage(what).into());
+        }
         if self.check || asks_others {
             print_amendments(&survey)?;
         }
-        let people = (!survey.people.is_empty()).then(|| NeedsPeople(signers(&survey.people)));
+        let people = (!survey.people.is_empty()).then(|| NeedsPeople::of(&survey.people, holders.is_some()));
         if self.check {
             people.iter().for_each(say::note);
             return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
@@ -87,9 +117,16 @@ impl Submit {
             say::warn(format_args!("{}: there is no record in it", file.name()));
         }
         let load = Load::new(&sheet, survey);
+        if let Some(holders) = holders.filter(|_| load.left() > 0 && (asks_others || people.is_none())) {
+            let signer = || Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
+            holders.agree_on_secret(name, (&node, &session.nodes), signer).await?;
+        }
         match people {
             _ if load.left() == 0 => Ok(writeln!(say::out(), "{counts}")?),
-            _ if asks_others => self.ask_others(&load, counts, session).await,
+            _ if asks_others => match holders.zip(self.out.as_ref()) {
+                Some((holders, out)) => self.write_private(&load, holders, (out, counts), session).await,
+                None => self.ask_others(&load, counts, session).await,
+            },
             Some(people) => Err(Failure::failed(people)),
             None => {
                 let mut targets = record_type.keyed.iter().flat_map(|rules| rules.references.values());
@@ -102,6 +139,7 @@ impl Submit {
         let why = match self {
             Self { blocks: true, .. } => "--blocks is not for them; follow the blocks with minidlt watch",
             Self { hash, .. } if !hash.is_empty() => "with --hash, a row would never equal its record; leave it out",
+            Self { keep_for: Some(_), .. } => "--keep-for is not for them; they are kept until they are purged",
             _ => return Ok(()),
         };
         Err(ClientError::Usage(format!("records of type {name} have a key: {why}")))
@@ -136,6 +174,26 @@ impl Submit {
             load.ids.iter().try_for_each(|id| writeln!(out, "transaction {id}"))?;
         }
         Ok(writeln!(out, "{counts}")?)
+    }
+
+    /// Writes a private record to a file, for people to sign.
+    async fn write_private(
+        &self,
+        load: &Load<'_>,
+        holders: &Holders<'_>,
+        (out, counts): (&Path, Counts),
+        session: &Session,
+    ) -> Result<(), Failure> {
+        let edits = if load.left() == 1 { load.edits().await.map_err(Failure::failed)? } else { None };
+        let Some(RowEdit { edit, private, .. }) = edits.and_then(|mut edits| edits.pop()) else {
+            return Err(
+                ClientError::Usage("--out takes one private record at a time; choose it with --rows".into()).into()
+            );
+        };
+        let signed = holders.sign(&mut self.signer(&session.user)?, &edit, private)?;
+        let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
+        write_new_draft(&draft, out, &session.nodes, to_device).await?;
+        Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
     }
 
     /// Writes the edits to a file, or proposes them. Each party is then asked only for the rows that need it.
@@ -193,9 +251,4 @@ fn print_amendments(survey: &Survey) -> io::Result<()> {
         0 => Ok(()),
         more => writeln!(out, "… and {more} more"),
     }
-}
-
-fn signers<'a>(people: impl IntoIterator<Item = &'a NeededSigner>) -> String {
-    let each = people.into_iter().map(|NeededSigner { organisation, role }| format!("{role} of {organisation}"));
-    each.collect::<Vec<_>>().join(", ")
 }

@@ -68,19 +68,19 @@ impl Submit {
             found => found?,
         };
         if let (Some(name), Some(found)) = (&self.record_type, &found) {
-            if found.keyed.is_some() && self.private_to.is_empty() {
-                return self.load(&input.whole().map_err(ClientError::from)?, (name, found), &session).await;
+            if found.keyed.is_some() {
+                return self.load(&input.whole().map_err(ClientError::from)?, (name, found), &attached, session).await;
             }
             if found.keyed.is_none() && self.amend {
                 let what = format!("--amend: records of type {name} have no key, so none can be amended");
                 return Err(ClientError::Usage(what).into());
             }
         }
-        let schema = found.map(|found| found.schema);
+        let schema = found.as_ref().map(|found| found.schema.clone());
         let Some((records, mut seen)) = self.look(input, schema, &session, &attached).await? else { return Ok(()) };
         let excused = seen.as_mut().map(|seen| std::mem::take(&mut seen.excused)).unwrap_or_default();
         let (signer, network, author) =
-            (self.signer(&session.user)?, session.user.network, session.user.identity.clone());
+            (self.signer(&session.user)?.with_type(found), session.user.network, session.user.identity.clone());
         if let Some(out) = &self.out {
             let source = self.source(records, signer, &author, &mut Checkpoint::default(), &[])?;
             return write_out(source, &network, out, &session.nodes).await;

@@ -2,6 +2,7 @@
 
 mod consent;
 mod execution;
+mod private;
 mod proofs;
 mod sheets;
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use minidlt_protocol::{keyed::Edit, types::Name};
 use minidlt_wire::{
-    ComparedRows, LinksQuery, Record, RecordHistory, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
-    RevisionsQuery, Rows,
+    ComparedRows, LinksQuery, OneRecordQuery, Record, RecordHistory, RecordLinks, RecordPage, RecordQuery,
+    RecordsQuery, RevisionsQuery, Rows,
 };
 use serde_json::json;
 use tokio::time::sleep;
@@ -46,6 +46,11 @@ impl NodeClient {
     /// A record as it is, or as it was. `name` is its key, or `KEY@OWNER`.
     pub async fn record(&self, record_type: &Name, name: &str, at: &RecordQuery) -> Result<Record, ClientError> {
         self.get(&with_query(&record_path(record_type, name), at)).await
+    }
+
+    /// The same, where the query may name the holders of a private record.
+    pub async fn held_record(&self, of: &Name, name: &str, query: &OneRecordQuery) -> Result<Record, ClientError> {
+        self.get(&with_query(&record_path(of, name), query)).await
     }
 
     /// A page of a record's revisions.

@@ -8,7 +8,7 @@ use minidlt_protocol::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
     },
     keyed::Edit,
-    private::CustodyChange,
+    private::{CustodyChange, Keyed},
     registry::{Agreement, MemberStatus},
     transaction::Operation,
 };
@@ -58,7 +58,15 @@ impl From<&Operation> for Summary {
                 let what = if matches!(**change, CustodyChange::Share(_)) { "shared" } else { "purged" };
                 Self { whom: format!("private record {}", change.record()), what }
             }
-            Operation::Private(_) => Self { whom: "the private record".into(), what: "kept" },
+            Operation::Private(private) => {
+                let what = match private.keyed {
+                    None | Some(Keyed::Secret) => "kept",
+                    Some(Keyed::Create { .. }) => "created",
+                    Some(Keyed::Amend { .. }) => "amended",
+                    Some(Keyed::Cancel { .. }) => "cancelled",
+                };
+                Self { whom: "the private record".into(), what }
+            }
             Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
             Operation::Revise(edits) => edits.as_slice().into(),
             Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },

@@ -1,6 +1,10 @@
 //! Submits the rows of a sheet that are new or changed, and waits until they are committed.
 
-use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_import::{Place, RecordError};
@@ -15,6 +19,7 @@ use thiserror::Error;
 use tokio::time::sleep;
 
 use super::{
+    holders::Holders,
     sheet::{Row, RowEdit, Sheet, pages},
     survey::{Counts, Survey},
 };
@@ -29,6 +34,8 @@ use crate::{
 
 /// Limit: most pages of rows that are being compared or wait for their commit at one time.
 const PAGES_UNDER_WAY: usize = 4;
+/// Limit: most private records of a page that wait for their commit at one time. Each has a request of its own.
+const PRIVATE_UNDER_WAY: usize = 16;
 /// Limit: rounds in which conflicts let no row be done. Then loading ends.
 const IDLE_ROUNDS: u32 = 3;
 /// Time for the node to get the block that another one has judged by.
@@ -91,6 +98,7 @@ struct Sender<'a> {
     sheet: &'a Sheet<'a>,
     nodes: &'a [NodeClient],
     signer: RefCell<Signer>,
+    in_order: bool,
 }
 
 impl<'a> Load<'a> {
@@ -134,7 +142,7 @@ impl<'a> Load<'a> {
         (most, in_order): (usize, bool),
         progress: &mut dyn Progress,
     ) -> Result<(), LoadError> {
-        let sender = Sender { sheet: self.sheet, nodes, signer: RefCell::new(signer) };
+        let sender = Sender { sheet: self.sheet, nodes, signer: RefCell::new(signer), in_order };
         let (total, mut done, mut idle) = (self.left(), 0, 0);
         while done < total {
             let (before, mut conflict, error) = (done, None, RefCell::new(None));
@@ -177,67 +185,107 @@ impl Sender<'_> {
         let mut rows = page?;
         let verdicts = self.sheet.compare(&mut rows).await?;
         // Rows that wait for one organisation's node do not hold up the others.
-        let mut by_signers: BTreeMap<Vec<NeededSigner>, Vec<(usize, Edit)>> = BTreeMap::new();
+        let mut by_signers: BTreeMap<Vec<NeededSigner>, Vec<(usize, RowEdit)>> = BTreeMap::new();
         for (at, (row, verdict)) in rows.iter().zip(&verdicts).enumerate() {
             match edit_of(self.sheet, row, verdict)? {
-                Some(RowEdit { edit, needs, .. }) => by_signers.entry(needs).or_default().push((at, edit)),
+                Some(edit) => by_signers.entry(edit.needs.clone()).or_default().push((at, edit)),
                 None => outcome.done.push((row.number, verdict.status)),
             }
         }
+        if let Some(holders) = self.sheet.holders {
+            let edits = by_signers.into_values().flatten();
+            return self.send_private(holders, edits, (&rows, &verdicts), outcome).await;
+        }
         let mut batches: Vec<_> = by_signers.into_values().rev().collect();
         while let Some(mut batch) = batches.pop() {
-            match self.commit(batch.iter().map(|(_, edit)| edit.clone()).collect()).await? {
-                Fate::Committed(id) => {
-                    outcome.ids.push(id);
-                    for (row, verdict) in batch.iter().map(|(at, _)| (&rows[*at], &verdicts[*at])) {
-                        outcome.done.push((row.number, verdict.status));
-                        let line = || format!("{}: amends {}", row.place, self.sheet.described(verdict));
-                        outcome.amendments.extend((verdict.status == RowStatus::Changed).then(line));
-                    }
+            match self.commit(batch.iter().map(|(_, one)| one.edit.clone()).collect()).await? {
+                Some(fate) => {
+                    let of_batch: Vec<_> = batch.iter().map(|(at, _)| (&rows[*at], &verdicts[*at])).collect();
+                    self.note(fate, &of_batch, outcome);
                 }
-                Fate::TooLarge => {
+                None => {
                     let second = batch.split_off(batch.len() / 2);
                     batches.extend([second, batch]);
-                }
-                Fate::Conflict(reason) => {
-                    let (nth, reason) = culprit(&reason);
-                    let place = rows[batch.get(nth).unwrap_or(&batch[0]).0].place;
-                    outcome.conflict.get_or_insert(LoadError::Conflict { place, reason });
                 }
             }
         }
         Ok(())
     }
 
-    async fn commit(&self, edits: Vec<Edit>) -> Result<Fate, ClientError> {
+    /// Each private record has a transaction of its own. After an error, those under way are waited for.
+    async fn send_private(
+        &self,
+        holders: &Holders<'_>,
+        edits: impl Iterator<Item = (usize, RowEdit)>,
+        (rows, verdicts): (&[Row], &[ComparedRow]),
+        outcome: &mut PageOutcome,
+    ) -> Result<(), LoadError> {
+        let commit = async |(at, RowEdit { edit, private, .. }): (usize, RowEdit)| {
+            let signed = holders.sign(&mut self.signer.borrow_mut(), &edit, private)?;
+            Ok::<_, ClientError>((at, fate(signed.id, holders.decide(self.nodes, &signed).await)?))
+        };
+        let (has_failed, mut ended) = (Cell::new(false), Ok(()));
+        let sent = stream::iter(edits.take_while(|_| !has_failed.get())).map(commit);
+        let mut fates = sent.buffered(if self.in_order { 1 } else { PRIVATE_UNDER_WAY });
+        while let Some(fate) = fates.next().await {
+            ended = ended.and(fate.map(|(at, fate)| self.note(fate, &[(&rows[at], &verdicts[at])], outcome)));
+            has_failed.set(ended.is_err());
+        }
+        Ok(ended?)
+    }
+
+    /// Notes what became of the rows of one transaction.
+    fn note(&self, fate: Fate, rows: &[(&Row, &ComparedRow)], outcome: &mut PageOutcome) {
+        match fate {
+            Fate::Committed(id) => {
+                outcome.ids.push(id);
+                for (row, verdict) in rows {
+                    outcome.done.push((row.number, verdict.status));
+                    let line = || format!("{}: amends {}", row.place, self.sheet.described(verdict));
+                    outcome.amendments.extend((verdict.status == RowStatus::Changed).then(line));
+                }
+            }
+            Fate::Conflict(reason) => {
+                let (nth, reason) = culprit(&reason);
+                let place = rows.get(nth).unwrap_or(&rows[0]).0.place;
+                outcome.conflict.get_or_insert(LoadError::Conflict { place, reason });
+            }
+        }
+    }
+
+    /// `None` if they are too many for one transaction.
+    async fn commit(&self, edits: Vec<Edit>) -> Result<Option<Fate>, ClientError> {
         let can_be_halved = edits.len() > 1;
         if can_be_halved && bytes(&edits) > CONTENT_BYTES {
-            return Ok(Fate::TooLarge);
+            return Ok(None);
         }
         let signed = self.signer.borrow_mut().sign_edits(edits)?;
-        let is_conflict = |kind: &str| CONFLICTS.iter().any(|conflict| conflict.name() == kind);
         match decide(self.nodes, &signed.id, &signed.bytes).await {
-            Ok(TransactionOutcome::Rejected(rejected)) if is_conflict(&rejected.kind) => {
-                Ok(Fate::Conflict(rejected.reason))
-            }
-            Ok(outcome) => match result_of(outcome) {
-                Ok((_, ExecutionResult::Failed { reason })) => Ok(Fate::Conflict(reason)),
-                Ok(_) => Ok(Fate::Committed(signed.id)),
-                Err(reason) => Err(ClientError::NotCommitted { id: signed.id, reason }),
-            },
-            Err(ClientError::Refused { problem, .. }) if is_conflict(problem.kind()) => {
-                Ok(Fate::Conflict(problem.detail))
-            }
-            Err(error) if can_be_halved && error.is(ProblemKind::OversizedTransaction) => Ok(Fate::TooLarge),
-            Err(error) => Err(error),
+            Err(error) if can_be_halved && error.is(ProblemKind::OversizedTransaction) => Ok(None),
+            decided => fate(signed.id, decided).map(Some),
         }
+    }
+}
+
+fn fate(id: Hash, decided: Result<TransactionOutcome, ClientError>) -> Result<Fate, ClientError> {
+    let is_conflict = |kind: &str| CONFLICTS.iter().any(|conflict| conflict.name() == kind);
+    match decided {
+        Ok(TransactionOutcome::Rejected(rejected)) if is_conflict(&rejected.kind) => {
+            Ok(Fate::Conflict(rejected.reason))
+        }
+        Ok(outcome) => match result_of(outcome) {
+            Ok((_, ExecutionResult::Failed { reason })) => Ok(Fate::Conflict(reason)),
+            Ok(_) => Ok(Fate::Committed(id)),
+            Err(reason) => Err(ClientError::NotCommitted { id, reason }),
+        },
+        Err(ClientError::Refused { problem, .. }) if is_conflict(problem.kind()) => Ok(Fate::Conflict(problem.detail)),
+        Err(error) => Err(error),
     }
 }
 
 /// What became of the edits of one transaction.
 enum Fate {
     Committed(Hash),
-    TooLarge,
     Conflict(String),
 }
 

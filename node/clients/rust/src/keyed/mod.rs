@@ -8,6 +8,7 @@
 //!
 //! The ledger itself says what is left to do. So loading needs no journal, and can be repeated from any machine.
 
+mod holders;
 mod links;
 mod load;
 mod request;
@@ -16,6 +17,7 @@ mod survey;
 mod words;
 
 pub use self::{
+    holders::Holders,
     links::walk,
     load::{Load, LoadError},
     request::Request,

@@ -9,10 +9,12 @@ use minidlt_protocol::{
     transaction::Content,
     types::Name,
 };
-use minidlt_wire::{ComparedRow, NeededSigner, ProblemKind, RowStatus, Rows, SheetRow, limits::COMPARED_ROWS};
+use minidlt_wire::{
+    ComparedRow, NeededSigner, PrivateFields, ProblemKind, RowStatus, Rows, SheetRow, limits::COMPARED_ROWS,
+};
 use serde_json::{Map, Value};
 
-use super::request::replacement;
+use super::{holders::Holders, request::replacement};
 use crate::{error::ClientError, submission::input::InputFile, transport::node::NodeClient};
 
 /// Limit: the JSON of the rows that are compared at once, in bytes. One more row may pass it.
@@ -28,6 +30,8 @@ pub struct Sheet<'a> {
     pub amend: bool,
     /// Whether a row may bring an earlier revision back.
     pub insist: bool,
+    /// `None` if its records are public.
+    pub holders: Option<&'a Holders<'a>>,
 }
 
 #[derive(Debug, Clone)]
@@ -48,6 +52,8 @@ pub struct RowEdit {
     pub edit: Edit,
     /// The signatures that it needs besides the author's.
     pub needs: Vec<NeededSigner>,
+    /// What a private record must have besides.
+    pub private: PrivateFields,
 }
 
 impl Sheet<'_> {
@@ -83,8 +89,14 @@ impl Sheet<'_> {
         let (mut verdicts, mut most) = (Vec::new(), rows.len());
         while verdicts.len() < rows.len() {
             let left = rows[verdicts.len()..].iter().take(most).map(|row| row.to_compare());
-            let asked =
-                Rows { rows: left.collect(), fields: self.layout.fields(), insist: self.insist, ..Rows::default() };
+            let holders = self.holders.map(|holders| holders.names.clone()).unwrap_or_default();
+            let asked = Rows {
+                rows: left.collect(),
+                fields: self.layout.fields(),
+                insist: self.insist,
+                cancel: false,
+                holders,
+            };
             match self.node.compare(self.record_type, &asked).await {
                 Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
                 Ok(_) => return Err(self.node.unexpected("a comparison of other rows")),
@@ -106,7 +118,12 @@ impl Sheet<'_> {
             }
             _ => return Err(self.node.unexpected("a changed row without its record")),
         };
-        Ok(RowEdit { place: row.place, edit, needs: verdict.needs.clone() })
+        Ok(RowEdit {
+            place: row.place,
+            edit,
+            needs: verdict.needs.clone(),
+            private: verdict.private.clone().unwrap_or_default(),
+        })
     }
 }
 

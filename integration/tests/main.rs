@@ -25,6 +25,7 @@ mod hostile_modules;
 mod hostile_peers;
 mod hostile_requests;
 mod interfaces;
+mod keyed_commands;
 mod keys;
 mod launch;
 mod log;

@@ -38,6 +38,8 @@ const SETTLEMENT: &str = "<!-- run by integration/tests/manual.rs: settlement --
 const TOKEN: &str = "<!-- run by integration/tests/manual.rs: token -->";
 /// Marks the blocks in which an organisation joins.
 const JOINS: &str = "<!-- run by integration/tests/manual.rs: joins -->";
+/// Marks the blocks about the food chain.
+const FOOD: &str = "<!-- run by integration/tests/manual.rs: food -->";
 
 /// Most words of a page that is not generated.
 const PAGE_WORDS: usize = 1_500;
@@ -128,10 +130,14 @@ fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
 
 /// Runs a script from the manual, with the program in `PATH`.
 fn type_in(cluster: &Cluster, script: &str) -> String {
+    type_at(cluster.directory.path(), script)
+}
+
+fn type_at(directory: &Path, script: &str) -> String {
     let program = binary().parent().expect("its directory").display().to_string();
     let path = format!("{program}:{}", std::env::var("PATH").unwrap_or_default());
     let mut bash = Command::new("bash");
-    bash.args(["-euo", "pipefail", "-c", script]).env("PATH", path).current_dir(cluster.directory.path());
+    bash.args(["-euo", "pipefail", "-c", script]).env("PATH", path).current_dir(directory);
     run(&mut bash)
 }
 
@@ -170,6 +176,49 @@ fn manual_table_meets_its_type_and_loads_from_its_export() {
         (read("all.csv"), "height,position,index,created,id,author,type,result,content,number,sent,lots");
     assert!(all.starts_with(heading) && all.ends_with(",007,2024-01-31,\"L-1, L-2\"\n"), "{all}");
     assert_eq!((all.lines().count(), &all), (2, &read("found.csv")));
+}
+
+#[test]
+fn manual_food_chain_takes_no_code() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
+    let port = free_base_port(4);
+    let tour = marked("node/docs/use/tour.md", FOOD, &[]).replace("--detach", &format!("--detach --base-port {port}"));
+    // What the page takes for given: records of a type without a key.
+    let old = r#"
+        echo '{"properties": {"number": {"type": "string"}, "product": {}, "kg": {}, "made": {}}}' > old.json
+        minidlt record-type set old-lot --schema old.json --out type.json $farmer
+        for user in miller baker; do minidlt endorse type.json --as chain/users/$user; done
+        minidlt send type.json $farmer
+        echo '{"number": "L-0007", "product": "rye", "kg": 440, "made": "2025-08-01"}' > lot-7.json
+        minidlt submit lot-7.json --type old-lot --wait $farmer
+    "#;
+    // A script is faster than a person: the other nodes may not have the proposal yet.
+    let keys = marked("node/docs/use/keys.md", FOOD, &[])
+        .replace("--mine", &format!("--mine --node https://localhost:{port}"));
+    let printed = type_at(directory.path(), &[&tour, old, &keys].concat());
+    let expected = [
+        "baker@Bakery loads bakery-shipments.csv: 2 new",
+        "\n10 new, 20 unchanged\n0 new, 30 unchanged\nline 13: amends lot L-0042: kg 480 → 510\n",
+        "\n0 new, 1 amended, 29 unchanged\n",
+        "  farmer@Farm  kg 480 → 510  ",
+        "the shipment amended in block ",
+        "\n3  shipment S-5@Bakery  names lot B-1@Bakery",
+        "ok: revision 2 of lot L-0042@Farm is the current one at block ",
+        "there is no lot L-0099 of Bakery, Farm, Mill, Shop;",
+        ": kg 550 → 555\n",
+        "the lot cancelled in block ",
+        "\n  amends shipment S-2: dispatched \"2026-08-07\" → \"2026-08-08\"\n",
+        "the batch of 3 records changed in block ",
+        "\"kg\": 480",
+        "S-1@Farm  revision 2  ",
+        "2  lot L-0042@Farm  is named by lot F-1@Mill",
+        "\n1 new, 0 unchanged\n",
+    ];
+    let mut rest = printed.as_str();
+    for part in expected {
+        rest = &rest[rest.find(part).unwrap_or_else(|| panic!("{part} comes next: {printed}"))..];
+    }
 }
 
 #[test]

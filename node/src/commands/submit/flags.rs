@@ -67,8 +67,8 @@ pub struct Submit {
     /// Fetch and check each transaction's receipt, and write it to this directory as ID.json; this waits like --wait
     #[arg(long, value_name = "DIR")]
     pub receipts: Option<PathBuf>,
-    /// Put this many records into each transaction; they share its signature and its result [default: 1; with a key,
-    /// up to 1000]
+    /// Put this many records into each transaction; they share its signature and its result. Without this flag, up to
+    /// 1000 records with a key share one [default: 1]
     #[arg(long, value_name = "N", value_parser = record_count)]
     pub records_per_transaction: Option<usize>,
     /// Submit records of this type, which they must match

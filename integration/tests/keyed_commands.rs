@@ -1,0 +1,204 @@
+//! Records with a key through the command line: what the manual's examples leave out, above all what is refused.
+
+use std::{fs, thread};
+
+use minidlt_integration::{
+    Cluster, Mode,
+    commands::{agree, minidlt},
+    root,
+};
+use serde_json::{Value, json};
+
+const LOTS: &str = "number,product,kg,made\n";
+
+/// A farm and a mill, with the types of the food chain. Both use one node, so each sees at once what the other did.
+struct Chain(Cluster);
+
+impl Chain {
+    fn start() -> Self {
+        let types = root().join("integration/data/food").display().to_string();
+        let rest = "roles: [admin, policyinvoker, submitter], gateways: [node0]";
+        let file = format!(
+            "organisations: [Farm, Mill]\nnodes: [{{organisation: Farm}}, {{organisation: Mill}}]\n\
+             users: [{{name: farmer, organisation: Farm, {rest}}}, {{name: miller, organisation: Mill, {rest}}}]\n\
+             record_types: {{lot: {types}/lot.yaml, shipment: {types}/shipment.yaml}}\n"
+        );
+        let mut cluster = Cluster::init_from(&file, 2, Mode::Bft);
+        cluster.start_all();
+        Self(cluster)
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.0.directory.path().join(name).display().to_string()
+    }
+
+    fn write(&self, name: &str, text: impl ToString) {
+        fs::write(self.path(name), text.to_string()).expect("written");
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).expect("a file")
+    }
+
+    /// Runs a command, in which `./` is the directory of the test. It must end with this code, and say all these parts.
+    #[track_caller]
+    fn run(&self, user: &str, command: &str, code: i32, parts: &[&str]) -> String {
+        let words: Vec<String> = command.split(' ').map(|word| word.replace("./", &self.path(""))).collect();
+        let (ended, said) = minidlt(&self.0, user, &words.iter().map(String::as_str).collect::<Vec<_>>());
+        assert!(
+            ended == code && parts.iter().all(|part| said.contains(part)),
+            "{command}: {ended}, {parts:?}:\n{said}"
+        );
+        said
+    }
+
+    #[track_caller]
+    fn load(&self, sheet: &str, flags: &str, code: i32, parts: &[&str]) -> String {
+        self.write("sheet.csv", sheet);
+        self.run("farmer", format!("submit ./sheet.csv --type lot {flags}").trim_end(), code, parts)
+    }
+
+    fn record(&self, name: &str) -> Value {
+        serde_json::from_str(&self.run("farmer", &format!("record show {name} --json"), 0, &[])).expect("JSON")
+    }
+}
+
+#[test]
+fn keyed_records_are_loaded_amended_and_refused_by_commands() {
+    let chain = Chain::start();
+    sheets_are_loaded_whole_or_not_at_all(&chain);
+    exports_cannot_undo_what_others_changed(&chain);
+    people_are_asked_in_words(&chain);
+    types_are_replaced_with_care(&chain);
+    two_at_once_load_each_row_once(&chain);
+}
+
+fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
+    let first = format!("{LOTS}L-1,wheat,480,2026-08-03\nL-2,rye,300,2026-08-03\n");
+    chain.load(&first, "--check", 0, &["2 new, 0 unchanged, if it is submitted"]);
+    let said = chain.load(&first, "--receipts ./receipts", 0, &["2 new, 0 unchanged", "1 receipts in"]);
+    let id = &said.split_once("transaction ").expect("an id").1[..64];
+    let bad = format!(
+        "{LOTS}L-1,wheat,510,2026-08-03\nL-2,oats,300,2026-08-03\nL-3,rye,1,2026-08-04\nL-3,rye,1,2026-08-04\n\
+         L-4,rye,-1,2026-08-04\n"
+    );
+    let expected = [
+        "line 2: lot L-1: kg 480 → 510\n",
+        "line 3: lot L-2: product \"rye\" → \"oats\": 'product' is fixed",
+        "line 5: lot L-3: line 4 has the same key",
+        "line 6: lot L-4: at /kg",
+        "1 record different from the ledger (to amend: --amend), 3 records refused; nothing of it was signed",
+    ];
+    chain.load(&bad, "", 2, &expected);
+    chain.run("farmer", "record show lot L-3", 1, &["there is no lot L-3"]);
+    chain.load("number,kg\nL-1,510\n", "--amend", 0, &["line 2: amends lot L-1: kg 480 → 510", "0 new, 1 amended"]);
+    assert_eq!(chain.record("lot L-1")["content"]["product"], "wheat", "a field without a column stays");
+    chain.run("farmer", &format!("receipt {id} --out ./r.json"), 0, &["1 of lot L-1@Farm is superseded by revision 2"]);
+    let genesis = chain.0.network().join("genesis.yaml").display().to_string();
+    let verified = chain.0.minidlt(&["verify-receipt", &chain.path("r.json"), "--genesis", &genesis]).stdout;
+    assert!(String::from_utf8_lossy(&verified).contains("does not show whether its revisions are still current"));
+    chain.load(&first, "--amend", 2, &["bring back revision 1", "--insist"]);
+    chain.load(&first, "--amend --insist", 0, &["kg 510 → 480", "0 new, 1 amended, 1 unchanged"]);
+    let named = "number,product,kg,made,made_from\nF-2,flour,1,2026-08-05,F-1\nF-1,flour,1,2026-08-05,L-1\n";
+    chain.load(named, "--records-per-transaction 1", 0, &["2 new"]);
+    let lost = named.replace("F-2", "F-3").replace(",F-1\n", ",F-9\n");
+    chain.load(&lost, "", 1, &["line 2: lot F-3@Farm: 'made_from' names lot F-9, which does not exist"]);
+}
+
+fn exports_cannot_undo_what_others_changed(chain: &Chain) {
+    chain.run("farmer", "record list lot --where kg:ge:300 --out ./lots.xlsx", 0, &["2 records in"]);
+    let export = chain.run("farmer", "record list lot --where kg:ge:300 --format csv", 0, &["_revision,_owner"]);
+    chain.run("farmer", "record set lot L-2 kg=301 --revision 7", 1, &["has revision 1, and not 7"]);
+    chain.run("farmer", "record set lot L-2 kg=301", 0, &["amends lot L-2: kg 300 → 301", "the lot amended in block"]);
+    chain.run(
+        "farmer",
+        "submit ./lots.xlsx --type lot --amend",
+        0,
+        &["0 new, 1 unchanged, 1 amended since the export"],
+    );
+    chain.load(
+        &export.replace(",300,", ",299,"),
+        "--amend",
+        2,
+        &["it has revision 2, and this is made from revision 1"],
+    );
+    chain.run("farmer", "record cancel lot L-2", 0, &["cancels lot L-2", "the lot cancelled in block"]);
+    chain.run("farmer", "record history lot L-2", 0, &["  created {", "  kg 300 → 301  ", "  cancelled  "]);
+    chain.run("farmer", "record set lot L-2 kg=1", 1, &["it was cancelled"]);
+    chain.run("farmer", "export records --format csv --out ./all.csv", 0, &["7 records of blocks"]);
+    chain.run("farmer", "transactions --where number:eq:L-2", 0, &["amends lot L-2: kg 300 → 301 (superseded by"]);
+}
+
+fn people_are_asked_in_words(chain: &Chain) {
+    let shipment = |lot: &str| json!({"number": "S-1", "from": "Farm", "to": "Mill", "lots": [lot], "dispatched": "2026-08-07", "status": "packed"});
+    let both =
+        |lot| json!([{"type": "lot", "key": "L-1", "set": {"kg": 7}}, {"type": "shipment", "create": shipment(lot)}]);
+    chain.write("both.json", both("L-2"));
+    chain.run("farmer", "record apply ./both.json", 1, &["names lot L-2, which is cancelled"]);
+    assert_eq!(chain.record("lot L-1")["content"]["kg"], 480, "nothing is half applied");
+    chain.write("both.json", both("L-1"));
+    chain.run("farmer", "record apply ./both.json", 0, &["creates shipment S-1", "2 records changed in block"]);
+    chain.run("farmer", "record set shipment S-1 status=received", 1, &["submitter of Mill", "--propose"]);
+    chain.run("farmer", "record set shipment S-1 stauts=received", 2, &["the schema has no field \"stauts\""]);
+    chain.write("late.csv", "number,dispatched\nS-1,2026-08-09\n");
+    chain.run("farmer", "submit ./late.csv --type shipment --amend", 1, &["submitter of Mill", "--propose"]);
+    let words = "amends shipment S-1: dispatched \"2026-08-07\" → \"2026-08-09\"";
+    chain.run("farmer", "submit ./late.csv --type shipment --amend --out ./late.json", 0, &["once it is sent"]);
+    chain.run("miller", "endorse ./late.json", 0, &[words]);
+    let said = chain.run("farmer", "submit ./late.csv --type shipment --amend --propose", 0, &["submitter of Mill"]);
+    let id = &said.split_once("proposals sign ").expect("an id").1[..64];
+    chain.run("miller", "proposals list --mine", 0, &[words]);
+    chain.run("miller", &format!("proposals sign {id}"), 0, &[words, "the shipment amended in block"]);
+    chain.run(
+        "miller",
+        "record links lot L-1 --depth 1",
+        0,
+        &["1  lot F-1@Farm  names", "1  shipment S-1@Farm  names"],
+    );
+    assert!(!chain.run("miller", "record links lot L-1 --at 1", 0, &[]).contains("S-1"));
+}
+
+fn types_are_replaced_with_care(chain: &Chain) {
+    let place = json!({"type": "object", "properties": {"city": {"type": "string"}, "zip": {"type": "string"}}});
+    let place = json!({"allOf": [place, {"required": ["city", "zip"]}]});
+    let schema = json!({"properties": {"id": {"type": "string"}, "note": {"type": "string"}, "place": place}});
+    chain.write("silo.yaml", json!({"schema": schema, "key": ["id"], "fixed": ["id"], "indexes": ["note"]}));
+    agree(&chain.0, 0, &["record-type", "set", "silo", "--from", &chain.path("silo.yaml")], "farmer", &["miller"]);
+    chain.run("farmer", "record-type list", 0, &["key id  indexes note", "lots → lot  states in status"]);
+    chain.write("silo.json", json!({"id": "A", "place": {"city": "Ulm\u{1b}[2J", "zip": "1"}}));
+    chain.run("farmer", "submit ./silo.json --type silo", 0, &["1 new"]);
+    // An empty cell is no change to a missing field, and a member without a column stays.
+    chain.write("silo.csv", "id,note,place.zip\nA,,1\n");
+    chain.run("farmer", "submit ./silo.csv --type silo", 0, &["0 new, 1 unchanged"]);
+    chain.write("silo.csv", "id,note,place.zip\nA,,2\n");
+    assert!(!chain.run("farmer", "submit ./silo.csv --type silo --amend", 0, &["1 amended"]).contains('\u{1b}'));
+    assert_eq!(chain.record("silo A")["content"], json!({"id": "A", "place": {"city": "Ulm\u{1b}[2J", "zip": "2"}}));
+
+    chain.write("silo.yaml", json!({"schema": {"required": ["id"]}, "key": ["id"]}));
+    let set = "record-type set silo --from ./silo.yaml --out ./type.json";
+    chain.run("farmer", set, 0, &["this removes `fixed: [\"id\"]`", "this removes `indexes: [\"note\"]`"]);
+    chain.run("farmer", &format!("{set} --keep"), 0, &[]);
+    assert!(chain.read("type.json").contains("\"fixed\"") && chain.read("type.json").contains("\"indexes\""));
+    chain.write("silo.yaml", json!({"schema": schema, "key": ["note"]}));
+    chain.run("farmer", set, 2, &["silo.yaml: ", "never change"]);
+}
+
+fn two_at_once_load_each_row_once(chain: &Chain) {
+    let rows: String = (0..1_100).map(|n| format!("M-{n},wheat,1,2026-08-03\n")).collect();
+    chain.write("many.csv", LOTS.to_owned() + &rows);
+    let load = || {
+        let said = chain.run("farmer", "submit ./many.csv --type lot", 0, &[]);
+        let counts =
+            said.lines().find_map(|line| line.strip_suffix(" unchanged")?.split_once(" new, ")).expect("counts");
+        let [new, unchanged] = [counts.0, counts.1].map(|count| count.parse::<u64>().expect("a number"));
+        assert_eq!(new + unchanged, 1_100, "{said}");
+        new
+    };
+    let new =
+        thread::scope(|scope| [scope.spawn(load), scope.spawn(load)].map(|one| one.join().expect("it ends well")));
+    assert_eq!(new[0] + new[1], 1_100);
+    assert_eq!(
+        chain.run("miller", "record list lot --where product:eq:wheat", 0, &[]).matches("M-").count(),
+        2 * 1_100
+    );
+}

@@ -3,6 +3,7 @@
 use minidlt_protocol::{
     contract::Invoke,
     governance::Change,
+    keyed::Edit,
     private::CustodyChange,
     transaction::Content,
     types::{Hash, Identity, Name, Timestamp},
@@ -99,6 +100,7 @@ pub enum ProposedOperation {
     Change(Box<Change>),
     Contract(Box<ContractChangeSummary>),
     Invoke(Box<Invoke>),
+    Revise(Vec<Edit>),
 }
 
 /// One or more records.

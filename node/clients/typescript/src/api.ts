@@ -408,7 +408,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Blocks or a contract's events as they come, by websocket
+         * Blocks, a contract's events or revisions as they come, by websocket
          * @description A frame of a large block has many megabytes, and one with `view=ids` up to 700 kB: most libraries must be told to take more than 1 MiB. A reader that is too slow, suspended or revoked is closed with code 1008 and the height to resume from. One that sends anything but control frames is closed with code 1003.
          */
         get: operations["watch"];
@@ -833,6 +833,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/records/{type}": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The records of a type, as they are or as they were
+         * @description The fields of the type's key, `references` and `indexes` are found at once. For others, each page reads a limited number of records.
+         */
+        get: operations["listRecords"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/records/{type}/{name}": {
         parameters: {
             query?: {
@@ -865,6 +888,29 @@ export interface paths {
         };
         /** Its revisions, with who signed each and what it changed */
         get: operations["getRecordHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/records/{type}/{name}/links": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * What a record names, and what names it
+         * @description Each record comes once for a direction, at its least depth. Cancelled ones are included and followed. An answer is never cut short: a walk that is too large is refused, and so is one for which the index is not ready. `depth=1` has no bound.
+         */
+        get: operations["getRecordLinks"];
         put?: never;
         post?: never;
         delete?: never;
@@ -925,7 +971,7 @@ export interface paths {
         };
         /**
          * Find transactions by what they hold, who made them, and when
-         * @description All that is asked for must hold. Fields with an index (`indexes` in `/v1/status`) are found at once. For others, a limited number of transactions is read: those of the blocks, author, organisation, operation, type or contract asked for. What a node has called committed, it finds.
+         * @description All that is asked for must hold. Fields with an index (`indexes` in `/v1/status`) are found at once; with `type`, so are its key, `references` and `indexes`. For others, a limited number of transactions is read: those of the blocks, author, organisation, operation, type or contract asked for. What a node has called committed, it finds; but `where` and `type` find no transaction that failed.
          */
         get: operations["findTransactions"];
         put?: never;
@@ -1354,6 +1400,8 @@ export interface components {
             name: string | null;
             /** @description For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people must be asked by a proposal. */
             needs?: components["schemas"]["NeededSigner"][];
+            /** @description With `holders`, for `new` and `changed`: what the operation `private` must have for this row. */
+            private?: components["schemas"]["PrivateFields"];
             /** @description For `refused`: why. */
             refusal?: components["schemas"]["Refusal"];
             /**
@@ -1365,6 +1413,8 @@ export interface components {
         ComparedRows: {
             height: number;
             rows: components["schemas"]["ComparedRow"][];
+            /** @description The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. */
+            secret_missing?: boolean;
         };
         /** @description How far the validators have agreed on the next block. */
         ConsensusStatus: {
@@ -1476,7 +1526,7 @@ export interface components {
         };
         /** @description A change of who holds the content of a private record that is on the ledger. */
         CustodyChange: {
-            /** @description Has all who hold the content destroy it. A peer of each holder endorses this, and promises to do so. */
+            /** @description Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so. */
             purge?: {
                 /** @description The holders that the record names. */
                 holders: components["schemas"]["Name"][];
@@ -1662,10 +1712,12 @@ export interface components {
             created: components["schemas"]["Time"];
             height: number;
             id: components["schemas"]["Hash"];
-            /** @description The places of the records that meet the conditions, from 0. Empty without conditions. */
+            /** @description The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those of its edits, by their `content`, or a cancellation's `before`. */
             matches: number[];
             position: number;
             result: components["schemas"]["Result"];
+            /** @description For `revise`: the revision that each of `matches` made, and whether it is still current. */
+            revisions?: components["schemas"]["RevisionStatus"][];
             /** @constant */
             status: "committed";
             transaction: components["schemas"]["Transaction"];
@@ -2127,10 +2179,35 @@ export interface components {
             /** @description When the holders destroy it. */
             until: components["schemas"]["Time"] | null;
         };
+        /** @description What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content. */
+        PrivateEdit: "secret" | {
+            create: {
+                tag: components["schemas"]["Hash"];
+            };
+        } | {
+            amend: {
+                replaces: number;
+                tag: components["schemas"]["Hash"];
+            };
+        } | {
+            cancel: {
+                replaces: number;
+                tag: components["schemas"]["Hash"];
+            };
+        };
+        /** @description The fields of the operation `private` that only a holder's node can tell. */
+        PrivateFields: {
+            keyed?: components["schemas"]["PrivateEdit"];
+            needs?: components["schemas"]["Policy"];
+        };
         /** @description A private record as it is on the ledger. */
         PrivateRecord: {
             /** @description The organisations that hold the content, each once and in order. The author's is one of them. */
             holders: components["schemas"]["Name"][];
+            /** @description What it does, if its type has a key. */
+            keyed?: components["schemas"]["PrivateEdit"];
+            /** @description The signatures that its type asks for because of its content. The holders check this before they endorse. */
+            needs?: components["schemas"]["Policy"];
             /** @description The Merkle root of the content. */
             root: components["schemas"]["Hash"];
             /** @description The type that the content fits. */
@@ -2183,6 +2260,7 @@ export interface components {
             custody?: components["schemas"]["CustodyChange"];
             invoke?: components["schemas"]["Invocation"];
             record?: components["schemas"]["Records"];
+            revise?: components["schemas"]["Edit"][];
         };
         /** @description A proposed update. Fields that are left out stay as they are. */
         ProposedUpdate: {
@@ -2226,6 +2304,32 @@ export interface components {
             /** @description The changes of validators up to the next block, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
         };
+        /** @description A record was created, amended or cancelled. */
+        RecordEvent: {
+            author: components["schemas"]["Identity"];
+            /** @description A cancellation keeps the content. */
+            cancelled: boolean;
+            /** @description What an amendment changed. */
+            changes: components["schemas"]["FieldChange"][];
+            /** @description Any JSON. */
+            content: unknown;
+            key: string;
+            /** @description `KEY@OWNER`, or the key if the type's keys are common. */
+            name: string;
+            owner: components["schemas"]["Name"];
+            /** @description The place of the transaction in its block. */
+            position: number;
+            /** @description The first is 1. */
+            revision: number;
+            transaction: components["schemas"]["Hash"];
+        };
+        /** @description A frame with the revisions that one block made of the records of a type. One without revisions says that there are no more up to its height, as in `ContractEvents`. */
+        RecordEvents: {
+            created?: components["schemas"]["Time"];
+            height: number;
+            revisions: components["schemas"]["RecordEvent"][];
+            type: components["schemas"]["Name"];
+        };
         /** @description A page of a record's history. */
         RecordHistory: {
             /** @description The `after` of the next page; null on the last one. */
@@ -2239,10 +2343,40 @@ export interface components {
             owner?: components["schemas"]["Name"];
             type: components["schemas"]["Name"];
         };
+        RecordLink: {
+            /** @description The number of steps to it. */
+            depth: number;
+            /**
+             * @description `out`: it is named by `via`. `in`: it names `via`.
+             * @enum {string}
+             */
+            direction: "out" | "in";
+            record: components["schemas"]["KeyedRecord"];
+            /** @description The record that is one step nearer. */
+            via: components["schemas"]["RecordId"];
+        };
+        /** @description A page of the records that the links of one lead to. */
+        RecordLinks: {
+            /** @description No later block counts. */
+            height: number;
+            links: components["schemas"]["RecordLink"][];
+            /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
+            next: string | null;
+            /** @description The one that was asked about. It is never among `links`. */
+            record: components["schemas"]["KeyedRecord"];
+        };
         RecordOperation: {
             /** @description One hour if it is left out. */
             lifetime_s?: number;
             record: components["schemas"]["OneRecord"] | components["schemas"]["ManyRecords"];
+        };
+        /** @description A page of the records of a type. */
+        RecordPage: {
+            /** @description No later block counts. */
+            height: number;
+            /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
+            next: string | null;
+            records: components["schemas"]["KeyedRecord"][];
         };
         /** @description The proof of one record, or of its absence, as a file. */
         RecordProof: {
@@ -2363,18 +2497,23 @@ export interface components {
         };
         /** @description A revision that a transaction made, and what has become of its record. */
         RevisionStatus: {
-            /** @description Whether the record is cancelled now. */
+            /** @description Whether the record is cancelled or purged now. */
             cancelled: boolean;
             /** @description The record's latest revision. If it is higher, this one is superseded. */
             current: number;
+            /** @description For a private record, its tag. */
             name: string;
             revision: number;
             type: components["schemas"]["Name"];
         };
         /** @description The rows of a sheet. */
         Rows: {
+            /** @description The rows name records that are to be cancelled. Those that can be are `changed`. */
+            cancel?: boolean;
             /** @description The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a row is the whole content. */
             fields?: string[];
+            /** @description Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no key. */
+            holders?: components["schemas"]["Name"][];
             /** @description Allow a row to bring an earlier revision back. */
             insist: boolean;
             rows: components["schemas"]["SheetRow"][];
@@ -2646,7 +2785,7 @@ export interface components {
             /** @description Distinguishes transactions that are otherwise equal. */
             nonce: number | bigint;
             operation: components["schemas"]["SignedOperation"];
-            /** @description In blocks: what came of it. Records cannot fail, so they have it only on request. */
+            /** @description In blocks: what came of it. Records without a key cannot fail, so they have it only on request. */
             result?: components["schemas"]["Result"];
             signature: components["schemas"]["Signature"];
         };
@@ -2947,6 +3086,8 @@ export type PolicyAtHeight = components['schemas']['PolicyAtHeight'];
 export type PolicyEntry = components['schemas']['PolicyEntry'];
 export type Prepared = components['schemas']['Prepared'];
 export type PrivateContent = components['schemas']['PrivateContent'];
+export type PrivateEdit = components['schemas']['PrivateEdit'];
+export type PrivateFields = components['schemas']['PrivateFields'];
 export type PrivateRecord = components['schemas']['PrivateRecord'];
 export type Problem = components['schemas']['Problem'];
 export type Proposal = components['schemas']['Proposal'];
@@ -2956,9 +3097,14 @@ export type ProposedUpdate = components['schemas']['ProposedUpdate'];
 export type Proven = components['schemas']['Proven'];
 export type PublicKey = components['schemas']['PublicKey'];
 export type Receipt = components['schemas']['Receipt'];
+export type RecordEvent = components['schemas']['RecordEvent'];
+export type RecordEvents = components['schemas']['RecordEvents'];
 export type RecordHistory = components['schemas']['RecordHistory'];
 export type RecordId = components['schemas']['RecordId'];
+export type RecordLink = components['schemas']['RecordLink'];
+export type RecordLinks = components['schemas']['RecordLinks'];
 export type RecordOperation = components['schemas']['RecordOperation'];
+export type RecordPage = components['schemas']['RecordPage'];
 export type RecordProof = components['schemas']['RecordProof'];
 export type RecordType = components['schemas']['RecordType'];
 export type RecordTypeAtHeight = components['schemas']['RecordTypeAtHeight'];
@@ -3805,6 +3951,8 @@ export interface operations {
                 from?: number;
                 /** @description Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`. */
                 proposals?: boolean;
+                /** @description Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from`. */
+                type?: components["schemas"]["Name"];
                 /** @description Not with `contract`. */
                 view?: "full" | "ids";
             };
@@ -3814,7 +3962,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Text frames in order, from the height asked for and then live, none left out and none twice: a `Block` or `GenesisBlock`, `BlockIds`, `ContractEvents`, or a `ProposalsNotice`. */
+            /** @description Text frames in order, from the height asked for and then live, none left out and none twice: a `Block` or `GenesisBlock`, `BlockIds`, `ContractEvents`, `RecordEvents`, or a `ProposalsNotice`. */
             101: {
                 headers: {
                     [name: string]: unknown;
@@ -4607,6 +4755,77 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    listRecords: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
+                after?: string;
+                /** @description Also those that are cancelled. */
+                cancelled?: boolean;
+                /** @description As they were after this block. */
+                height?: number;
+                /** @description Most records of a page. */
+                limit?: number;
+                /** @description Only the records that this organisation created. */
+                owner?: components["schemas"]["Name"];
+                /** @description As they were at this time. Not with `height`. */
+                time?: components["schemas"]["Time"];
+                /** @description `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. */
+                where?: string[];
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                type: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Records in the order of their keys. A page may end early. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecordPage"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
     getRecord: {
         parameters: {
             query?: {
@@ -4614,6 +4833,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description As it was after this block. */
                 height?: number;
+                /** @description For a private record: all its holders, with commas between them. The caller's organisation may be left out. */
+                holders?: string;
                 /** @description As it was at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
             };
@@ -4675,6 +4896,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Only revisions after this one. */
                 after?: number;
+                /** @description For a private record: all its holders, with commas between them. The caller's organisation may be left out. */
+                holders?: string;
                 /** @description Most revisions of a page. */
                 limit?: number;
             };
@@ -4726,6 +4949,86 @@ export interface operations {
                 };
             };
             429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getRecordLinks: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
+                after?: string;
+                /** @description Most steps. Without it, any number. */
+                depth?: number;
+                /** @description A walk keeps its direction: `both` is one of each. */
+                direction?: "both" | "out" | "in";
+                /** @description As they were after this block. */
+                height?: number;
+                /** @description Most links of a page. */
+                limit?: number;
+                /** @description As they were at this time. Not with `height`. */
+                time?: components["schemas"]["Time"];
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                type: components["schemas"]["Name"];
+                /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Those of `out`, then those of `in`, the nearest first. A page may end early. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecordLinks"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`, `too-many-links`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             default: components["responses"]["Problem"];
         };
     };
@@ -4844,7 +5147,7 @@ export interface operations {
                 until?: components["schemas"]["Time"];
                 /** @description With `field`. */
                 value?: string;
-                /** @description `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other operators, a number is compared only with numbers, and anything else only with text, by code points. */
+                /** @description `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other operators, a number is compared only with numbers, and anything else only with text, by code points. In a list, any item may match; the bounds on one field must hold for one item. */
                 where?: string[];
             };
             header?: never;
@@ -4984,7 +5287,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `attachments-on-their-way`, `not-ready`. */
+            /** @description Such as `private-not-here`, `attachments-on-their-way`, `not-ready`. */
             503: {
                 headers: {
                     /** @description Seconds after which to try again. */

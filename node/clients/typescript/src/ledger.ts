@@ -263,8 +263,10 @@ export class Ledger {
     const content = contentToSend(held);
     const signed = await sign(this.#theSigner(), { private: { root: rootOf(held), ...terms } }, lifetimeMs, endorsers);
     const item = encode({ transaction: signed.item, content });
+    // The node that told the tag has the revision before it.
+    const holders = terms.keyed ? [this.user.identity.organisation] : terms.holders;
     return new Submission({ ...signed, item }, this.#connection, this.#receipts, shown, {
-      holders: terms.holders,
+      holders,
       files,
     });
   }

@@ -82,6 +82,11 @@ export class ContractFailed extends Refused {
   static override readonly kind = "contract-failed";
 }
 
+/** A walk along the links of a record would have to read too many records. Ask with `depth=1`, and again for each record that is found, all as of one `height`. */
+export class TooManyLinks extends Refused {
+  static override readonly kind = "too-many-links";
+}
+
 /** The node, or the caller's organisation there, is at a limit that the detail names. Try again later, or use more nodes. For requests, raise `limits.requests`; for proposals, have old ones withdrawn. */
 export class TooManyRequests extends Refused {
   static override readonly kind = "too-many-requests";
@@ -262,7 +267,7 @@ export class RecordExists extends Refused {
   static override readonly kind = "record-exists";
 }
 
-/** The record is cancelled, which is for ever. Make a new one with another key. */
+/** The record is cancelled or purged, which is for ever. Make a new one with another key. */
 export class RecordCancelled extends Refused {
   static override readonly kind = "record-cancelled";
 }
@@ -447,7 +452,7 @@ export class TypeNotPrivate extends Refused {
   static override readonly kind = "type-not-private";
 }
 
-/** The content is not the one that the transaction names. Correct the program that made it. */
+/** The content is not the one that the transaction names, or has another tag or other `needs`. Correct the program that made it. */
 export class BadPrivateContent extends Refused {
   static override readonly kind = "bad-private-content";
 }
@@ -455,6 +460,11 @@ export class BadPrivateContent extends Refused {
 /** A holder has not confirmed that it has the content, or people have not agreed to destroy it. See whether the holders' nodes are connected. */
 export class PrivateNotHeld extends Refused {
   static override readonly kind = "private-not-held";
+}
+
+/** The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced. Try again in a moment. Else see whether any holder has it. */
+export class PrivateNotHere extends Refused {
+  static override readonly kind = "private-not-here";
 }
 
 /** A share or purge does not fit its private record. The detail says why. */

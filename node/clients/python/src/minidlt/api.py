@@ -51,6 +51,16 @@ class Copied(TypedDict):
     """On the node's machine."""
 
 
+FieldChange = TypedDict(
+    "FieldChange",
+    {
+        "field": str,
+        "from": NotRequired[Any],
+        "to": NotRequired[Any],
+    },
+)
+
+
 Hash: TypeAlias = str
 """A SHA-256 hash."""
 
@@ -129,6 +139,42 @@ class Origin(TypedDict):
     network: Hash
 
 
+class PrivateEditPrivateEditCreate(TypedDict):
+    tag: Hash
+
+
+class PrivateEditPrivateEdit(TypedDict):
+    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+    create: PrivateEditPrivateEditCreate
+
+
+class PrivateEditPrivateEdit1Amend(TypedDict):
+    replaces: int
+    tag: Hash
+
+
+class PrivateEditPrivateEdit1(TypedDict):
+    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+    amend: PrivateEditPrivateEdit1Amend
+
+
+class PrivateEditPrivateEdit2Cancel(TypedDict):
+    replaces: int
+    tag: Hash
+
+
+class PrivateEditPrivateEdit2(TypedDict):
+    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+    cancel: PrivateEditPrivateEdit2Cancel
+
+
+PrivateEdit: TypeAlias = Literal["secret"] | PrivateEditPrivateEdit | PrivateEditPrivateEdit1 | PrivateEditPrivateEdit2
+"""What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+
 class Proposal(TypedDict):
     """A proposal of a block. `polka_round` is the round of an earlier polka for this block, if there was one: it lets validators that are locked on another block accept it."""
 
@@ -156,6 +202,26 @@ class Proven(TypedDict):
 
 PublicKey: TypeAlias = str
 """33 bytes. The first tells the kind: 02 or 03 secp256k1, ed Ed25519, 12 or 13 P-256."""
+
+
+class RecordId(TypedDict):
+    """What tells a record from all others."""
+
+    key: str
+    owner: NotRequired[Name]
+    """The organisation whose key it is. Left out if the type's keys are common."""
+    type: Name
+
+
+class RecordProofPath(TypedDict):
+    """The way to one organisation's record in the tree of records."""
+
+    beside: list[Hash]
+    """The hashes beside the way, from the top down."""
+    other: NotRequired[list[Hash]]
+    """The two hashes in another record's leaf, if the way ends there."""
+    owner: NotRequired[Name]
+    """Left out if the type's keys are common."""
 
 
 class Records(TypedDict):
@@ -191,6 +257,19 @@ class RemoveOrganisation(TypedDict):
     revision: int
 
 
+class RevisionStatus(TypedDict):
+    """A revision that a transaction made, and what has become of its record."""
+
+    cancelled: bool
+    """Whether the record is cancelled or purged now."""
+    current: int
+    """The record's latest revision. If it is higher, this one is superseded."""
+    name: str
+    """For a private record, its tag."""
+    revision: int
+    type: Name
+
+
 RulesStatusAgreedItem = TypedDict(
     "RulesStatusAgreedItem",
     {
@@ -202,6 +281,15 @@ RulesStatusAgreedItem = TypedDict(
 
 class Sent(TypedDict):
     status: Literal["sent"]
+
+
+class SheetRow(TypedDict):
+    content: Any
+    """Any JSON."""
+    owner: NotRequired[Name]
+    """Whose record it is. The caller's organisation's if left out."""
+    revision: NotRequired[int]
+    """The revision from which the row was exported. It then cannot undo a later one."""
 
 
 Signature: TypeAlias = str
@@ -383,7 +471,7 @@ class ChangeOrganisation(TypedDict):
 
 
 class CustodyChangePurge(TypedDict):
-    """Has all who hold the content destroy it. A peer of each holder endorses this, and promises to do so."""
+    """Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so."""
 
     holders: list[Name]
     """The holders that the record names."""
@@ -405,7 +493,7 @@ class CustodyChange(TypedDict):
     """A change of who holds the content of a private record that is on the ledger."""
 
     purge: NotRequired[CustodyChangePurge]
-    """Has all who hold the content destroy it. A peer of each holder endorses this, and promises to do so."""
+    """Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so."""
     share: NotRequired[CustodyChangeShare]
     """Gives the content to a further organisation. A peer of it endorses this, when it has the content."""
 
@@ -414,6 +502,20 @@ class DisableContract(TypedDict):
     """Disables a contract. It names no revision: otherwise, the owner could prevent it by changing the contract again and again."""
 
     name: Name
+
+
+class Edit(TypedDict):
+    """Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and `before`)."""
+
+    before: NotRequired[Any]
+    """The content of that revision."""
+    content: NotRequired[Any]
+    """The whole new content."""
+    owner: NotRequired[Name]
+    """The organisation that created the record. The author's if left out."""
+    replaces: NotRequired[int]
+    """The current revision. The first is 1."""
+    type: Name
 
 
 class EnableContract(TypedDict):
@@ -460,6 +562,31 @@ class Identity(TypedDict):
     organisation: Name
 
 
+class KeyedRecord(TypedDict):
+    """One revision of a record with a key."""
+
+    author: Identity
+    """Who made this revision."""
+    cancelled: bool
+    """A cancellation keeps the content."""
+    content: Any
+    """Any JSON."""
+    created: Time
+    """The time of its block."""
+    height: int
+    key: str
+    links: list[RecordId]
+    """The records that its references name."""
+    name: str
+    """What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common."""
+    owner: Name
+    """The organisation that created it."""
+    revision: int
+    """The first is 1."""
+    transaction: Hash
+    type: Name
+
+
 class ManyRecords(TypedDict):
     contents: list[Any]
     type: NotRequired[Name]
@@ -475,6 +602,11 @@ class Module(TypedDict):
     hash: Hash
     work: int
     """The work to compile it, in units of about a microsecond."""
+
+
+class NeededSigner(TypedDict):
+    organisation: Name
+    role: SignerRole
 
 
 class Node(TypedDict):
@@ -613,11 +745,22 @@ class PrivateContent(TypedDict):
     """When the holders destroy it."""
 
 
+class PrivateFields(TypedDict):
+    """The fields of the operation `private` that only a holder's node can tell."""
+
+    keyed: NotRequired[PrivateEdit]
+    needs: NotRequired[Policy]
+
+
 class PrivateRecord(TypedDict):
     """A private record as it is on the ledger."""
 
     holders: list[Name]
     """The organisations that hold the content, each once and in order. The author's is one of them."""
+    keyed: NotRequired[PrivateEdit]
+    """What it does, if its type has a key."""
+    needs: NotRequired[Policy]
+    """The signatures that its type asks for because of its content. The holders check this before they endorse."""
     root: Hash
     """The Merkle root of the content."""
     type: NotRequired[Name]
@@ -637,32 +780,72 @@ class ProposedUpdate(TypedDict):
     version: Name
 
 
+class RecordEvent(TypedDict):
+    """A record was created, amended or cancelled."""
+
+    author: Identity
+    cancelled: bool
+    """A cancellation keeps the content."""
+    changes: list[FieldChange]
+    """What an amendment changed."""
+    content: Any
+    """Any JSON."""
+    key: str
+    name: str
+    """`KEY@OWNER`, or the key if the type's keys are common."""
+    owner: Name
+    position: int
+    """The place of the transaction in its block."""
+    revision: int
+    """The first is 1."""
+    transaction: Hash
+
+
+class RecordEvents(TypedDict):
+    """A frame with the revisions that one block made of the records of a type. One without revisions says that there are no more up to its height, as in `ContractEvents`."""
+
+    created: NotRequired[Time]
+    height: int
+    revisions: list[RecordEvent]
+    type: Name
+
+
+class RecordLink(TypedDict):
+    depth: int
+    """The number of steps to it."""
+    direction: Literal["out", "in"]
+    """`out`: it is named by `via`. `in`: it names `via`."""
+    record: KeyedRecord
+    via: RecordId
+    """The record that is one step nearer."""
+
+
+class RecordLinks(TypedDict):
+    """A page of the records that the links of one lead to."""
+
+    height: int
+    """No later block counts."""
+    links: list[RecordLink]
+    next: str | None
+    """The `after` of the next page; null on the last one. An empty page may have one, too."""
+    record: KeyedRecord
+    """The one that was asked about. It is never among `links`."""
+
+
 class RecordOperation(TypedDict):
     lifetime_s: NotRequired[int]
     """One hour if it is left out."""
     record: OneRecord | ManyRecords
 
 
-class RecordType(TypedDict):
-    """A record type with the number of its changes."""
-
-    policy: NotRequired[Policy]
-    """Who must endorse a record of this type. If `None`, nobody."""
-    revision: int
-    schema: dict[str, Any] | bool
-    """A JSON Schema (draft 2020-12)."""
-    standing: NotRequired[Standing]
-    """Records are accepted only while it is active."""
-
-
-class RecordTypeAtHeight(TypedDict):
-    """An entry of the state, as the last header certifies it."""
+class RecordPage(TypedDict):
+    """A page of the records of a type."""
 
     height: int
-    """The block after which it was so: the one before the last."""
-    key: str
-    """Its key in the state, such as `user/trader@Org01`."""
-    value: RecordType
+    """No later block counts."""
+    next: str | None
+    """The `after` of the next page; null on the last one. An empty page may have one, too."""
+    records: list[KeyedRecord]
 
 
 class RecordedEvidence(TypedDict):
@@ -690,6 +873,26 @@ class Result(TypedDict):
     """`ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect."""
 
 
+class ReviseOperation(TypedDict):
+    lifetime_s: NotRequired[int]
+    """One hour if it is left out."""
+    revise: list[Edit]
+
+
+class Rows(TypedDict):
+    """The rows of a sheet."""
+
+    cancel: NotRequired[bool]
+    """The rows name records that are to be cancelled. Those that can be are `changed`."""
+    fields: NotRequired[list[str]]
+    """The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a row is the whole content."""
+    holders: NotRequired[list[Name]]
+    """Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no key."""
+    insist: bool
+    """Allow a row to bring an earlier revision back."""
+    rows: list[SheetRow]
+
+
 class RulesStatus(TypedDict):
     """The version of the rules in force, and who keeps the newest one that this node knows from coming in force."""
 
@@ -712,20 +915,6 @@ class SetPolicy(TypedDict):
     policy: Policy
     revision: NotRequired[int]
     """The current revision of the policy. Left out if there is no such policy yet."""
-
-
-class SetRecordType(TypedDict):
-    """A new record type, or a replacement for a whole type: fields that are left out are not kept."""
-
-    name: Name
-    policy: NotRequired[Policy]
-    """Who must sign a record of this type. If left out, only its author."""
-    revision: NotRequired[int]
-    """The current revision of the type. Left out if the type is new."""
-    schema: dict[str, Any] | bool
-    """A JSON Schema (draft 2020-12) with the keywords that record types may have."""
-    standing: NotRequired[Standing]
-    """Active if left out."""
 
 
 class SignedProposal(TypedDict):
@@ -755,6 +944,17 @@ class Simulation(TypedDict):
     """`policy-not-met`, if endorsements are missing to have it committed."""
     result: Result
     writes: list[StateEntry]
+
+
+Step = TypedDict(
+    "Step",
+    {
+        "fields": NotRequired[list[str]],
+        "from": str,
+        "policy": NotRequired[Policy],
+        "to": str,
+    },
+)
 
 
 class ToldDeployContract(TypedDict):
@@ -911,6 +1111,30 @@ class CommitSignature(TypedDict):
 
     signature: Signature
     voter: Identity
+
+
+class ComparedRow(TypedDict):
+    changes: NotRequired[list[FieldChange]]
+    """How it differs from the record."""
+    current: NotRequired[KeyedRecord]
+    """For `changed`: the revision that an edit replaces."""
+    name: str | None
+    """The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet."""
+    needs: NotRequired[list[NeededSigner]]
+    """For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people must be asked by a proposal."""
+    private: NotRequired[PrivateFields]
+    """With `holders`, for `new` and `changed`: what the operation `private` must have for this row."""
+    refusal: NotRequired[Refusal]
+    """For `refused`: why."""
+    status: Literal["new", "changed", "unchanged", "outdated", "cancelled", "refused"]
+    """`new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has changed since. `cancelled`: the record had this content when it was cancelled."""
+
+
+class ComparedRows(TypedDict):
+    height: int
+    rows: list[ComparedRow]
+    secret_missing: NotRequired[bool]
+    """The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again."""
 
 
 class ConsensusStatus(TypedDict):
@@ -1105,26 +1329,6 @@ class FirstAdmin(TypedDict):
     """Roles in addition to `admin`."""
 
 
-class Genesis(TypedDict):
-    """The content of block 0: YAML in `genesis.yaml`, CBOR in the digest."""
-
-    consensus: Literal["bft", "full-consent"]
-    """The consensus mode of a network. It determines the quorum. `bft`: More than two thirds of the validators. `full-consent`: All validators."""
-    created: Time
-    network: Name
-    nodes: list[Node]
-    organisations: list[Organisation]
-    policies: dict[str, Policy]
-    predecessor: NotRequired[dict[str, Any]]
-    """Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state."""
-    rules: NotRequired[int]
-    """The version of the rules with which the network begins. Left out in the first."""
-    synchronise: Literal["any", "quorum", "all"]
-    """How many other validators must match before a node takes part after a start. `any`: One other validator. None if the network has only one. `quorum`: A quorum. `all`: All validators."""
-    timeouts: Timeouts
-    users: list[User]
-
-
 class GivenEndorsement(TypedDict):
     endorser: Identity
     signature: str
@@ -1148,6 +1352,35 @@ class Header(TypedDict):
     transactions_root: Hash
 
 
+class HistoricRecord(TypedDict):
+    """One revision of a record with a key."""
+
+    author: Identity
+    """Who made this revision."""
+    cancelled: bool
+    """A cancellation keeps the content."""
+    changes: list[FieldChange]
+    """What differs from the revision before. Empty for the first."""
+    content: Any
+    """Any JSON."""
+    created: Time
+    """The time of its block."""
+    endorsers: list[Identity] | None
+    """Who signed it besides its author. Null if its block is from before a recovery."""
+    height: int
+    key: str
+    links: list[RecordId]
+    """The records that its references name."""
+    name: str
+    """What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common."""
+    owner: Name
+    """The organisation that created it."""
+    revision: int
+    """The first is 1."""
+    transaction: Hash
+    type: Name
+
+
 class Invocation(TypedDict):
     """Calls a function of a contract."""
 
@@ -1165,15 +1398,6 @@ class InvokeOperation(TypedDict):
     invoke: Call
     lifetime_s: NotRequired[int]
     """One hour if it is left out."""
-
-
-class ListedRecordType(TypedDict):
-    """A record type without its schema, which may be large."""
-
-    name: Name
-    policy: Policy | None
-    revision: int
-    standing: Standing
 
 
 class NeededPolicy(TypedDict):
@@ -1214,8 +1438,12 @@ class PolicyAtHeight(TypedDict):
     value: PolicyEntry
 
 
-class RecordTypes(TypedDict):
-    record_types: list[ListedRecordType]
+class RecordHistory(TypedDict):
+    """A page of a record's history."""
+
+    next: int | None
+    """The `after` of the next page; null on the last one."""
+    revisions: list[HistoricRecord]
 
 
 class SignedTransaction(TypedDict):
@@ -1226,6 +1454,16 @@ class SignedTransaction(TypedDict):
     endorsements: NotRequired[list[GivenEndorsement]]
     signature: str
     """The author's: Ed25519 over the message, or ECDSA with SHA-256 over it, which is ECDSA over the digest. 64 bytes; for ECDSA R and S, or DER."""
+
+
+class States(TypedDict):
+    """The values that a field goes through."""
+
+    field: str
+    """A field at the top level."""
+    first: list[str]
+    """The values that a new record may have."""
+    steps: list[Step]
 
 
 class ToldContractChange(TypedDict):
@@ -1264,26 +1502,6 @@ class CertifiedHeader(TypedDict):
     certificate: Certificate
     hash: Hash
     header: Header
-
-
-class Change(TypedDict):
-    """One change of the registry."""
-
-    add_organisation: NotRequired[AddOrganisation]
-    change_node: NotRequired[ChangeNode]
-    change_organisation: NotRequired[ChangeOrganisation]
-    change_user: NotRequired[ChangeUser]
-    enrol_node: NotRequired[EnrolNode]
-    enrol_user: NotRequired[EnrolUser]
-    remove_organisation: NotRequired[RemoveOrganisation]
-    set_policy: NotRequired[SetPolicy]
-    set_record_type: NotRequired[SetRecordType]
-
-
-class ChangeOperation(TypedDict):
-    change: Change
-    lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
 
 
 class ContractChange(TypedDict):
@@ -1325,44 +1543,82 @@ class Fork(TypedDict):
     theirs: CertifiedHeader
 
 
-class HistoricOperation(TypedDict):
-    """What changed an entry."""
+class KeyRules(TypedDict):
+    """The rules of a type whose records have a key. A field is named as in queries: `number`, or `lines.lot`."""
 
-    change: NotRequired[Change]
-    contract: NotRequired[ToldContractChange]
-    invoke: NotRequired[Invocation]
-
-
-Operation: TypeAlias = RecordOperation | EvidenceOperation | ChangeOperation | ContractOperation | InvokeOperation
-"""What a transaction is to do, and for how many seconds it may wait."""
-
-
-class ProposedOperation(TypedDict):
-    """What a proposal does."""
-
-    change: NotRequired[Change]
-    contract: NotRequired[ToldContractChange]
-    custody: NotRequired[CustodyChange]
-    invoke: NotRequired[Invocation]
-    record: NotRequired[Records]
+    amend: NotRequired[Policy]
+    """Who must sign an amendment. If left out: the type's policy, and a submitter of the record's owner."""
+    cancel: NotRequired[Policy]
+    """Who must sign a cancellation. If left out, the same as for an amendment."""
+    common: NotRequired[bool]
+    """Whether a key is taken for all organisations at once. Otherwise each has its own keys. Never changes."""
+    fixed: NotRequired[list[str]]
+    """Fields that no amendment changes."""
+    key: list[str]
+    """The fields that make the key. Each holds text or a whole number. Never changes."""
+    references: NotRequired[dict[str, Name]]
+    """Fields that name records, each with the type of these."""
+    states: NotRequired[States]
 
 
-class SignedOperation(TypedDict):
-    """What a transaction does."""
+class ListedRecordType(TypedDict):
+    """A record type without its schema, which may be large."""
 
-    change: NotRequired[Change]
-    """Changes members, policies or record types."""
-    contract: NotRequired[ContractChange]
-    """Deploys or changes a contract."""
-    custody: NotRequired[CustodyChange]
-    """Changes who holds the content of such a record."""
-    evidence: NotRequired[Evidence]
-    """Reports that a validator equivocated."""
-    invoke: NotRequired[Invocation]
-    """Calls a contract."""
-    private: NotRequired[PrivateRecord]
-    """Stores the root of a record whose content only some organisations hold."""
-    record: NotRequired[Records]
+    indexes: NotRequired[list[str]]
+    keyed: NotRequired[KeyRules]
+    """Left out if its records have no key."""
+    name: Name
+    policy: Policy | None
+    revision: int
+    standing: Standing
+
+
+class RecordType(TypedDict):
+    """A record type with the number of its changes."""
+
+    indexes: NotRequired[list[str]]
+    """Fields that every node indexes."""
+    keyed: NotRequired[KeyRules]
+    """Left out if its records have no key."""
+    policy: NotRequired[Policy]
+    """Who must endorse a record of this type. If `None`, nobody."""
+    revision: int
+    schema: dict[str, Any] | bool
+    """A JSON Schema (draft 2020-12)."""
+    standing: NotRequired[Standing]
+    """Records are accepted only while it is active."""
+
+
+class RecordTypeAtHeight(TypedDict):
+    """An entry of the state, as the last header certifies it."""
+
+    height: int
+    """The block after which it was so: the one before the last."""
+    key: str
+    """Its key in the state, such as `user/trader@Org01`."""
+    value: RecordType
+
+
+class RecordTypes(TypedDict):
+    record_types: list[ListedRecordType]
+
+
+class SetRecordType(TypedDict):
+    """A new record type, or a replacement for a whole type: fields that are left out are not kept."""
+
+    indexes: NotRequired[list[str]]
+    """Fields that every node indexes; leave it out if there are none. From version 3 of the rules on."""
+    keyed: NotRequired[KeyRules]
+    """Gives its records a key. From version 3 of the rules on."""
+    name: Name
+    policy: NotRequired[Policy]
+    """Who must sign a record of this type. If left out, only its author."""
+    revision: NotRequired[int]
+    """The current revision of the type. Left out if the type is new."""
+    schema: dict[str, Any] | bool
+    """A JSON Schema (draft 2020-12) with the keywords that record types may have."""
+    standing: NotRequired[Standing]
+    """Active if left out."""
 
 
 class Status(TypedDict):
@@ -1396,6 +1652,180 @@ class Status(TypedDict):
     voting: Voting
 
 
+class TypeDefinition(TypedDict):
+    """A record type in a genesis. The fields are those of `set_record_type`."""
+
+    indexes: NotRequired[list[str]]
+    keyed: NotRequired[KeyRules]
+    policy: NotRequired[Policy]
+    schema: Any
+    """Any JSON."""
+
+
+class VoterChange(TypedDict):
+    """A change of validators: the last header that the former ones certify, and the entry of the state with the new ones."""
+
+    header: CertifiedHeader
+    proven: Proven
+
+
+class Change(TypedDict):
+    """One change of the registry."""
+
+    add_organisation: NotRequired[AddOrganisation]
+    change_node: NotRequired[ChangeNode]
+    change_organisation: NotRequired[ChangeOrganisation]
+    change_user: NotRequired[ChangeUser]
+    enrol_node: NotRequired[EnrolNode]
+    enrol_user: NotRequired[EnrolUser]
+    remove_organisation: NotRequired[RemoveOrganisation]
+    set_policy: NotRequired[SetPolicy]
+    set_record_type: NotRequired[SetRecordType]
+
+
+class ChangeOperation(TypedDict):
+    change: Change
+    lifetime_s: NotRequired[int]
+    """One hour if it is left out."""
+
+
+class Genesis(TypedDict):
+    """The content of block 0: YAML in `genesis.yaml`, CBOR in the digest."""
+
+    consensus: Literal["bft", "full-consent"]
+    """The consensus mode of a network. It determines the quorum. `bft`: More than two thirds of the validators. `full-consent`: All validators."""
+    created: Time
+    network: Name
+    nodes: list[Node]
+    organisations: list[Organisation]
+    policies: dict[str, Policy]
+    predecessor: NotRequired[dict[str, Any]]
+    """Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state."""
+    record_types: NotRequired[dict[str, TypeDefinition]]
+    """The record types with which the network begins. From version 3 of the rules on."""
+    rules: NotRequired[int]
+    """The version of the rules with which the network begins. Left out in the first."""
+    synchronise: Literal["any", "quorum", "all"]
+    """How many other validators must match before a node takes part after a start. `any`: One other validator. None if the network has only one. `quorum`: A quorum. `all`: All validators."""
+    timeouts: Timeouts
+    users: list[User]
+
+
+class HistoricOperation(TypedDict):
+    """What changed an entry."""
+
+    change: NotRequired[Change]
+    contract: NotRequired[ToldContractChange]
+    invoke: NotRequired[Invocation]
+
+
+class Introduction(TypedDict):
+    """A membership proof: entries of organisations and nodes with their proofs."""
+
+    header: CertifiedHeader
+    """The header with the state root. It belongs to the block after the one that produced the state."""
+    members: list[Proven]
+    minidlt_introduction: Literal[1]
+    """The version of the format."""
+    network: Hash
+    voter_changes: NotRequired[list[VoterChange]]
+    """The changes of validators up to the header, the oldest first."""
+
+
+Operation: TypeAlias = (
+    RecordOperation | EvidenceOperation | ChangeOperation | ContractOperation | InvokeOperation | ReviseOperation
+)
+"""What a transaction is to do, and for how many seconds it may wait."""
+
+
+class ProposedOperation(TypedDict):
+    """What a proposal does."""
+
+    change: NotRequired[Change]
+    contract: NotRequired[ToldContractChange]
+    custody: NotRequired[CustodyChange]
+    invoke: NotRequired[Invocation]
+    record: NotRequired[Records]
+    revise: NotRequired[list[Edit]]
+
+
+class Receipt(TypedDict):
+    """The proof of one transaction."""
+
+    block: CertifiedHeader
+    height: int
+    id: Hash
+    inclusion: Inclusion
+    minidlt_receipt: Literal[1]
+    """The version of the format."""
+    network: Hash
+    next: CertifiedHeader
+    """The next block. Its header has the root of this block's results."""
+    result: Result
+    result_inclusion: Inclusion
+    signers: list[Proven]
+    """The entries of the signers before this block: the author's, then the endorsers'."""
+    transaction: str
+    """The encoded transaction, in base64."""
+    voter_changes: NotRequired[list[VoterChange]]
+    """The changes of validators up to the next block, the oldest first."""
+
+
+class RecordProof(TypedDict):
+    """The proof of one record, or of its absence, as a file."""
+
+    definition: NotRequired[Proven]
+    """For an absent record, its type: that tells whether keys have owners."""
+    header: CertifiedHeader
+    """The header with the state root. It belongs to the block after the one that produced the state."""
+    key: str
+    minidlt_record_proof: Literal[1]
+    """The version of the format."""
+    network: Hash
+    paths: list[RecordProofPath]
+    """The way to the record. For an absent one, a way for each organisation that might have had it."""
+    revision: str | None
+    """The encoded revision. Null if there is no such record."""
+    root: Proven
+    """The root of the tree of records."""
+    type: Name
+    voter_changes: NotRequired[list[VoterChange]]
+    """The changes of validators up to the header, the oldest first."""
+
+
+class SignedOperation(TypedDict):
+    """What a transaction does."""
+
+    change: NotRequired[Change]
+    """Changes members, policies or record types."""
+    contract: NotRequired[ContractChange]
+    """Deploys or changes a contract."""
+    custody: NotRequired[CustodyChange]
+    """Changes who holds the content of such a record."""
+    evidence: NotRequired[Evidence]
+    """Reports that a validator equivocated."""
+    invoke: NotRequired[Invocation]
+    """Calls a contract."""
+    private: NotRequired[PrivateRecord]
+    """Stores the root of a record whose content only some organisations hold."""
+    record: NotRequired[Records]
+    revise: NotRequired[list[Edit]]
+    """Creates, amends and cancels records with a key: all of these, or none."""
+
+
+class StateProof(TypedDict):
+    """The proof of one entry of the state, or of its absence, as a file."""
+
+    header: CertifiedHeader
+    """The header with the state root. It belongs to the block after the one that produced the state."""
+    minidlt_state_proof: Literal[1]
+    """The version of the format."""
+    network: Hash
+    proven: Proven
+    voter_changes: NotRequired[list[VoterChange]]
+    """The changes of validators up to the header, the oldest first."""
+
+
 class Transaction(TypedDict):
     """A transaction as JSON: the fields of its body, its id and its signatures."""
 
@@ -1416,15 +1846,8 @@ class Transaction(TypedDict):
     """Distinguishes transactions that are otherwise equal."""
     operation: SignedOperation
     result: NotRequired[Result]
-    """In blocks: what came of it. Records cannot fail, so they have it only on request."""
+    """In blocks: what came of it. Records without a key cannot fail, so they have it only on request."""
     signature: Signature
-
-
-class VoterChange(TypedDict):
-    """A change of validators: the last header that the former ones certify, and the entry of the state with the new ones."""
-
-    header: CertifiedHeader
-    proven: Proven
 
 
 class WaitingProposal(TypedDict):
@@ -1505,6 +1928,8 @@ class Committed(TypedDict):
     position: int
     """Its place in its block, from 0."""
     result: Result
+    revisions: NotRequired[list[RevisionStatus]]
+    """With `transaction`: the revisions of records that it made, and whether they are still current."""
     status: Literal["committed"]
     transaction: NotRequired[Transaction]
 
@@ -1515,9 +1940,11 @@ class FoundTransaction(TypedDict):
     height: int
     id: Hash
     matches: list[int]
-    """The places of the records that meet the conditions, from 0. Empty without conditions."""
+    """The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those of its edits, by their `content`, or a cancellation's `before`."""
     position: int
     result: Result
+    revisions: NotRequired[list[RevisionStatus]]
+    """For `revise`: the revision that each of `matches` made, and whether it is still current."""
     status: Literal["committed"]
     transaction: Transaction
 
@@ -1568,19 +1995,6 @@ class HistoricChange(TypedDict):
     """The value, if it is UTF-8."""
 
 
-class Introduction(TypedDict):
-    """A membership proof: entries of organisations and nodes with their proofs."""
-
-    header: CertifiedHeader
-    """The header with the state root. It belongs to the block after the one that produced the state."""
-    members: list[Proven]
-    minidlt_introduction: Literal[1]
-    """The version of the format."""
-    network: Hash
-    voter_changes: NotRequired[list[VoterChange]]
-    """The changes of validators up to the header, the oldest first."""
-
-
 class Pending(TypedDict):
     """It waits for a block."""
 
@@ -1589,41 +2003,6 @@ class Pending(TypedDict):
     """The validators that have not accepted the block under way."""
     status: Literal["pending"]
     transaction: NotRequired[Transaction]
-
-
-class Receipt(TypedDict):
-    """The proof of one transaction."""
-
-    block: CertifiedHeader
-    height: int
-    id: Hash
-    inclusion: Inclusion
-    minidlt_receipt: Literal[1]
-    """The version of the format."""
-    network: Hash
-    next: CertifiedHeader
-    """The next block. Its header has the root of this block's results."""
-    result: Result
-    result_inclusion: Inclusion
-    signers: list[Proven]
-    """The entries of the signers before this block: the author's, then the endorsers'."""
-    transaction: str
-    """The encoded transaction, in base64."""
-    voter_changes: NotRequired[list[VoterChange]]
-    """The changes of validators up to the next block, the oldest first."""
-
-
-class StateProof(TypedDict):
-    """The proof of one entry of the state, or of its absence, as a file."""
-
-    header: CertifiedHeader
-    """The header with the state root. It belongs to the block after the one that produced the state."""
-    minidlt_state_proof: Literal[1]
-    """The version of the format."""
-    network: Hash
-    proven: Proven
-    voter_changes: NotRequired[list[VoterChange]]
-    """The changes of validators up to the header, the oldest first."""
 
 
 class Blocks(TypedDict):

@@ -74,6 +74,13 @@ class NotIndexed(Refused, kind="not-indexed"):
     """
 
 
+class AmbiguousKey(Refused, kind="ambiguous-key"):
+    """Several organisations have a record with this key, and the caller's has none.
+
+    Name the owner, as in `KEY@OWNER`.
+    """
+
+
 class BackupExists(Refused, kind="backup-exists"):
     """A backup is never overwritten.
 
@@ -106,6 +113,13 @@ class ContractFailed(Refused, kind="contract-failed"):
     """A queried function failed, wrote, trapped or went over a limit.
 
     Check the arguments, or ask the contract's author.
+    """
+
+
+class TooManyLinks(Refused, kind="too-many-links"):
+    """A walk along the links of a record would have to read too many records.
+
+    Ask with `depth=1`, and again for each record that is found, all as of one `height`.
     """
 
 
@@ -342,6 +356,69 @@ class RecordDoesNotFit(Refused, kind="record-does-not-fit"):
     """
 
 
+class WrongOperation(Refused, kind="wrong-operation"):
+    """Records with a key take the operation `revise`, and only they do.
+
+    See `minidlt record-type show NAME`.
+    """
+
+
+class BadRecordKey(Refused, kind="bad-record-key"):
+    """A record's key is missing, is too long, would change, or stands twice.
+
+    Correct the record.
+    """
+
+
+class RecordExists(Refused, kind="record-exists"):
+    """There is a record with this key already.
+
+    Compare the two. Amend it, or use another key.
+    """
+
+
+class RecordCancelled(Refused, kind="record-cancelled"):
+    """The record is cancelled or purged, which is for ever.
+
+    Make a new one with another key.
+    """
+
+
+class EarlierRevision(Refused, kind="earlier-revision"):
+    """A row would bring back an earlier revision of its record.
+
+    Use a newer sheet, or insist.
+    """
+
+
+class FixedField(Refused, kind="fixed-field"):
+    """An amendment changes a field that the type fixes.
+
+    Leave it as it is, or cancel the record and make a new one.
+    """
+
+
+class BadStep(Refused, kind="bad-step"):
+    """The type's states do not allow this value, or this step.
+
+    The detail says what they allow.
+    """
+
+
+class BadReference(Refused, kind="bad-reference"):
+    """A reference names a record that is missing or cancelled, or a key that several organisations have.
+
+    Correct it, or submit that record first.
+    """
+
+
+class BadRecordType(Refused, kind="bad-record-type"):
+    """The key, references, states or indexes of a record type are not accepted.
+
+    Correct it: the detail says how.
+    """
+
+
 class AlreadyThere(Refused, kind="already-there"):
     """The name is taken. No name is given twice.
 
@@ -350,7 +427,7 @@ class AlreadyThere(Refused, kind="already-there"):
 
 
 class NotThere(Refused, kind="not-there"):
-    """There is no such entry to change.
+    """There is no such entry or record to change.
 
     Look at the present state, and sign again.
     """
@@ -560,7 +637,7 @@ class TypeNotPrivate(Refused, kind="type-not-private"):
 
 
 class BadPrivateContent(Refused, kind="bad-private-content"):
-    """The content is not the one that the transaction names.
+    """The content is not the one that the transaction names, or has another tag or other `needs`.
 
     Correct the program that made it.
     """
@@ -570,6 +647,13 @@ class PrivateNotHeld(Refused, kind="private-not-held"):
     """A holder has not confirmed that it has the content, or people have not agreed to destroy it.
 
     See whether the holders' nodes are connected.
+    """
+
+
+class PrivateNotHere(Refused, kind="private-not-here"):
+    """The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced.
+
+    Try again in a moment. Else see whether any holder has it.
     """
 
 

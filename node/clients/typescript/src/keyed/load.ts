@@ -114,7 +114,7 @@ export class Load {
 
   async #round(parts: readonly Part[]): Promise<void> {
     const { holders } = this.table;
-    if (holders && parts.flat().some(({ verdict }) => !("private" in verdict))) {
+    if (holders && parts.flat().some(({ verdict }) => !verdict.private)) {
       this.#again = parts.flat();
       return this.table.makeSecret(holders);
     }

@@ -10,7 +10,6 @@ import type { Draft } from "../submissions/draft.js";
 import type { Committed, Submission } from "../submissions/submission.js";
 import { type Connection, type Query, type Request, route } from "../transport/connection.js";
 import { refused, textOf } from "../transport/problems.js";
-import type { Terms } from "./answers.js";
 import { parseRecords } from "./record.js";
 import { type Change, type Comparison, type Row, partsOf } from "./sheet.js";
 
@@ -64,12 +63,12 @@ export class Table {
     if (!holders) return session.send({ revise: changes.map(({ edit }) => edit) }, options);
     const [{ edit, verdict }] = changes as [Change];
     // Only nodes know the secret, and so the tag that stands for the key. What is done with the record is not theirs.
-    const { keyed, needs } = (verdict as { private?: Terms }).private ?? {};
+    const { keyed, needs } = verdict.private ?? {};
     const { replaces, before, content } = edit;
     const what = !replaces ? "create" : content ? "amend" : "cancel";
     const tag = (keyed as Partial<Record<string, { tag: string }>> | undefined)?.[what]?.tag;
     if (tag === undefined) throw new LedgerError(`the node has not told how to ${what} the private record`);
-    const own = { [what]: { tag, ...(replaces && { replaces }) } } as object;
+    const own = { [what]: { tag, ...(replaces && { replaces }) } } as NonNullable<api.PrivateRecord["keyed"]>;
     const terms = { holders, type, keyed: own, ...(needs && { needs }) };
     return session.sendPrivate(terms, (content ?? before) as object, options);
   }

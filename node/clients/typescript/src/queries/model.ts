@@ -110,14 +110,23 @@ export function foundOf(json: api.FoundTransaction): Found {
   const transaction = transactionOf(json.transaction, json);
   // The node counts edits, and not all of them are among the records.
   const edits = transaction.operation.revise;
-  const found = new Set(transaction.records.length > 0 ? json.matches : []);
+  const isKeyed = edits !== undefined || transaction.operation.private?.keyed !== undefined;
+  const found = new Set(isKeyed && transaction.records.length === 0 ? [] : json.matches);
   const places = edits?.flatMap((edit, at) => contentOf(edit).map(() => at));
   const matches = places?.flatMap((place, at) => (found.has(place) ? [at] : [])) ?? [...found];
-  return { height, position, created: new Date(created), result, transaction, matches, edits: edits ? json.matches : [] };
+  return {
+    height,
+    position,
+    created: new Date(created),
+    result,
+    transaction,
+    matches,
+    edits: edits ? json.matches : [],
+  };
 }
 
 function recordsOf({ operation, content }: api.Transaction): readonly unknown[] {
-  const keyed = (operation.private as { keyed?: "secret" | object } | undefined)?.keyed;
+  const keyed = operation.private?.keyed;
   if (keyed === "secret" || (keyed && "cancel" in keyed)) return [];
   return content ? [content] : (operation.record?.contents ?? operation.revise?.flatMap(contentOf) ?? []);
 }

@@ -107,7 +107,7 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
     let tests = root().join("node/clients/typescript/test");
     let mut command = node(&cluster);
     command.args(["--test", "--test-concurrency=1"]);
-    command.args(["network.test.mjs", "browser-network.test.mjs"].map(|file| tests.join(file)));
+    command.args(["network.test.mjs", "keyed.test.mjs", "browser-network.test.mjs"].map(|file| tests.join(file)));
     run(command.env("TEST_USER", cluster.user("trader")).env("TEST_ORIGIN", origin));
 }
 
@@ -117,6 +117,12 @@ fn python_client_sends_a_private_record_with_a_file() {
     let said = run(in_python(&cluster).arg("private").arg(cluster.user("trader")).arg(cluster.user("admin-Org03")));
     let transaction = cluster.get(1, &format!("/v1/transactions/{}", said.trim()))["transaction"].clone();
     assert!(transaction["operation"]["private"]["root"].is_string(), "{transaction}");
+}
+
+#[test]
+fn python_client_loads_amends_and_proves_records_with_a_key() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    run(python_client(&cluster).arg(root().join("integration/clients/keyed.py")).arg(cluster.network().join("users")));
 }
 
 #[test]

@@ -93,7 +93,8 @@ fn manual_program_in_python_submits_and_verifies() {
     let printed = run(python_client(&cluster).arg("-c").arg(program));
     let height = printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
     let record = "{'ISIN': 'US0378331005', 'price': 27.18}";
-    assert_eq!(printed, format!("block {height} result ok\n{height} [{record}]\n"));
+    let history = "1 []\n2 [{'field': 'kg', 'from': 500, 'to': 480}]\n";
+    assert_eq!(printed, format!("block {height} result ok\n{height} [{record}]\n1 new, 2 unchanged\n{history}"));
 }
 
 #[test]

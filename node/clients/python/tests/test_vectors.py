@@ -92,7 +92,7 @@ def as_shown(value, within=""):
         return [as_shown(one, within) for one in value]
     if not isinstance(value, bytes):
         return value
-    if within in {"arguments", "contents", "schema"}:
+    if within in {"arguments", "before", "content", "contents", "schema"}:
         return cbor2.loads(value)
     return b64encode(value).decode() if within == "module" else value.hex()
 

@@ -16,6 +16,10 @@ const files = {
   "edited.json": vectors.receipt.replace('"height": 1', '"height": 2'),
   "other.json": vectors.disclosure,
   "nobody.json": vectors["state proof of absence, user/nobody@Org01"],
+  "food.yaml": vectors["genesis with types, as JSON"],
+  "lot.json": vectors["record proof"],
+  "other lot.json": vectors["record proof"].replace("L-1", "L-2"),
+  "no lot.json": vectors["record proof, of absence"],
   "<img src=x onerror=alert(1)>.txt": "hello",
 };
 
@@ -64,6 +68,15 @@ describe("the page", { skip }, () => {
     await drop("genesis.yaml");
     assert.equal(await text("#status"), "1 of 1 proofs hold.");
     assert.match(await text("#results"), /the ledger held nothing under this name/);
+  });
+
+  test("says what a record was, or that there was none", async () => {
+    await drop("food.yaml", "lot.json", "no lot.json", "other lot.json");
+    assert.equal(await text("#status"), "2 of 3 proofs hold.");
+    const [lot, none] = await page.locator("#results .good").allInnerTexts();
+    assert.match(lot, /after block \d+, lot L-1 of Org01 was at revision 2, which is this\./);
+    assert.match(lot, /"kg": 510\.5.*Not proven\s+.* that nobody has amended or cancelled it since\./s);
+    assert.match(none, /these organisations had no lot L-9\.\s+Had no such record\s+Org01, Org02/);
   });
 
   test("shows that an edited receipt proves nothing", async () => {

@@ -8,35 +8,43 @@
 `AsyncLedger` has the same methods for programs with asyncio. `minidlt.api` has the types of the nodes' answers.
 """
 
+from . import edits
 from ._async.ledger import AsyncLedger
+from ._async.records import AsyncKeyedRecords
 from ._async.submission import AsyncCommitted, AsyncSubmission
 from ._sync.ledger import Ledger
+from ._sync.records import KeyedRecords
 from ._sync.submission import Committed, Submission
 from .draft import Draft, read_draft, write_draft
 from .errors import (
     BadDraft,
     BadProof,
+    BadRows,
     ChainReplaced,
     Expired,
     Failed,
     LedgerError,
     Refused,
     Rejected,
+    RowFault,
     Unreachable,
     Untrusted,
 )
 from .hiding import Hidden, Opening, hide, keep_in, verify_opening
 from .keys import TokenKey, read_key
-from .model import Block, Event, Found, PrivateRecord, Transaction
-from .proofs import Proof, Proven, verify
+from .model import Block, Event, Found, PrivateRecord, RevisionEvent, Transaction
+from .proofs import Proof, Proven, ProvenRecord, RecordProof, verify, verify_record
+from .sheet import LoadReport
 from .user import Identity, User
 
 __all__ = [
     "AsyncCommitted",
+    "AsyncKeyedRecords",
     "AsyncLedger",
     "AsyncSubmission",
     "BadDraft",
     "BadProof",
+    "BadRows",
     "Block",
     "ChainReplaced",
     "Committed",
@@ -47,25 +55,33 @@ __all__ = [
     "Found",
     "Hidden",
     "Identity",
+    "KeyedRecords",
     "Ledger",
     "LedgerError",
+    "LoadReport",
     "Opening",
     "PrivateRecord",
     "Proof",
     "Proven",
+    "ProvenRecord",
+    "RecordProof",
     "Refused",
     "Rejected",
+    "RevisionEvent",
+    "RowFault",
     "Submission",
     "TokenKey",
     "Transaction",
     "Unreachable",
     "Untrusted",
     "User",
+    "edits",
     "hide",
     "keep_in",
     "read_draft",
     "read_key",
     "verify",
     "verify_opening",
+    "verify_record",
     "write_draft",
 ]

@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+import json
+from collections.abc import Sequence
+from typing import Any, ClassVar, NamedTuple
 
 from . import api
+
+# Limit: most faults in the message of `BadRows`, and most changes of each.
+_LISTED = 20
+# Limit: most characters of a value in that message.
+_VALUE_CHARACTERS = 60
 
 
 class LedgerError(Exception):
@@ -81,6 +88,45 @@ class Failed(LedgerError):
 
     def __str__(self) -> str:
         return f"transaction {self.transaction} in block {self.height} failed: {self.reason}"
+
+
+class RowFault(NamedTuple):
+    """Why a row cannot be loaded."""
+
+    row: int
+    """Its place among the rows, from 0."""
+    name: str | None
+    """The name of its record, or `None` if it has no proper key."""
+    kind: str
+    """The name of the problem. ``record-exists``: it differs from its record, and was not to amend it."""
+    detail: str
+    changes: list[api.FieldChange]
+    """How it differs from its record."""
+
+    def __str__(self) -> str:
+        def shown(change: Any, member: str) -> str:
+            text = json.dumps(change[member], ensure_ascii=False) if member in change else "nothing"
+            return text if len(text) <= _VALUE_CHARACTERS else f"{text[:_VALUE_CHARACTERS]}…"
+
+        listed = [f"{shown(one, 'field')}: {shown(one, 'from')} → {shown(one, 'to')}" for one in self.changes[:_LISTED]]
+        name = "" if self.name is None else f", {self.name}"
+        return f"rows[{self.row}]{name}: {self.detail}" + (f" ({', '.join(listed)})" if listed else "")
+
+
+class BadRows(LedgerError):
+    """Rows cannot be loaded. None was submitted, unless somebody else changed their records during the load."""
+
+    def __init__(self, faults: Sequence[RowFault], are_private: bool = False) -> None:
+        # Messages end up in logs.
+        lines = [f"rows[{one.row}]: {one.kind}, see faults" if are_private else str(one) for one in faults[:_LISTED]]
+        if len(faults) > _LISTED:
+            lines.append(f"and {len(faults) - _LISTED} more: see faults")
+        count = "1 row" if len(faults) == 1 else f"{len(faults)} rows"
+        super().__init__("\n  ".join([f"{count} cannot be loaded:", *lines]))
+        self.faults = list(faults)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.faults,), {"args": self.args}
 
 
 class Expired(LedgerError):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any
 
@@ -34,12 +34,22 @@ class Transaction:
     """The block that it is in, or `None` while it waits for one."""
     result: api.Result | None = None
     """What came of it. In blocks, `None` if it succeeded and there is no more to tell."""
+    revisions: list[api.RevisionStatus] = field(default_factory=list)
+    """The revisions that it made, and whether they are superseded. Searches tell of matches; blocks never."""
 
     @property
     def records(self) -> list[Any]:
-        """Its records, also a private one that the user may see."""
-        if self.content is not None:
-            return [self.content]
+        """Its records, also a private one that the user may see.
+
+        Of a type with a key, the new contents, unless it failed: an amendment is among them, and a cancellation is not.
+        """
+        if self.result is not None and self.result["status"] == "failed":
+            return []
+        if "private" in self.operation:
+            keyed: Any = self.operation["private"].get("keyed", {})
+            return [] if self.content is None or keyed == "secret" or "cancel" in keyed else [self.content]
+        if "revise" in self.operation:
+            return [edit["content"] for edit in self.operation["revise"] if "content" in edit]
         return list(self.operation["record"]["contents"]) if "record" in self.operation else []
 
     @property
@@ -51,11 +61,19 @@ class Transaction:
         return self.height is not None and self.json.get("content", self) is None
 
     @classmethod
-    def of(cls, value: api.Transaction, height: int | None, result: api.Result | None = None) -> Transaction:
+    def of(
+        cls,
+        value: api.Transaction,
+        height: int | None,
+        result: api.Result | None = None,
+        revisions: list[api.RevisionStatus] | None = None,
+    ) -> Transaction:
         """Read a transaction as the API gives it."""
         author = Identity.of(value["author"])
         result = value.get("result") if result is None else result
-        return cls(value["id"], author, value["operation"], value.get("content"), value, height, result)
+        return cls(
+            value["id"], author, value["operation"], value.get("content"), value, height, result, revisions or []
+        )
 
 
 @dataclass(frozen=True)
@@ -69,13 +87,24 @@ class Found:
     transaction: Transaction
     matches: list[int]
     """Which of its records meet the conditions, from 0."""
+    edits: list[int] = field(default_factory=list)
+    """Of ``revise``: which of its edits meet them, also cancellations. `transaction.revisions` has one for each."""
 
     @classmethod
     def of(cls, value: api.FoundTransaction) -> Found:
         """Read a transaction as the API finds it."""
         height, result = value["height"], value["result"]
-        transaction = Transaction.of(value["transaction"], height, result)
-        return cls(height, value["position"], moment(value["created"]), result, transaction, value["matches"])
+        transaction = Transaction.of(value["transaction"], height, result, value.get("revisions"))
+        matches = value["matches"]
+        if edits := transaction.operation.get("revise"):
+            # The node counts edits, and not all of them are among the records.
+            found = set(matches) if transaction.records else set()
+            places = [at for at, edit in enumerate(edits) if "content" in edit]
+            matches = [at for at, place in enumerate(places) if place in found]
+        elif "keyed" in transaction.operation.get("private", {}) and not transaction.records:
+            matches = []
+        created = moment(value["created"])
+        return cls(height, value["position"], created, result, transaction, matches, value["matches"] if edits else [])
 
 
 @dataclass(frozen=True)
@@ -105,6 +134,19 @@ class Event:
     name: str
     data: Any
     json: api.ContractEvent
+
+
+@dataclass(frozen=True)
+class RevisionEvent:
+    """A revision of a record with a key, and the block that made it."""
+
+    height: int
+    name: str
+    revision: int
+    cancelled: bool
+    content: dict[str, Any]
+    json: api.RecordEvent
+    """All that the API says of it, such as its `author` and its `changes`."""
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,8 @@ def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
         return {
             name: _member(name, member, place, depth + 1)
             for name, member, place in fields(value, path, depth)
-            if member is not None or name in _NULLABLE
+            # The API shows a type without indexes with an empty list, which is never signed.
+            if (member is not None or name in _NULLABLE) and not (name == "indexes" and member in ([], ()))
         }
     if isinstance(value, list | tuple):
         return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]
@@ -54,12 +55,16 @@ _NULLABLE = {"block", "polka_round"}
 # How members are encoded that JSON shows in another form.
 _READERS: dict[str, Callable[[Any, str], Any]] = {
     "arguments": content,
+    "before": content,
+    "content": content,
     "contents": _contents,
+    # Its members are fields of records, whatever they are called.
+    "references": plain,
     "schema": content,
     "gateways": _gateways,
     **dict.fromkeys(("node", "proposer", "user", "voter"), _identity),
 }
 _BYTES: dict[str, Callable[[str], bytes]] = {
     "module": b64decode,
-    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "signature"), bytes.fromhex),
+    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "signature", "tag"), bytes.fromhex),
 }

@@ -12,6 +12,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from . import api
 from .errors import BadProof
 from .verifier import ask
 
@@ -53,6 +54,8 @@ class Proof:
     genesis: str
     about: str | None = None
     """What it must prove: the id of a transaction, or the key of an entry, such as ``user/trader@Org01``."""
+    superseded: int = 0
+    """Of a receipt: how many of the revisions that it proves were replaced when it was fetched, as the node said."""
 
     def verify(self) -> Proven:
         """Check it without any node. Raise `BadProof` if it does not hold, or proves something else."""
@@ -70,6 +73,51 @@ class Proof:
             # The state after a block is certified by the header of the next one.
             return int(said["header"]["header"]["height"]) - 1
         return int(said.get("receipt", said)["height"])
+
+    def save(self, path: str | Path) -> None:
+        """Write it to a file, byte for byte."""
+        Path(path).write_bytes(self.text.encode())
+
+
+@dataclass(frozen=True)
+class ProvenRecord:
+    """After the block, this was the current revision of a record, or there was none."""
+
+    network: str
+    height: int
+    created: datetime
+    """The time of the next block."""
+    record_type: str
+    key: str
+    owners: list[str]
+    """Whose record it is, or who has none with this key. Empty if the type's keys are common."""
+    record: api.KeyedRecord | None
+    """It may be `cancelled`. `None` if there is no such record."""
+
+
+def verify_record(proof: str, genesis: str) -> ProvenRecord:
+    """Check the proof of a record, or that there is none. Raise `BadProof` if it does not hold.
+
+    Both are texts of files, exactly as a node gave them.
+    """
+    return RecordProof(proof, genesis).verify()
+
+
+@dataclass(frozen=True)
+class RecordProof:
+    """The proof of a record, or that there is none, with the genesis file by which it is checked."""
+
+    text: str
+    genesis: str
+    _about: Mapping[str, str] | None = None
+
+    def verify(self) -> ProvenRecord:
+        """Check it without any node. Raise `BadProof` if it does not hold, or is about another record."""
+        said = ask({"verify_record": {"genesis": self.genesis, "proof": self.text, "about": self._about}})
+        created = datetime.fromtimestamp(said["created"] / 1000, timezone.utc)
+        return ProvenRecord(
+            said["network"], said["height"], created, said["type"], said["key"], said["owners"], said["record"]
+        )
 
     def save(self, path: str | Path) -> None:
         """Write it to a file, byte for byte."""

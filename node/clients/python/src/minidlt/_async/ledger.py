@@ -6,7 +6,7 @@ import secrets
 import time
 from collections.abc import AsyncIterator, Awaitable, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta
 from hashlib import sha256
 from io import BytesIO
 from operator import index
@@ -18,12 +18,13 @@ import cbor2
 
 from .. import api
 from ..draft import Draft
-from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, sought, to_json
+from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import LedgerError, Unanswered
 from ..keys import Key
 from ..lists import check_records
-from ..model import Block, Event, Found, PrivateRecord, Transaction, moment
+from ..model import Block, Event, Found, PrivateRecord, Transaction
 from ..operations import signed_form
+from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
 from ..user import User
@@ -33,8 +34,10 @@ from .connection import AsyncConnection, route
 from .io import Records, aside, begin
 from .node import AsyncNode
 from .reader import AsyncReader, Outcome
+from .records import AsyncKeyedRecords
 from .stream import AsyncStream, BlockFrame
 from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
+from .table import AsyncTable
 
 # The keys of entries begin so on the ledger.
 _KEYS = {
@@ -183,11 +186,15 @@ class AsyncLedger:
         signed = sign(self.user, await self._network_id(), signed_form(what), self._lifetime, endorsers)
         return await self._submitted(AsyncSubmission(self, signed, what), before_sending)
 
-    async def propose(self, draft: Draft) -> api.WholeProposal:
+    async def propose(self, draft: Draft | Mapping[str, Any]) -> api.WholeProposal:
         """Have the nodes keep a draft, and pass it on to everybody whose signature it needs.
 
         When nobody is missing any more, they submit it.
+
+        An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It can be endorsed for a day.
         """
+        if not isinstance(draft, Draft):
+            draft = await aside(Draft.sign, self.user, draft)
         headers = {"content-type": "application/cbor"}
         request: dict[str, Any] = {"content": draft.signed.item, "headers": headers}
         holders = draft.operation.get("private", {}).get("holders")
@@ -241,26 +248,63 @@ class AsyncLedger:
             raise TypeError("a private record is a map, and private_to a list of organisations")
         if keep_for is not None and keep_for <= timedelta(0):
             raise ValueError("a private record must be kept for some time, or for ever without keep_for")
-        files = tuple(Path(path) for path in attachments)
-        attached = tuple(_attachment(path) for path in files)
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
-        holders = sorted({self.user.identity.organisation, *(text(one, "private_to") for one in private_to)})
-        what: dict[str, Any] = {"root": held.root(), "holders": holders}
+        terms: dict[str, Any] = {"holders": self._holders(private_to)}
         if record_type is not None:
-            what["type"] = text(record_type, "record_type")
+            terms["type"] = text(record_type, "record_type")
         lifetime = self._lifetime
         if keep_for is not None:
-            what["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
+            terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
-        signed = sign(self.user, await self._network_id(), {"private": what}, lifetime)
+        return await self._sign_held(terms, record, lifetime, files=tuple(Path(path) for path in attachments))
+
+    async def _send_private(self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]) -> AsyncSubmission:
+        return await self._submitted(await self._sign_held(terms, record, self._lifetime, endorsers=endorsers), None)
+
+    async def _sign_held(
+        self,
+        terms: Mapping[str, Any],
+        record: Json,
+        lifetime: float,
+        *,
+        files: Sequence[Path] = (),
+        endorsers: Sequence[User] = (),
+    ) -> AsyncSubmission:
+        attached = tuple(_attachment(path) for path in files)
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        operation = signed_form({"private": {"root": held.root(), **terms}})
+        signed = sign(self.user, await self._network_id(), operation, lifetime, endorsers)
         item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
-        signed = Signed(signed.id, signed.expires, item)
-        return AsyncSubmission(self, signed, record, holders, files)
+        # The node that told the tag has the revision before it.
+        holders = [self.user.identity.organisation] if "keyed" in terms else terms["holders"]
+        return AsyncSubmission(self, Signed(signed.id, signed.expires, item), record, holders, files)
+
+    def _holders(self, private_to: Sequence[str]) -> list[str]:
+        if isinstance(private_to, str):
+            raise TypeError("private_to is a list of organisations")
+        return sorted({self.user.identity.organisation, *(text(one, "private_to") for one in private_to)})
 
     async def _network_id(self) -> bytes:
         if self._network is None:
             self._network = bytes.fromhex(await aside(network_of, self.user.genesis))
         return self._network
+
+    # Records with a key
+
+    def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> AsyncKeyedRecords:
+        """Return the records of a type with a key, to load, read and amend them.
+
+        With `private_to`, the private ones that exactly these organisations and the user's own hold.
+        """
+        holders = None if private_to is None else self._holders(private_to)
+        return AsyncKeyedRecords(AsyncTable(self, text(record_type, "record_type"), holders))
+
+    async def revise(self, edits: Sequence[api.Edit], *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
+        """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.
+
+        A conflict, such as a record that has changed since it was read, raises a refusal such as `StaleRevision`, or
+        `Failed`.
+        """
+        return await (await self.send({"revise": edits}, endorsers=endorsers)).committed()
 
     # Private records
 
@@ -319,7 +363,7 @@ class AsyncLedger:
         found = check(await self._reader.transaction(transaction))
         if found["status"] == "pending":
             return Transaction.of(found["transaction"], None)
-        return Transaction.of(found["transaction"], found.get("height"), found.get("result"))
+        return Transaction.of(found["transaction"], found.get("height"), found.get("result"), found.get("revisions"))
 
     async def transactions(
         self,
@@ -343,14 +387,14 @@ class AsyncLedger:
         Raise an error if this takes private records of the user's organisation, and its nodes cannot show all in time.
         Warn if a node lacks records on which to test the conditions, and leave these out.
         """
-        asked = [("where", _condition(*one)) for one in where]
+        asked = [("where", condition(*one)) for one in where]
         given: dict[str, Any] = {
             "author": author,
             "organisation": organisation,
             "operation": operation,
             "type": record_type,
         }
-        given |= {"contract": contract, "from": start, "to": end, "since": _millis(since), "until": _millis(until)}
+        given |= {"contract": contract, "from": start, "to": end, "since": millis(since), "until": millis(until)}
         given |= {"order": "desc" if newest else None, "limit": "100"}
         asked += [(name, _parameter(value, name)) for name, value in given.items() if value is not None]
         async for one in self._reader.search(asked):
@@ -432,14 +476,16 @@ class AsyncLedger:
     def events(self, contract: str, name: str | None = None, *, start: int | None = None) -> AsyncIterator[Event]:
         """Yield the events of a contract, each once, from this height on, and then new ones as they come."""
         parameters = {"contract": text(contract, "contract"), **({} if name is None else {"event": text(name, "name")})}
-        return self._events(parameters, begin(self._start(start)))
+        return _events(self._frames(parameters, start))
 
-    async def _events(self, parameters: dict[str, str], start: Awaitable[int]) -> AsyncIterator[Event]:
+    def _frames(self, parameters: dict[str, str], start: int | None) -> AsyncIterator[Any]:
+        """Yield the frames of a stream that does not have every block."""
+        return self._follow(parameters, begin(self._start(start)))
+
+    async def _follow(self, parameters: dict[str, str], start: Awaitable[int]) -> AsyncIterator[Any]:
         network = (await self._network_id()).hex()
-        stream = AsyncStream[api.ContractEvents](self.connection, await start, parameters, network=network)
-        async for frame in stream.frames():
-            for event in frame["events"]:
-                yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
+        async for frame in AsyncStream[Any](self.connection, await start, parameters, network=network).frames():
+            yield frame
 
     async def _start(self, start: int | None) -> int:
         return await self._next_height() if start is None else index(start)
@@ -448,9 +494,10 @@ class AsyncLedger:
         return (await self.status())["height"] + 1
 
 
-def _condition(name: str, test: str, value: Json) -> str:
-    name = text(name, "the field of a condition")
-    return f"{name}:{text(test, name)}:{sought(value, name)}"
+async def _events(frames: AsyncIterator[api.ContractEvents]) -> AsyncIterator[Event]:
+    async for frame in frames:
+        for event in frame["events"]:
+            yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
 
 
 def _parameter(value: object, name: str) -> str:
@@ -469,11 +516,6 @@ def _attachment(path: Path) -> Attachment:
         while chunk := file.read(1 << 20):
             hasher.update(chunk)
         return Attachment(text(path.name, "attachments"), file.tell(), hasher.hexdigest())
-
-
-def _millis(time: datetime | None) -> str | None:
-    # Without floats, which would miss a block by a millisecond.
-    return None if time is None else str((time.astimezone(timezone.utc) - moment(0)) // timedelta(milliseconds=1))
 
 
 def _certified(page: bytes, first: int) -> list[dict[str, Any]]:

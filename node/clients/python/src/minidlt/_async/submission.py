@@ -279,7 +279,8 @@ async def fetch_receipt(ledger: AsyncSession, transaction: str, *passing: type[R
     while True:
         try:
             answer = await ledger.connection.send("GET", route("transactions", transaction, "receipt"))
-            return Proof(answer.text, ledger.user.genesis, transaction)
+            count = answer.headers.get("minidlt-superseded", "")
+            return Proof(answer.text, ledger.user.genesis, transaction, int(count) if count.isdecimal() else 0)
         except passing:
             if time.monotonic() > end:
                 raise

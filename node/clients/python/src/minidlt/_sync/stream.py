@@ -94,11 +94,12 @@ class Stream(Generic[Frame]):
                     continue
                 frame: Frame = json.loads(text)
                 height = frame["height"]
-                # There is a frame for each block, but not for each with an event.
-                if height > self._next and "contract" not in self._parameters:
+                # Contracts and types have no events in most blocks.
+                has_all_blocks = self._parameters.keys().isdisjoint({"contract", "type"})
+                if height > self._next and has_all_blocks:
                     raise Unreachable(f"{node.url} left out block {self._next}")
                 if height >= self._next:
-                    if self._network is not None and "contract" not in self._parameters:
+                    if self._network is not None and has_all_blocks:
                         self._check_previous(cast(BlockFrame, frame))
                     self._next = height + 1
                     yield frame

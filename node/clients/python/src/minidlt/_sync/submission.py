@@ -280,7 +280,8 @@ def fetch_receipt(ledger: Session, transaction: str, *passing: type[Refused]) ->
     while True:
         try:
             answer = ledger.connection.send("GET", route("transactions", transaction, "receipt"))
-            return Proof(answer.text, ledger.user.genesis, transaction)
+            count = answer.headers.get("minidlt-superseded", "")
+            return Proof(answer.text, ledger.user.genesis, transaction, int(count) if count.isdecimal() else 0)
         except passing:
             if time.monotonic() > end:
                 raise

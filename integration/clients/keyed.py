@@ -1,0 +1,172 @@
+"""Uses records with a key by minidlt's own Python client.
+
+usage: keyed.py USERS    the directory with the users of a running network
+"""
+
+import asyncio
+import json
+import pickle
+import sys
+import time
+import unittest
+from dataclasses import replace
+from datetime import datetime, timedelta, timezone
+from itertools import islice
+from pathlib import Path
+
+from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, edits, refusals, verify_record
+
+USERS = Path(sys.argv.pop())
+LOT, SHIPMENT = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment"))
+SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
+
+
+def counts(report: LoadReport) -> dict[str, int]:
+    return {name: count for name, count in vars(report).items() if isinstance(count, int) and count}
+
+
+class Keyed(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        users = [Ledger.open(USERS / name) for name in ("trader", "admin", "admin-Org02", "admin-Org03")]
+        for one in users:
+            cls.addClassCleanup(one.close)
+        cls.ledger, admin, second, cls.third = users
+        cls.lots, cls.shipments = cls.ledger.records(LOT), cls.ledger.records(SHIPMENT)
+        endorsers = [second.user, cls.third.user]
+        admin.records(LOT).define({"schema": {}, "keyed": {"key": ["number"]}, "indexes": []}, endorsers=endorsers)
+        admin.records(LOT).define({"schema": SCHEMA, "keyed": {"key": ["number"]}}, endorsers=endorsers)
+        # `user` is also a member of other operations.
+        keyed = {"key": ["number"], "references": {"lots": LOT, "user": LOT, "after": SHIPMENT}}
+        keyed["amend"] = {"organisation": "Org03", "role": "admin"}
+        admin.records(SHIPMENT).define({"schema": SCHEMA, "keyed": keyed}, endorsers=endorsers)
+
+    def refusal(self, records, rows, kinds: list[str], **options) -> str:
+        with self.assertRaises(BadRows) as caught:
+            records.load(rows, **options)
+        error = pickle.loads(pickle.dumps(caught.exception))
+        self.assertEqual([f"{fault.row} {fault.kind}" for fault in error.faults], kinds)
+        return str(error)
+
+    def test_loaded_once_and_amended_only_if_that_is_meant(self) -> None:
+        lots, rows = self.lots, [{"number": f"A-{at}", "kg": at, "farm": "Hill"} for at in range(1100)]
+
+        async def load_twice() -> list[LoadReport]:
+            async with AsyncLedger.open(USERS / "trader") as ledger:
+                return await asyncio.gather(*(ledger.records(LOT).load(rows) for _ in range(2)))
+
+        one, other = asyncio.run(load_twice())
+        self.assertEqual((one.new + other.new, one.unchanged + other.unchanged), (1100, 1100))
+        sheet = [rows[1] | {"kg": 7}, rows[2], {"number": "A-new"}]
+        kinds = ["0 record-exists", "3 bad-record-key", "4 record-does-not-fit", "5 bad-record-key"]
+        said = self.refusal(lots, [*sheet, rows[2], {"number": "A-bad", "kg": -1}, {}], kinds)
+        self.assertRegex(said, r'^4 rows cannot be loaded:\n  rows\[0\], A-1@Org01: .* \("kg": 1 → 7\)\n')
+        self.assertRaises(refusals.NotFound, lots.get, "A-new")
+        self.assertEqual(counts(lots.load(sheet, amend=True)), {"new": 1, "changed": 1, "unchanged": 1})
+
+        self.refusal(lots, [rows[1]], ["0 earlier-revision"], amend=True)
+        exported = rows[1] | {"_revision": 1, "_owner": "Org01"}
+        self.assertEqual(counts(lots.load([exported], amend=True)), {"outdated": 1})
+        self.assertEqual(counts(lots.load([rows[1]], amend=True, insist=True)), {"changed": 1})
+        lots.load([{"number": "A-1", "note": "wet"}], amend=True, fields=["number", "kg", "note"])
+        self.assertEqual(lots.get("A-1")["content"], {"number": "A-1", "farm": "Hill", "note": "wet"})
+        self.assertEqual(len(list(lots.list(("farm", "eq", "Hill")))), 1100)
+
+    def test_rows_may_name_those_of_a_later_transaction(self) -> None:
+        rows = [{"number": f"F-{at}", "after": f"F-{at + 1}", "note": "x" * 60_000} for at in range(6)]
+        del rows[5]["after"]
+        report = self.shipments.load(rows)
+        self.assertEqual((report.new, len(report.transactions)), (6, 2))
+        self.assertRaises(refusals.BadReference, self.shipments.load, [{"number": "F-6", "after": "F-7"}])
+
+    def test_numbers_are_kept_and_the_past_is_told(self) -> None:
+        lots, name = self.lots, "B/1 ?"
+        content = {"huge": -1.2345678901234567e19, "kg": 1, "large": 2**64 - 1, "number": name, "whole": 5.0}
+        made = self.ledger.revise([edits.create(LOT, content)])
+        first = lots.get(name)
+        [edit] = self.ledger.transaction(lots.set(first, {"kg": 2}).id).operation["revise"]
+        self.assertEqual(json.dumps([edit["before"], edit["content"]]), json.dumps([content, content | {"kg": 2}]))
+        self.assertRaises(refusals.StaleRevision, lots.set, first, {"kg": 3})
+        lots.cancel(f"{name}@Org01")
+
+        expected = [(1, False, []), (2, False, [{"field": "kg", "from": 1, "to": 2}]), (3, True, [])]
+        for told in lots.history(name), (one.json for one in islice(lots.follow(made.height), 3)):
+            self.assertEqual([(one["revision"], one["cancelled"], one["changes"]) for one in told], expected)
+        then = datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=first["created"])
+        self.assertEqual([lots.get(name, height=made.height), lots.get(name, time=then)], [first, first])
+        self.assertEqual(made.receipt().superseded, 1)
+        self.assertEqual(self.ledger.transaction(made.id).revisions[0]["current"], 3)
+
+    def test_records_change_together_and_wait_for_people(self) -> None:
+        ledger, lots, shipments = self.ledger, self.lots, self.shipments
+        lots.load([{"number": "C-0"}])
+        shipment = {"number": "S-1", "lots": ["C-1"]}
+        gone = edits.cancel(lots.get("C-0"))
+        ledger.revise([gone, edits.create(SHIPMENT, shipment), edits.create(LOT, {"number": "C-1"})])
+        [found] = ledger.transactions(("lots", "eq", "C-1"), record_type=SHIPMENT)
+        self.assertEqual([found.transaction.records[at] for at in found.matches], [shipment])
+        self.assertEqual((found.matches, found.edits), ([0], [1]))
+        self.assertEqual([link["record"]["content"] for link in lots.links("C-1", direction="in")], [shipment])
+
+        rows = [shipment | {"kg": 1}, {"number": "S-2"}]
+        self.refusal(shipments, rows, ["0 policy-not-met"], amend=True)
+        report = shipments.load(rows, amend=True, propose=True)
+        self.assertEqual(counts(report), {"new": 1, "proposed": 1})
+        coming, draft = shipments.follow(), ledger.proposal(*report.proposals)
+        self.assertEqual(draft.operation["revise"][0]["before"], shipment)
+        ledger.propose(draft.endorse(self.third.user))
+        self.assertEqual(next(coming).content, rows[0])
+        self.assertFalse(ledger.propose({"revise": [edits.set(shipments.get("S-2"), {"kg": 2})]})["complete"])
+        shipments.cancel("S-1", endorsers=[self.third.user])
+
+    def test_edits_that_failed_are_no_records(self) -> None:
+        async def race() -> Failed:
+            async with AsyncLedger.open(USERS / "trader") as ledger:
+                # Of two that pass the gateway before either is in a block, one fails.
+                for at in range(50):
+                    both = (ledger.revise([edits.create(LOT, {"number": f"D-{at}", "kg": kg})]) for kg in (1, 2))
+                    for outcome in await asyncio.gather(*both, return_exceptions=True):
+                        if isinstance(outcome, Failed):
+                            return outcome
+            self.fail("none failed")
+
+        failed = asyncio.run(race())
+        block = next(self.ledger.blocks(failed.height))
+        self.assertEqual([one.records for one in block.transactions if one.id == failed.transaction], [[]])
+
+    def test_record_or_its_absence_is_proven(self) -> None:
+        self.ledger.revise([edits.create(LOT, {"number": "E-1", "kg": 5})]).receipt()
+        proof, none = self.lots.prove("E-1"), self.lots.prove("E-2@Org02")
+        self.assertEqual(proof.verify().record, self.lots.get("E-1"))
+        self.assertEqual((none.verify().record, verify_record(none.text, none.genesis).owners), (None, ["Org02"]))
+        self.assertRaises(BadProof, verify_record, proof.text.replace("E-1", "E-2"), proof.genesis)
+        # That another organisation has none does not answer the question for the user's own.
+        other = self.lots.prove("E-1@Org02")
+        self.assertRaisesRegex(BadProof, "E-1@Org02, not about", replace(proof, text=other.text).verify)
+
+    def test_private_records_are_for_their_holders(self) -> None:
+        ledger, endorsers = self.ledger, [self.third.user]
+        own, start = ledger.records(SHIPMENT, private_to=["Org03"]), ledger.status()["height"] + 1
+        rows = [{"number": "Q-1", "kg": 1}, {"number": "Q-2", "kg": 2}]
+        self.assertEqual(counts(own.load(rows)), {"new": 2})
+        blocks = islice(ledger.blocks(start), ledger.status()["height"] - start + 1)
+        self.assertCountEqual(
+            [record for block in blocks for one in block.transactions for record in one.records], rows
+        )
+        sheet = [rows[0], {"number": "Q-2", "kg": 77}]
+        self.assertNotRegex(self.refusal(own, sheet, ["1 record-exists"]), "77|Q-2")
+        self.assertEqual(counts(own.load(sheet, amend=True, endorsers=endorsers)), {"changed": 1, "unchanged": 1})
+
+        first = own.get("Q-1")
+        self.assertRaisesRegex(ValueError, "the record is private", edits.cancel, first)
+        self.assertRaisesRegex(ValueError, "other holders", self.shipments.cancel, first)
+        own.set(first, {"kg": 3}, endorsers=endorsers)
+        self.assertRaises(refusals.StaleRevision, own.set, first, {"kg": 4}, endorsers=endorsers)
+        next(self.third.blocks(own.cancel("Q-1", endorsers=endorsers).height))
+        history = self.third.records(SHIPMENT, private_to=["Org01"]).history("Q-1")
+        told = [(one["content"]["kg"], one["cancelled"]) for one in history]
+        self.assertEqual(told, [(1, False), (3, False), (3, True)])
+        self.assertRaises(refusals.NotFound, self.shipments.get, "Q-1")
+
+
+unittest.main()

@@ -1,0 +1,132 @@
+"""Loads rows. The node judges them, so no journal is needed, and repeating is safe.
+
+compare all ─ a fault? ─▶ BadRows
+     ▲      └───────────▶ submit or propose in parts ─ conflicts? ─┐
+     └──────────────────────────── the rows of those parts ◀───────┘
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from ..draft import Draft
+from ..errors import BadRows, LedgerError
+from ..refusals import OversizedTransaction, PayloadTooLarge
+from ..sheet import Change, Comparison, LoadReport, Row, change_of, faults_of, parts_of, people_for
+from ..user import User
+from .io import aside
+from .submission import AsyncSubmission
+from .table import AsyncTable, is_conflict
+
+# Limit: rows are compared again after conflicts until so many rounds have settled none of them.
+_IDLE_ROUNDS = 4
+# Limit: most transactions with private records that are on their way. Public ones go in turn: they may name others.
+_PRIVATE_AT_ONCE = 100
+
+Part = list[Change]
+"""The changes of one transaction."""
+
+
+@dataclass
+class AsyncLoad:
+    """One load, with the options of `load`."""
+
+    table: AsyncTable
+    fields: list[str] | None
+    insist: bool
+    amend: bool
+    propose: bool
+    endorsers: Sequence[User]
+    on_progress: Callable[[LoadReport], object]
+
+    def __post_init__(self) -> None:
+        self._report = LoadReport()
+        self._sent: list[tuple[Part, AsyncSubmission]] = []
+        # The rows of this round that have met a conflict, and the last of these.
+        self._again: list[Row] = []
+        self._conflict = LedgerError("the node does not have the holders' secret yet; load the rows again")
+
+    async def run(self, rows: list[Row]) -> LoadReport:
+        """Load the rows."""
+        idle = 0
+        while rows:
+            compared = await self.table.compare(rows, fields=self.fields, insist=self.insist)
+            if faults := faults_of(compared, amend=self.amend, ask_people=self.propose or bool(self.endorsers)):
+                raise BadRows(faults, self.table.holders is not None)
+            self._again = []
+            await self._round(self._plan(compared))
+            idle += len(self._again) == len(rows)
+            if idle == _IDLE_ROUNDS:
+                raise self._conflict
+            rows = self._again
+        return self._report
+
+    def _plan(self, compared: list[Comparison]) -> list[Part]:
+        """Count the rows that are passed over, and return the others. Rows that need different signatures are apart."""
+        groups: dict[str, Part] = {}
+        for row, verdict in compared:
+            if (status := verdict["status"]) in {"new", "changed"}:
+                change = change_of(self.table.record_type, row, verdict, self.fields)
+                groups.setdefault(str(verdict.get("needs")), []).append(change)
+            else:
+                setattr(self._report, status, getattr(self._report, status) + 1)
+        if self.table.holders:
+            return [[change] for group in groups.values() for change in group]
+        return [part for group in groups.values() for part in parts_of(group, lambda change: change.edit)]
+
+    async def _round(self, parts: list[Part]) -> None:
+        if self.table.holders and not all(change.verdict.get("private") for [change] in parts):
+            self._again = [change.row for [change] in parts]
+            await self.table.make_secret()
+            return
+        # One part may name records of a later one, so a conflict does not end the round.
+        for part in parts:
+            await self._send(part)
+        await self._settle()
+
+    async def _send(self, part: Part) -> None:
+        needs_people = any(people_for(change.verdict) for change in part)
+        try:
+            if needs_people and self.propose:
+                await self._propose(part)
+            else:
+                self._sent.append((part, await self.table.start(part, self.endorsers if needs_people else ())))
+        except (OversizedTransaction, PayloadTooLarge):
+            if len(part) == 1:
+                raise
+            await self._send(part[: len(part) // 2])
+            await self._send(part[len(part) // 2 :])
+        except LedgerError as error:
+            self._put_off(part, error)
+        if len(self._sent) >= (_PRIVATE_AT_ONCE if self.table.holders else 1):
+            await self._settle()
+
+    async def _propose(self, part: Part) -> None:
+        draft = await aside(Draft.sign, self.table.ledger.user, {"revise": [change.edit for change in part]})
+        await self.table.ledger.propose(await aside(draft.endorse, *self.endorsers))
+        self._report.proposals.append(draft.id)
+        self._report.proposed += len(part)
+        self.on_progress(self._report)
+
+    async def _settle(self) -> None:
+        """Wait for all that was sent."""
+        sent, self._sent = self._sent, []
+        for part, submission in sent:
+            try:
+                await submission.committed()
+            except LedgerError as error:
+                self._put_off(part, error)
+                continue
+            changed = sum("replaces" in change.edit for change in part)
+            self._report.changed += changed
+            self._report.new += len(part) - changed
+            self._report.transactions.append(submission.id)
+            self.on_progress(self._report)
+
+    def _put_off(self, part: Part, error: LedgerError) -> None:
+        """Leave rows for the next round if they have met a conflict. Raise any other error."""
+        if not is_conflict(error):
+            raise error
+        self._conflict = error
+        self._again += [change.row for change in part]

@@ -1,0 +1,40 @@
+"""What `Ledger.revise` takes.
+
+An edit of a record names its revision, so it has no effect if the record has changed since it was read. It also repeats
+the record's content: leave that as it was read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from . import api
+from .sheet import edit_of
+from .values import Json
+
+
+def create(record_type: str, content: Mapping[str, Json]) -> api.Edit:
+    """Create a record."""
+    return {"type": record_type, "content": {**content}}
+
+
+def amend(record: api.KeyedRecord, content: Mapping[str, Json]) -> api.Edit:
+    """Give a record a whole new content."""
+    return edit_of(_shown(record), {**content})
+
+
+def set(record: api.KeyedRecord, fields: Mapping[str, Json]) -> api.Edit:  # noqa: A001
+    """Change some fields of a record, and keep the others."""
+    return amend(record, {**record["content"], **fields})
+
+
+def cancel(record: api.KeyedRecord) -> api.Edit:
+    """Cancel a record, for ever. Its key stays taken."""
+    return edit_of(_shown(record), None)
+
+
+def _shown(record: api.KeyedRecord) -> api.KeyedRecord:
+    """Refuse a private record: everybody sees an edit."""
+    if "holders" in record:
+        raise ValueError("the record is private: use set or cancel of records(record_type, private_to=…)")
+    return record

@@ -1,0 +1,199 @@
+// Records with a key, in the running network of the user whose directory TEST_USER names.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+
+import { BadProof, BadRows, Draft, Failed, Ledger, edits, refusals, verify, verifyRecord } from "minidlt";
+
+import { Float } from "../dist/encoding/values.js";
+import { explain } from "../dist/proofs/explanation.js";
+
+const directory = process.env.TEST_USER;
+if (!directory) throw new Error("TEST_USER must name the directory of a user, such as network/users/trader");
+
+const [LOT, SHIPMENT] = ["lot", "shipment"].map((name) => `${name}-${Date.now()}`);
+const schema = { type: "object", properties: { kg: { type: "number", minimum: 0 } } };
+
+/** The counts of a report that are not 0. */
+const counts = (report) => Object.fromEntries(Object.entries(report).filter(([, one]) => Number.isInteger(one) && one));
+
+async function all(source, most = Infinity) {
+  const items = [];
+  for await (const item of source) if (items.push(item) === most) break;
+  return items;
+}
+
+async function refusalOf(loading) {
+  const error = await loading.then(assert.fail, (error) => error);
+  assert.ok(error instanceof BadRows, error);
+  return { text: error.message, kinds: error.faults.map(({ row, kind }) => `${row} ${kind}`) };
+}
+
+describe("records with a key", () => {
+  let ledger, admin, second, third, lots, shipments;
+  /** Waits until the node of this user has all blocks that the trader's has. */
+  const catchUp = async (other) => all(other.blocks({ start: (await ledger.status()).height }), 1);
+
+  before(async () => {
+    const names = ["trader", "admin", "admin-Org02", "admin-Org03"];
+    [ledger, admin, second, third] = await Promise.all(names.map((name) => Ledger.open(join(directory, "..", name))));
+    [lots, shipments] = [ledger.records(LOT), ledger.records(SHIPMENT)];
+    const endorsers = [second.user, third.user];
+    await admin.records(LOT).define({ schema: {}, keyed: { key: ["number"] }, indexes: [] }, { endorsers });
+    await admin.records(LOT).define({ schema, keyed: { key: ["number"], fixed: ["farm"] } }, { endorsers });
+    // `user` is also a member of other operations.
+    const keyed = {
+      key: ["number"],
+      references: { lots: LOT, user: LOT },
+      amend: { organisation: "Org03", role: "admin" },
+    };
+    await admin.records(SHIPMENT).define({ schema, keyed }, { endorsers });
+  });
+  after(() => Promise.all([ledger, admin, second, third].map((one) => one.close())));
+
+  test("are loaded once, also by two at a time, and amended only if that is meant", async () => {
+    const rows = Array.from({ length: 1100 }, (_, at) => ({ number: `A-${at}`, kg: at, farm: "Hill" }));
+    const both = await Promise.all([lots.load(rows), lots.load(rows)]);
+    assert.deepEqual([both[0].new + both[1].new, both[0].unchanged + both[1].unchanged], [1100, 1100]);
+
+    const sheet = [{ ...rows[1], kg: 7 }, rows[2], { number: "A-new" }];
+    const { text, kinds } = await refusalOf(lots.load([...sheet, rows[2], { number: "A-bad", kg: -1 }, {}]));
+    assert.deepEqual(kinds, ["0 record-exists", "3 bad-record-key", "4 record-does-not-fit", "5 bad-record-key"]);
+    assert.match(text, /^4 rows cannot be loaded:\n {2}rows\[0\], A-1@Org01: .* \("kg": 1 → 7\)\n/);
+    await assert.rejects(lots.get("A-new"), refusals.NotFound);
+    assert.deepEqual(counts(await lots.load(sheet, { amend: true })), { new: 1, changed: 1, unchanged: 1 });
+
+    assert.deepEqual((await refusalOf(lots.load([rows[1]], { amend: true }))).kinds, ["0 earlier-revision"]);
+    const exported = { ...rows[1], _revision: 1, _owner: "Org01" };
+    assert.deepEqual(counts(await lots.load([exported], { amend: true })), { outdated: 1 });
+    assert.deepEqual(counts(await lots.load([rows[1]], { amend: true, insist: true })), { changed: 1 });
+    await lots.load([{ number: "A-1", note: "wet" }], { amend: true, fields: ["number", "kg", "note"] });
+    assert.deepEqual((await lots.get("A-1")).content, { number: "A-1", farm: "Hill", note: "wet" });
+    assert.equal((await all(lots.list({ where: [["farm", "eq", "Hill"]] }))).length, 1100);
+  });
+
+  test("keep their numbers, and tell their past", async () => {
+    const floats = { whole: new Float(5), zero: new Float(-0), huge: new Float(-1.2345678901234567e19) };
+    const made = await ledger.revise([edits.create(LOT, { number: "B/1 ?", large: 2n ** 64n - 1n, kg: 1, ...floats })]);
+    const first = await lots.get("B/1 ?");
+    await lots.set(first, { kg: 2 });
+    await assert.rejects(lots.set(first, { kg: 3 }), refusals.StaleRevision);
+    const { text } = await Draft.sign(ledger.user, { revise: [edits.cancel(await lots.get("B/1 ?@Org01"))] });
+    assert.match(
+      text,
+      /"huge": -1.2345678901234567e\+?19,.*"large": 18446744073709551615,.*"whole": 5.0,\s+"zero": -0.0/s,
+    );
+    await lots.cancel("B/1 ?");
+
+    const told = ({ revision, cancelled, changes }) => [revision, cancelled, changes];
+    const expected = [
+      [1, false, []],
+      [2, false, [{ field: "kg", from: 1, to: 2 }]],
+      [3, true, []],
+    ];
+    assert.deepEqual((await all(lots.history("B/1 ?"))).map(told), expected);
+    assert.deepEqual((await all(lots.follow({ start: made.height }), 3)).map(told), expected);
+    assert.deepEqual(await lots.get("B/1 ?", { height: made.height }), first);
+    assert.equal((await lots.get("B/1 ?", { time: new Date(first.created) })).revision, 1);
+    const receipt = await made.receipt();
+    assert.equal(receipt.superseded, 1);
+    assert.match(explain(await receipt.verify(), "").summary, /It created 1 record\.$/);
+    assert.equal((await ledger.transaction(made.id)).revisions[0].current, 3);
+  });
+
+  test("change together, name each other, and wait for the people who must sign", async () => {
+    await lots.load([{ number: "C-0" }]);
+    const shipment = { number: "S-1", lots: ["C-1"] };
+    const gone = edits.cancel(await lots.get("C-0"));
+    const { id } = await ledger.revise([gone, edits.create(SHIPMENT, shipment), edits.create(LOT, { number: "C-1" })]);
+    const [found] = await all(ledger.transactions({ where: [["lots", "eq", "C-1"]], recordType: SHIPMENT }));
+    assert.deepEqual(
+      [found.transaction.id, found.matches.map((at) => found.transaction.records[at])],
+      [id, [shipment]],
+    );
+    const links = await all(lots.links("C-1", { direction: "in" }));
+    assert.deepEqual(
+      links.map(({ record }) => record.content),
+      [shipment],
+    );
+
+    const rows = [{ ...shipment, kg: 1 }, { number: "S-2" }];
+    assert.deepEqual((await refusalOf(shipments.load(rows, { amend: true }))).kinds, ["0 policy-not-met"]);
+    const report = await shipments.load(rows, { amend: true, propose: true });
+    assert.deepEqual(counts(report), { new: 1, proposed: 1 });
+    const coming = shipments.follow({ start: (await ledger.status()).height + 1 });
+    const draft = await ledger.proposal(report.proposals[0]);
+    assert.deepEqual(draft.operation.revise[0].before, shipment);
+    await ledger.propose(await draft.endorse(third.user));
+    assert.deepEqual((await all(coming, 1))[0].content, rows[0]);
+    const { complete } = await ledger.propose({ revise: [edits.set(await shipments.get("S-2"), { kg: 2 })] });
+    assert.equal(complete, false);
+    await shipments.cancel("S-1", { endorsers: [third.user] });
+  });
+
+  test("of a transaction that failed are no records", async () => {
+    // Of two that pass the gateway before either is in a block, one fails.
+    for (let round = 0, failed; !failed; round++) {
+      assert.ok(round < 50, "none failed");
+      const create = (kg) => ledger.revise([edits.create(LOT, { number: `D-${round}`, kg })]);
+      failed = (await Promise.allSettled([1, 2].map(create))).find(({ reason }) => reason instanceof Failed)?.reason;
+      if (!failed) continue;
+      const [{ transactions }] = await all(ledger.blocks({ start: failed.height }), 1);
+      assert.deepEqual(transactions.find(({ id }) => id === failed.transaction).records, []);
+    }
+  });
+
+  test("are proven, or their absence", async () => {
+    await (await ledger.revise([edits.create(LOT, { number: "E-1", kg: 5 })])).receipt();
+    const [proof, none] = [await lots.prove("E-1"), await lots.prove("E-2")];
+    const proven = await proof.verify();
+    assert.deepEqual(proven.record, await lots.get("E-1"));
+    assert.match(explain(proven, "").summary, /lot-\d+ E-1 of Org01 was at revision 1/);
+    assert.deepEqual(await verifyRecord(none.text, none.genesis), await none.verify());
+    assert.match(explain(await none.verify(), "").summary, /these organisations had no lot-\d+ E-2\./);
+    await assert.rejects(verifyRecord(proof.text.replace("E-1", "E-2"), proof.genesis), BadProof);
+    await assert.rejects(verify(proof.text, proof.genesis), /check it with verify_record, or verifyRecord/);
+    proof.text = none.text;
+    await assert.rejects(proof.verify(), /it is about lot-\d+ E-2@Org01, .* not about lot-\d+ E-1$/);
+  });
+
+  test("are private to their holders", async () => {
+    const own = ledger.records(SHIPMENT, { privateTo: ["Org03"] });
+    const start = (await ledger.status()).height + 1;
+    const rows = [
+      { number: "P-1", kg: 1 },
+      { number: "P-2", kg: 2 },
+    ];
+    assert.deepEqual(counts(await own.load(rows)), { new: 2 });
+    const blocks = await all(ledger.blocks({ start }), (await ledger.status()).height - start + 1);
+    const records = blocks.flatMap(({ transactions }) => transactions.flatMap((one) => one.records));
+    assert.deepEqual(
+      records.toSorted((one, other) => one.kg - other.kg),
+      rows,
+    );
+    const sheet = [rows[0], { number: "P-2", kg: 77 }];
+    assert.doesNotMatch((await refusalOf(own.load(sheet))).text, /77|P-2/);
+    const endorsers = [third.user];
+    assert.deepEqual(counts(await own.load(sheet, { amend: true, endorsers })), { changed: 1, unchanged: 1 });
+
+    const first = await own.get("P-1");
+    assert.throws(() => edits.cancel(first), /the record is private/);
+    await assert.rejects(shipments.cancel(first), /other holders/);
+    await own.set(first, { kg: 3 }, { endorsers });
+    await assert.rejects(own.set(first, { kg: 4 }, { endorsers }), refusals.StaleRevision);
+    await assert.rejects(own.cancel(first, { endorsers }), refusals.StaleRevision);
+    await own.cancel("P-1", { endorsers });
+    await catchUp(third);
+    const history = await all(third.records(SHIPMENT, { privateTo: ["Org01"] }).history("P-1"));
+    assert.deepEqual(
+      history.map(({ content, cancelled }) => [content.kg, cancelled]),
+      [
+        [1, false],
+        [3, false],
+        [3, true],
+      ],
+    );
+    await assert.rejects(shipments.get("P-1"), refusals.NotFound);
+  });
+});

@@ -146,6 +146,8 @@ impl Model {
             links.extend(chosen.iter().map(|one| one.id.clone()));
         }
         let (number, block) = (before.map_or(1, |before| before.number + 1), self.moments.len());
+        // An amendment must change something.
+        content["revision"] = json!(number);
         let mut made = Revision { id, number, by, is_cancelled: false, content, links, block };
         let mut edit = Edit::create(record_type, Content::from_json(&made.content));
         if let Some(before) = before {

@@ -350,7 +350,7 @@ mod tests {
             assert!(parse(kind).is_ok(), "{kind}");
         }
         let said = parse("records").unwrap_err().to_string();
-        assert!(said.contains("[possible values: record, private, ") && said.contains("'record'"), "{said}");
+        assert!(said.contains("[possible values: record, revise, private, ") && said.contains("'record'"), "{said}");
     }
 
     #[test]

@@ -25,11 +25,9 @@ pub struct RecordName {
 
 impl RecordName {
     /// Whether a proof of this record, or of its absence, answers the question.
-    fn is_answered(&self, id: &RecordId, is_there: bool, genesis: &Genesis) -> bool {
-        let is_member =
-            |name: &str| name == self.own.as_str() || genesis.organisations.iter().any(|one| one.name.as_str() == name);
-        // A key may have an `@` of its own.
-        let names_owner = self.name.rsplit_once('@').is_some_and(|(_, owner)| is_member(owner));
+    fn is_answered(&self, id: &RecordId, is_there: bool) -> bool {
+        // A key may have an `@` of its own. But any name after it may be that of a member who joined after the genesis.
+        let names_owner = self.name.rsplit_once('@').is_some_and(|(_, owner)| owner.parse::<Name>().is_ok());
         // That others lack a key says nothing of one's own record.
         let by_key = id.key == self.name && !names_owner && (is_there || id.owner.as_ref() == Some(&self.own));
         id.record_type.as_str() == self.record_type && (id.name() == self.name || by_key)
@@ -40,7 +38,7 @@ impl RecordName {
 pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Result<Value, String> {
     let proof = RecordProof::from_text(proof).map_err(text)?;
     let ProvenRecord { height, until, ids, revision } = proof.verify(genesis).map_err(text)?;
-    let is_answered = |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some(), genesis));
+    let is_answered = |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some()));
     if let Some(RecordName { record_type, name, .. }) = about.filter(|about| !is_answered(about)) {
         let found: Vec<_> = ids.iter().map(RecordId::to_string).collect();
         return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")));

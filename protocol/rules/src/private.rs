@@ -267,7 +267,10 @@ impl PrivateRecord {
     /// The policy of its type, if a rule of blocks can apply that as it is. Otherwise `needs` stands for it.
     pub fn type_policy<'a>(&self, registry: &'a Registry) -> Option<&'a Policy> {
         let policy = registry.record_types.get(self.record_type.as_ref()?)?.policy.as_ref()?;
-        let holders_judge = self.keyed.is_some() || (registry.rules >= keyed::SINCE && policy.looks_into_records());
+        let holders_judge = match self.keyed {
+            None | Some(Keyed::Create { .. }) => registry.rules >= keyed::SINCE && policy.looks_into_records(),
+            Some(_) => true,
+        };
         (!holders_judge).then_some(policy)
     }
 

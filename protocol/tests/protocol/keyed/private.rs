@@ -208,3 +208,16 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
         assert!(codec::decode::<PrivateRecord>(&with_null, 1 << 10).is_err());
     }
 }
+
+#[test]
+fn holders_cannot_waive_a_policy_that_blocks_can_apply() {
+    let mut holders = Holders::new();
+    let keyed = Keyed::Create { tag: holders.tag("lot", "P-1@Org01") };
+    let creation = Operation::Private(holders.record("lot", keyed, &json!({"number": "P-1"})).into());
+    let registry = std::sync::Arc::make_mut(&mut holders.food.ledger.registry);
+    let buyer = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };
+    registry.record_types.get_mut(&name("lot")).unwrap().policy = Some(buyer);
+    let judged = |signers: &[Signer]| holders.food.check(signers, creation.clone()).map(drop).map_err(|it| it.kind());
+    assert_eq!(judged(&[TRADER, PEERS[0], PEERS[1]]), Err("private-not-held"));
+    assert_eq!(judged(&[TRADER, PEERS[0], PEERS[1], BROKER]), Ok(()));
+}

@@ -135,6 +135,7 @@ impl Set {
             {
                 return Err(error);
             }
+            warn_of_new_references(&set, node.listed_type(&name).await?);
             if let Some(path) = from {
                 let content = |error: ClientError| match error {
                     ClientError::Refused { problem, .. } if problem.status == UNPROCESSABLE => {
@@ -198,6 +199,18 @@ fn replacing(set: SetRecordType, now: Option<ListedRecordType>) -> Result<SetRec
         ));
     }
     Ok(SetRecordType { revision: Some(now.revision), ..set })
+}
+
+/// Links are found when a revision is made, so a recall would miss older records without a sign.
+fn warn_of_new_references(set: &SetRecordType, now: Option<ListedRecordType>) {
+    let Some((rules, before)) = set.keyed.as_ref().zip(now.and_then(|now| now.keyed)) else { return };
+    for (field, _) in rules.references.iter().filter(|(field, target)| before.references.get(*field) != Some(target)) {
+        say::warn(format_args!(
+            "records that have '{field}' already get its links only when they are amended; until then, find them with \
+             minidlt record list {} --where {field}:eq:KEY",
+            set.name
+        ));
+    }
 }
 
 /// A change that sets an existing type to what it is.

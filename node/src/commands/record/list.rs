@@ -89,6 +89,20 @@ impl Pages {
     }
 }
 
+/// Why a condition will probably not find what is meant. `known` are the fields of the schema.
+fn doubt(condition: &str, known: &[String]) -> Option<String> {
+    let (field, value) = (condition.split(':').next()?, condition.rsplit(':').next()?);
+    let is_known = |name: &String| condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']));
+    let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len());
+    match value.split(['.', '/']).map(digits).collect::<Vec<_>>()[..] {
+        _ if !known.is_empty() && !known.iter().any(is_known) => {
+            Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
+        }
+        [Some(1 | 2), Some(1 | 2), Some(4)] => Some(format!("{value} is compared as text; write a date as 2026-01-31")),
+        _ => None,
+    }
+}
+
 impl List {
     pub fn run(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
@@ -98,6 +112,10 @@ impl List {
             let query =
                 RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };
             let (node, record_type) = (self.connect.node().await?, self.record_type.clone());
+            if !self.conditions.is_empty() {
+                let known = fields(&existing_type(&node, &record_type).await?).names();
+                self.conditions.iter().filter_map(|condition| doubt(condition, &known)).for_each(say::warn);
+            }
             let pages = Pages { node, record_type, query: Some(query), left: self.limit.unwrap_or(usize::MAX) };
             match self.format.or_else(|| self.out.as_deref().map(format_of)) {
                 Some(format) => self.export(pages, format).await,

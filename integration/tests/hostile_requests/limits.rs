@@ -81,6 +81,12 @@ const LIMITS: &[(&str, Trial)] = &[
     ("BLOCKS_ANSWER_BYTES PAGE_BYTES SMALL_ANSWER_BYTES DEFAULT_WAIT", Inner),
     ("PAGE_CHANGES", Quick(|site| site.refuses("/v1/users/trader@Org01/history?limit=200"))),
     ("PAGE_KEYS", Quick(|site| site.refuses("/v1/contracts/spinner/state?limit=1000"))),
+    ("PAGE_REVISIONS", Quick(|site| site.refuses("/v1/records/lot/L-1/history?limit=1000"))),
+    ("PAGE_RECORDS", Quick(|site| site.refuses("/v1/records/lot?limit=10000"))),
+    ("PAGE_LINKS", Quick(|site| site.refuses("/v1/records/lot/L-1/links?limit=100000"))),
+    ("WALKED_RECORDS", Inner),
+    ("COMPARED_ROWS", Quick(many_rows)),
+    ("MAX_CURSOR_BYTES", Quick(|site| site.refuses(&format!("/v1/records/lot?after={}", "a".repeat(10 * KIB))))),
     ("SHOWN", Slow(|site| site.at_once(80, &site.large, "", &[200, 429]))),
     ("QUESTIONS", Quick(|site| site.at_once(80, "/v1/transactions?limit=1", "", &[200]))),
     ("PAGE_TRANSACTIONS", Quick(|site| site.refuses("/v1/transactions?limit=1000"))),
@@ -400,4 +406,9 @@ fn limits_hold_at_ten_times_their_size() {
         println!("{:5.1} s {:4} MiB  {name}", began.elapsed().as_secs_f64(), site.cluster.peak_memory(0));
     }
     assert!(broken.is_empty(), "{broken:?}");
+}
+
+fn many_rows(site: &mut Site) {
+    let rows = json!({"rows": vec![json!({"content": 1}); 10_000]});
+    site.at_once(1, "/v1/record-types/lot/compare", &rows.to_string(), &[413]);
 }

@@ -32,11 +32,11 @@ pub async fn of_type(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
-    type_named(&record_type, &state.api.members.registry())?;
     let (RecordsQuery { owner, cancelled, height, time, limit, after, .. }, conditions) =
         parse(request.query_string())?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    type_named(&record_type, &state.api.members.registry())?;
     let (as_of, reading) = (pages.as_of, state.clone());
     if !conditions.is_empty() {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;

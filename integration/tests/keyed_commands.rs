@@ -102,11 +102,18 @@ fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
     let named = "number,product,kg,made,made_from\nF-2,flour,1,2026-08-05,F-1\nF-1,flour,1,2026-08-05,L-1\n";
     chain.load(named, "--records-per-transaction 1", 0, &["2 new"]);
     let lost = named.replace("F-2", "F-3").replace(",F-1\n", ",F-9\n");
-    chain.load(&lost, "", 1, &["line 2: lot F-3@Farm: 'made_from' names lot F-9, which does not exist"]);
+    chain.load(
+        &lost,
+        "",
+        2,
+        &["line 2: it names lot F-9@Farm, which is neither on the ledger nor", "nothing of it was signed"],
+    );
 }
 
 fn exports_cannot_undo_what_others_changed(chain: &Chain) {
     chain.run("farmer", "record list lot --where kg:ge:300 --out ./lots.xlsx", 0, &["2 records in"]);
+    let doubts = ["the schema has no field \"Weight\"", "01.08.2026 is compared as text"];
+    chain.run("farmer", "record list lot --where Weight:ge:300 --where made:ge:01.08.2026", 0, &doubts);
     let export = chain.run("farmer", "record list lot --where kg:ge:300 --format csv", 0, &["_revision,_owner"]);
     chain.run("farmer", "record set lot L-2 kg=301 --revision 7", 1, &["has revision 1, and not 7"]);
     chain.run("farmer", "record set lot L-2 kg=301", 0, &["amends lot L-2: kg 300 → 301", "the lot amended in block"]);
@@ -179,6 +186,8 @@ fn types_are_replaced_with_care(chain: &Chain) {
     chain.run("farmer", set, 0, &["this removes `fixed: [\"id\"]`", "this removes `indexes: [\"note\"]`"]);
     chain.run("farmer", &format!("{set} --keep"), 0, &[]);
     assert!(chain.read("type.json").contains("\"fixed\"") && chain.read("type.json").contains("\"indexes\""));
+    chain.write("silo.yaml", json!({"schema": schema, "key": ["id"], "references": {"note": "lot"}}));
+    chain.run("farmer", set, 0, &["get its links only when they are amended"]);
     chain.write("silo.yaml", json!({"schema": schema, "key": ["note"]}));
     chain.run("farmer", set, 2, &["silo.yaml: ", "never change"]);
 }

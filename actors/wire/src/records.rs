@@ -225,6 +225,10 @@ pub struct ComparedRow {
     /// must be asked by a proposal.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<NeededSigner>,
+    /// For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the
+    /// `name` of a row of the sheet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaits: Vec<String>,
     /// For `refused`: why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<Objection>,

@@ -15,8 +15,11 @@ const PLACE: &str = "#/components/schemas/";
 #[schemars(with = "String", extend("pattern" = "^((0[23]|1[23]|ed)[0-9a-f]{64}$|-----BEGIN PUBLIC KEY-----)"))]
 struct NewPublicKey;
 
-/// Members whose schema has a name that no type has: the schema, the member, the name.
-const NAMED_MEMBERS: [(&str, &str, &str); 10] = [
+/// Members whose schema has a name that no type has: the schema or one of its alternatives, the member, the name.
+const NAMED_MEMBERS: [(&str, &str, &str); 13] = [
+    ("PrivateEdit/oneOf/1", "create", "PrivateCreation"),
+    ("PrivateEdit/oneOf/2", "amend", "PrivateReplacement"),
+    ("PrivateEdit/oneOf/3", "cancel", "PrivateReplacement"),
     ("SignedOperation", "record", "Records"),
     ("Evidence", "votes", "TwoVotes"),
     ("Evidence", "proposals", "TwoProposals"),
@@ -39,8 +42,8 @@ pub fn named(mut generator: SchemaGenerator) -> Value {
     let all = generator.take_definitions(false).into_iter();
     let mut all = Value::Object(all.map(|(name, schema)| (name, plain(schema.try_into().unwrap()))).collect());
     for (schema, member, name) in NAMED_MEMBERS {
-        let former =
-            std::mem::replace(&mut all[schema]["properties"][member], json!({ "$ref": format!("{PLACE}{name}") }));
+        let place = all.pointer_mut(&format!("/{schema}/properties/{member}")).unwrap();
+        let former = std::mem::replace(place, json!({ "$ref": format!("{PLACE}{name}") }));
         if all.get(name).is_none() {
             all[name] = name_in(&former).map_or(former.clone(), |other| all[other].clone());
         }

@@ -1392,6 +1392,8 @@ export interface components {
             transaction?: components["schemas"]["Transaction"];
         };
         ComparedRow: {
+            /** @description For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the `name` of a row of the sheet. */
+            awaits?: string[];
             /** @description How it differs from the record. */
             changes?: components["schemas"]["FieldChange"][];
             /** @description For `changed`: the revision that an edit replaces. */
@@ -2179,21 +2181,16 @@ export interface components {
             /** @description When the holders destroy it. */
             until: components["schemas"]["Time"] | null;
         };
+        PrivateCreation: {
+            tag: components["schemas"]["Hash"];
+        };
         /** @description What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content. */
         PrivateEdit: "secret" | {
-            create: {
-                tag: components["schemas"]["Hash"];
-            };
+            create: components["schemas"]["PrivateCreation"];
         } | {
-            amend: {
-                replaces: number;
-                tag: components["schemas"]["Hash"];
-            };
+            amend: components["schemas"]["PrivateReplacement"];
         } | {
-            cancel: {
-                replaces: number;
-                tag: components["schemas"]["Hash"];
-            };
+            cancel: components["schemas"]["PrivateReplacement"];
         };
         /** @description The fields of the operation `private` that only a holder's node can tell. */
         PrivateFields: {
@@ -2214,6 +2211,10 @@ export interface components {
             type?: components["schemas"]["Name"];
             /** @description When the holders destroy the content. */
             until?: components["schemas"]["Time"];
+        };
+        PrivateReplacement: {
+            replaces: number;
+            tag: components["schemas"]["Hash"];
         };
         /** @description An error, as problem details (RFC 9457). Only some kinds have the members after `detail`. */
         Problem: {
@@ -3086,9 +3087,11 @@ export type PolicyAtHeight = components['schemas']['PolicyAtHeight'];
 export type PolicyEntry = components['schemas']['PolicyEntry'];
 export type Prepared = components['schemas']['Prepared'];
 export type PrivateContent = components['schemas']['PrivateContent'];
+export type PrivateCreation = components['schemas']['PrivateCreation'];
 export type PrivateEdit = components['schemas']['PrivateEdit'];
 export type PrivateFields = components['schemas']['PrivateFields'];
 export type PrivateRecord = components['schemas']['PrivateRecord'];
+export type PrivateReplacement = components['schemas']['PrivateReplacement'];
 export type Problem = components['schemas']['Problem'];
 export type Proposal = components['schemas']['Proposal'];
 export type ProposalsNotice = components['schemas']['ProposalsNotice'];

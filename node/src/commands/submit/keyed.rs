@@ -105,6 +105,10 @@ impl Submit {
             let what = format!("--attach: {} holds {rows} records; attachments belong to a single one", file.name());
             return Err(ClientError::Usage(what).into());
         }
+        if !attached.is_empty() && counts.new + counts.amended == 0 {
+            let what = "--attach: the record is unchanged, and only a new revision can have new attachments";
+            return Err(ClientError::Usage(what.into()).into());
+        }
         if self.check || asks_others {
             print_amendments(&survey)?;
         }

@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use super::{
     changes::{FieldChange, changes, is_same},
-    consent::{Demand, demands},
+    consent::{Demand, check_parties, demands},
     edit::{Edit, check_size, keyed_type},
     id::RecordId,
     links::{Kept, Reference, references, resolve},
     refusal::EditRefusal,
     revision::Revision,
-    table::RecordTable,
+    table::{RecordTable, split_name},
 };
 use crate::registry::{KeyRules, RecordType, Registry};
 use minidlt_core::{content::Content, types::Name};
@@ -112,6 +112,8 @@ pub struct Comparison {
     /// What the row would change.
     pub changes: Vec<FieldChange>,
     pub verdict: Verdict,
+    /// The records of its own type that it names, and that are not there. Other rows must bring them.
+    pub awaits: Vec<RecordId>,
     /// About how many bytes were read for it.
     pub read: usize,
 }
@@ -128,6 +130,7 @@ impl<T: Revisions> Sheet<'_, T> {
                     current: None,
                     changes: vec![],
                     verdict: Verdict::Refused(error),
+                    awaits: vec![],
                     read: 0,
                 });
             }
@@ -140,7 +143,22 @@ impl<T: Revisions> Sheet<'_, T> {
             Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
             Some(current) => self.against(row, &id, current, &read)?,
         };
-        Ok(Comparison { id: Some(id), current, changes, verdict, read: read.get() })
+        let is_open = matches!(verdict, Verdict::New(_) | Verdict::Changed(_)) && !self.cancel;
+        let awaits = if is_open { self.awaited(&creation, &row.content)? } else { vec![] };
+        Ok(Comparison { id: Some(id), current, changes, verdict, awaits, read: read.get() })
+    }
+
+    fn awaited(&self, edit: &Edit, content: &Content) -> Result<Vec<RecordId>, T::Error> {
+        let ((own_type, _, rules), owner) = (self.record_type, edit.owner(self.author));
+        let (named, mut awaited) = (references(rules, content).unwrap_or_default(), Vec::new());
+        for reference in named.into_iter().filter(|(_, target, _)| *target == own_type) {
+            let found = self.table.check_references(vec![reference.clone()], edit, (owner, &[]), self.registry)?;
+            if let Err(EditRefusal::NoTarget { .. }) = found {
+                let (key, named_owner) = split_name(&reference.2, rules, self.registry);
+                awaited.push(RecordId::new(own_type, rules, key.into(), named_owner.as_ref().unwrap_or(owner)));
+            }
+        }
+        Ok(awaited)
     }
 
     fn cancellation(&self, row: &Row, current: &Revision) -> Verdict {
@@ -213,6 +231,7 @@ impl<T: Revisions> Sheet<'_, T> {
             check_size(content)?;
             let fits = record_type.schema.check_exactly(std::slice::from_ref(content));
             fits.map_err(|(_, misfit)| EditRefusal::Misfit(misfit.to_string()))?;
+            check_parties(rules, content, self.registry)?;
             Ok((demands(edit, record_type, rules, self.author)?, references(rules, content)?))
         });
         let (demands, named) = match checked {

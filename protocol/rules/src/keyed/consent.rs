@@ -155,6 +155,19 @@ pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) ->
     Ok(policies.iter().flat_map(|policy| contents.iter().map(move |content| demand(policy, content))).collect())
 }
 
+/// Checks that a content names only members where later edits look for who must sign. With a mistyped receiver, nobody
+/// could ever amend or cancel it. This is a check on arrival only.
+pub fn check_parties(rules: &KeyRules, content: &Content, registry: &Registry) -> Result<(), EditRefusal> {
+    let mut pointers = rules.policies().flat_map(Policy::pointers).peekable();
+    let Some(content) = pointers.peek().and_then(|_| content.to_json().ok()) else { return Ok(()) };
+    let is_member = |name: &str| name.parse().is_ok_and(|name: Name| registry.organisations.contains_key(&name));
+    let stranger = |pointer: &str| {
+        let name = content.pointer(pointer)?.as_str().filter(|name| !name.is_empty() && !is_member(name))?;
+        Some(EditRefusal::Stranger { pointer: clip(pointer), name: clip(name) })
+    };
+    pointers.find_map(stranger).map_or(Ok(()), Err)
+}
+
 /// A member named `terms.price` goes before the `price` in `terms`. Beside that, it would hide it from the rules.
 fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
     let fields = rules.key.iter().chain(&rules.fixed).chain(rules.references.keys());

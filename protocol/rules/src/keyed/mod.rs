@@ -42,7 +42,7 @@ pub use self::{
     apply::{Origin, apply},
     changes::{FieldChange, changes, is_same},
     compare::{Comparison, MAX_COMPARED_BYTES, Revisions, Row, Sheet, Verdict},
-    consent::{Consent, Demand, MAX_DEMANDS, demands},
+    consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
     entry::entry_of,
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},

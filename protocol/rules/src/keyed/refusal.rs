@@ -41,6 +41,8 @@ pub enum EditRefusal {
     Misfit(String),
     #[error("it has both '{0}' and a field named like its first part, so it is not clear which counts; leave one out")]
     Shadowed(String),
+    #[error("{pointer} is {name:?}, which is no organisation, so nobody could sign for it later; write the exact name")]
+    Stranger { pointer: String, name: String },
     #[error("it changes nothing")]
     Nothing,
     #[error("'{0}' is fixed, and no amendment changes it")]
@@ -99,6 +101,7 @@ impl EditRefusal {
             Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
             Self::OtherOwner(_) => "other-organisation",
             Self::Misfit(_) | Self::Shadowed(_) => "record-does-not-fit",
+            Self::Stranger { .. } => "unknown-organisation",
             Self::Nothing => "no-change",
             Self::Fixed(_) => "fixed-field",
             Self::FirstState { .. } | Self::Step { .. } => "bad-step",

@@ -46,7 +46,8 @@ impl Transaction {
             return Ok(TagTable::at(reader, head).execute(private, &origin)?.err().map(Refusal::from));
         }
         let Effect::Revise(_) = &self.effect else { return Ok(None) };
-        match self.edits() {
+        let edits = self.edits().and_then(|edits| check_parties(&edits, registry).map(|()| edits));
+        match edits {
             Ok(edits) => Ok(keyed::apply(&edits, &origin, reader, &mut Writes::new())?.err().map(Refusal::from)),
             Err(refusal) => Ok(Some(refusal)),
         }
@@ -67,6 +68,15 @@ pub(super) fn permit(sizes: &Edits, registry: &Registry) -> Result<(), Refusal> 
         return Err(EditRefused::TooMany("checking its records takes more than a whole block may").into());
     }
     Ok(())
+}
+
+fn check_parties(edits: &[Edit], registry: &Registry) -> Result<(), Refusal> {
+    edits.iter().enumerate().try_for_each(|(at, Edit { record_type, content, .. })| {
+        let rules = registry.record_types.get(record_type).and_then(|found| found.keyed.as_ref());
+        let checked =
+            rules.zip(content.as_ref()).map(|(rules, content)| keyed::check_parties(rules, content, registry));
+        Ok(checked.unwrap_or(Ok(())).map_err(|error| error.of(at, record_type))?)
+    })
 }
 
 /// Checks that each new content fits its type. What it replaces may be of an earlier schema.

@@ -2,12 +2,15 @@
 
 use minidlt_protocol::{
     keyed::{MAX_COMPARED_BYTES, Moment, RecordTable, Row, Sheet, Verdict},
-    transaction::Content,
+    transaction::{Content, Operation},
 };
 use serde_json::{Value, json};
 
 use super::{FARM, lot, shipment, stocked};
-use crate::common::{food::Food, name};
+use crate::common::{
+    food::{Food, create},
+    name,
+};
 
 /// The verdict as a word, with the fields that would change. `fields` are the sheet's columns.
 fn judge(
@@ -68,6 +71,14 @@ fn sheet_never_undoes_what_others_have_changed() {
         assert_eq!(found, expected, "{row}, {revision:?}");
     }
     assert_eq!(judge(&food, ("lot", None, false), row("L-1", json!(510)), None), "changed grade");
+    let mut mistyped = shipment("S-2", &[]);
+    mistyped["to"] = json!("org02");
+    assert_eq!(judge(&food, ("shipment", None, false), mistyped.clone(), None), "unknown-organisation");
+    let signed = food.check(FARM, Operation::Revise(vec![create("shipment", mistyped)])).unwrap();
+    assert_eq!(
+        signed.conflict(&*food.ledger.state, &food.ledger.registry).unwrap().unwrap().kind(),
+        "unknown-organisation"
+    );
     let ship = |lots| judge(&food, ("shipment", None, false), shipment("S-2", lots), None);
     assert_eq!([ship(&["L-3"]), ship(&["L-2"]), ship(&["L-9"])], ["new", "bad-reference", "bad-reference"]);
 }

@@ -126,7 +126,7 @@ fn each(
 type Signing = Result<(Vec<NeededSigner>, Option<PrivateFields>), Objection>;
 
 fn shown(
-    Comparison { id, current, changes, verdict, .. }: Comparison,
+    Comparison { id, current, changes, verdict, awaits, .. }: Comparison,
     sign: impl Fn(&[Demand]) -> Signing,
 ) -> ComparedRow {
     let passed = |status| row_of(status, Ok((vec![], None)));
@@ -138,9 +138,9 @@ fn shown(
         Verdict::Cancelled => passed(RowStatus::Cancelled),
         Verdict::Refused(error) => row_of(RowStatus::Refused, Err(objection(error.kind(), &error))),
     };
-    let name = id.as_ref().map(RecordId::name);
+    let (name, awaits) = (id.as_ref().map(RecordId::name), awaits.iter().map(RecordId::name).collect());
     let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
-    ComparedRow { name, current: current.map(|(id, current)| Record::new(id, current)), changes, ..row }
+    ComparedRow { name, current: current.map(|(id, current)| Record::new(id, current)), changes, awaits, ..row }
 }
 
 fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
@@ -148,7 +148,7 @@ fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
         Ok(signing) => (status, signing, None),
         Err(objection) => (RowStatus::Refused, (vec![], None), Some(objection)),
     };
-    ComparedRow { status, name: None, current: None, changes: vec![], needs, refusal, private }
+    ComparedRow { status, name: None, current: None, changes: vec![], needs, awaits: vec![], refusal, private }
 }
 
 fn objection(kind: &str, detail: &impl ToString) -> Objection {

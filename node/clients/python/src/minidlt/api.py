@@ -139,40 +139,19 @@ class Origin(TypedDict):
     network: Hash
 
 
-class PrivateEditPrivateEditCreate(TypedDict):
+class PrivateCreation(TypedDict):
     tag: Hash
 
 
 class PrivateEditPrivateEdit(TypedDict):
     """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
 
-    create: PrivateEditPrivateEditCreate
+    create: PrivateCreation
 
 
-class PrivateEditPrivateEdit1Amend(TypedDict):
+class PrivateReplacement(TypedDict):
     replaces: int
     tag: Hash
-
-
-class PrivateEditPrivateEdit1(TypedDict):
-    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
-
-    amend: PrivateEditPrivateEdit1Amend
-
-
-class PrivateEditPrivateEdit2Cancel(TypedDict):
-    replaces: int
-    tag: Hash
-
-
-class PrivateEditPrivateEdit2(TypedDict):
-    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
-
-    cancel: PrivateEditPrivateEdit2Cancel
-
-
-PrivateEdit: TypeAlias = Literal["secret"] | PrivateEditPrivateEdit | PrivateEditPrivateEdit1 | PrivateEditPrivateEdit2
-"""What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
 
 
 class Proposal(TypedDict):
@@ -745,6 +724,22 @@ class PrivateContent(TypedDict):
     """When the holders destroy it."""
 
 
+class PrivateEditPrivateEdit1(TypedDict):
+    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+    amend: PrivateReplacement
+
+
+class PrivateEditPrivateEdit2(TypedDict):
+    """What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+    cancel: PrivateReplacement
+
+
+PrivateEdit: TypeAlias = Literal["secret"] | PrivateEditPrivateEdit | PrivateEditPrivateEdit1 | PrivateEditPrivateEdit2
+"""What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A `secret` is what the holders make the tags of this type with; nobody is shown its content."""
+
+
 class PrivateFields(TypedDict):
     """The fields of the operation `private` that only a holder's node can tell."""
 
@@ -1114,6 +1109,8 @@ class CommitSignature(TypedDict):
 
 
 class ComparedRow(TypedDict):
+    awaits: NotRequired[list[str]]
+    """For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the `name` of a row of the sheet."""
     changes: NotRequired[list[FieldChange]]
     """How it differs from the record."""
     current: NotRequired[KeyedRecord]

@@ -75,10 +75,11 @@ def read_rows(given: Iterable[Mapping[str, Json]]) -> list[Row]:
     return rows
 
 
-def faults_of(compared: Iterable[Comparison], *, amend: bool, ask_people: bool) -> list[RowFault]:
+def faults_of(compared: list[Comparison], *, amend: bool, ask_people: bool) -> list[RowFault]:
     """Return why rows are not to be loaded."""
     faults = []
     first: dict[str | None, int] = {}
+    names = {verdict["name"] for _, verdict in compared}
     for (at, _), verdict in compared:
         name = verdict["name"]
         if name is not None and first.setdefault(name, at) != at:
@@ -87,6 +88,8 @@ def faults_of(compared: Iterable[Comparison], *, amend: bool, ask_people: bool) 
             kind, detail = refusal["kind"], refusal["detail"]
         elif name is None:
             kind, detail = "wrong-operation", "its type has no key; use submit"
+        elif missing := [awaited for awaited in verdict.get("awaits", []) if awaited not in names]:
+            kind, detail = "bad-reference", f"it names {missing[0]}, which is neither on the ledger nor in a row"
         elif verdict["status"] == "changed" and not amend:
             kind, detail = "record-exists", "the record differs; to amend it, give amend"
         elif (people := people_for(verdict)) and not ask_people:
@@ -94,6 +97,18 @@ def faults_of(compared: Iterable[Comparison], *, amend: bool, ask_people: bool) 
         else:
             continue
         faults.append(RowFault(at, name, kind, detail, verdict.get("changes", [])))
+    return faults
+
+
+def overtaken(compared: list[Comparison], seen: dict[int, int]) -> list[RowFault]:
+    """Return the rows that would undo a revision made since they were first compared. `seen` remembers that."""
+    faults = []
+    for (at, _), verdict in compared:
+        current = verdict.get("current")
+        revision = current["revision"] if current else 0
+        if seen.setdefault(at, revision) != revision and verdict["status"] == "changed":
+            detail = "somebody has changed it meanwhile"
+            faults.append(RowFault(at, verdict["name"], "stale-revision", detail, verdict.get("changes", [])))
     return faults
 
 

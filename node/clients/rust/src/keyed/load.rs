@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use super::{
     holders::Holders,
     sheet::{Row, RowEdit, Sheet, pages},
-    survey::{Counts, Survey},
+    survey::{Counts, Survey, revision},
 };
 use crate::{
     api::transactions::TransactionOutcome,
@@ -74,8 +74,8 @@ impl From<RecordError> for LoadError {
 /// The loading of a sheet. If it ends early, its fields say what was done.
 pub struct Load<'a> {
     sheet: &'a Sheet<'a>,
-    /// For each row, whether it is still to be done.
-    open: Vec<bool>,
+    /// For each row that is still to be done, the revision of its record in the survey.
+    open: Vec<Option<u64>>,
     /// The rows that are done, or needed nothing.
     pub counts: Counts,
     /// The transactions that took effect.
@@ -108,13 +108,16 @@ impl<'a> Load<'a> {
 
     /// How many rows are still to be done.
     pub fn left(&self) -> u64 {
-        self.open.iter().filter(|is_open| **is_open).count() as u64
+        self.open.iter().flatten().count() as u64
     }
 
     fn pages(&self, most: usize) -> Result<impl Iterator<Item = Result<Vec<Row>, RecordError>> + use<'a>, RecordError> {
         let open = self.open.clone();
-        let is_open = move |row: &Row| open.get(row.number) == Some(&true);
-        Ok(pages(self.sheet.rows()?.filter(move |row| row.as_ref().map_or(true, &is_open)), most))
+        let if_open = move |mut row: Row| {
+            row.surveyed = (*open.get(row.number)?)?;
+            Some(row)
+        };
+        Ok(pages(self.sheet.rows()?.filter_map(move |row| row.map(&if_open).transpose()), most))
     }
 
     /// The edits, for others to sign. `None` if they are more than one transaction holds.
@@ -152,7 +155,7 @@ impl<'a> Load<'a> {
             let mut outcomes = sent.buffered(if in_order { 1 } else { PAGES_UNDER_WAY });
             while let Some(outcome) = outcomes.next().await {
                 for (number, status) in outcome.done {
-                    self.open[number] = false;
+                    self.open[number] = None;
                     self.counts.add(status);
                     done += 1;
                 }
@@ -295,6 +298,11 @@ fn edit_of(sheet: &Sheet, row: &Row, verdict: &ComparedRow) -> Result<Option<Row
         return Err(LoadError::Overtaken { place: row.place, what });
     }
     let is_open = matches!(verdict.status, RowStatus::New | RowStatus::Changed);
+    // Whoever loads has not seen this revision, and would undo it.
+    if is_open && revision(verdict) != row.surveyed {
+        let what = format!("{}: somebody has made revision {}", sheet.described(verdict), revision(verdict));
+        return Err(LoadError::Overtaken { place: row.place, what });
+    }
     Ok(is_open.then(|| sheet.edit(row, verdict)).transpose()?)
 }
 

@@ -39,6 +39,8 @@ pub(super) struct Row {
     /// Counted from 0.
     pub number: usize,
     pub place: Place,
+    /// The revision of its record when the sheet was surveyed; 0 if there was none.
+    pub surveyed: u64,
     value: Value,
     revision: Option<u64>,
     owner: Option<Name>,
@@ -139,7 +141,15 @@ impl Row {
         let fit = Fit { schema: None, bytes: MAX_KEYED_RECORD_BYTES, private: None };
         fit.check(Content::from_json(&value)).map_err(|unfit| unfit.to_string())?;
         let bytes = value.to_string().len();
-        Ok(Self { number, place, value, revision: revision.transpose()?, owner: owner.transpose()?, bytes })
+        Ok(Self {
+            surveyed: 0,
+            number,
+            place,
+            value,
+            revision: revision.transpose()?,
+            owner: owner.transpose()?,
+            bytes,
+        })
     }
 
     fn to_compare(&self) -> SheetRow {

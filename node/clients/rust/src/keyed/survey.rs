@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{error::ClientError, notices::Progress};
 
-/// Limit: most rows of a file with records that have a key. Each takes some 50 bytes of memory, to find repeated keys.
+/// Limit: most rows of a file with records that have a key. Each takes some 70 bytes of memory, to find repeated keys.
 const MAX_ROWS: usize = 10_000_000;
 /// Limit: most rows that are listed as refused, or as different.
 const LISTED_ROWS: usize = 1_000;
@@ -86,15 +86,15 @@ pub struct Survey {
     pub amendments: Vec<(Place, String)>,
     /// The people who must sign some rows. Nodes sign by themselves.
     pub people: BTreeSet<NeededSigner>,
-    /// For each row, whether it is new or changed.
-    pub(super) open: Vec<bool>,
+    /// For each row that is new or changed, the revision of its record: 0 if there is none.
+    pub(super) open: Vec<Option<u64>>,
 }
 
 impl Sheet<'_> {
     /// Compares all rows with the ledger. Rows that cannot even be read are an error.
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
         let total = self.count()?;
-        let (mut survey, mut names) = (Survey::default(), BTreeMap::new());
+        let (mut survey, mut names, mut awaited) = (Survey::default(), BTreeMap::new(), Vec::new());
         let compare = async |page: Result<Vec<Row>, RecordError>| {
             let mut rows = page?;
             let verdicts = self.compare(&mut rows).await?;
@@ -105,7 +105,11 @@ impl Sheet<'_> {
         while let Some(page) = compared.next().await {
             let (rows, verdicts) = page?;
             for (Row { place, .. }, verdict) in rows.into_iter().zip(verdicts) {
-                survey.open.push(matches!(verdict.status, RowStatus::New | RowStatus::Changed));
+                survey
+                    .open
+                    .push(matches!(verdict.status, RowStatus::New | RowStatus::Changed).then(|| revision(&verdict)));
+                let unknown = verdict.awaits.iter().filter(|name| !names.contains_key(&digest(name)));
+                awaited.extend(unknown.map(|name| (place, name.clone())));
                 match verdict.name.as_deref().and_then(|name| first_place(&mut names, name, place)) {
                     Some(first) => {
                         let what = format!("{}: {first} has the same key", self.record(&verdict));
@@ -115,6 +119,10 @@ impl Sheet<'_> {
                 }
             }
             progress.update(survey.open.len() as u64, total, "compared");
+        }
+        for (place, name) in awaited.into_iter().filter(|(_, name)| !names.contains_key(&digest(name))) {
+            let what = format!("it names {} {name}, which is neither on the ledger nor in this file", self.record_type);
+            survey.objections.add(place, what);
         }
         Ok(survey)
     }
@@ -173,9 +181,19 @@ impl Sheet<'_> {
     }
 }
 
-/// Notes where a name stands. Returns the place of an earlier row that has it. Digests keep the memory small.
+/// The revision that a new or changed row would replace: 0 for a new one.
+pub(super) fn revision(verdict: &ComparedRow) -> u64 {
+    verdict.current.as_ref().map_or(0, |current| current.revision)
+}
+
+/// Stands for a name, to keep the memory small.
+fn digest(name: &str) -> [u8; 16] {
+    sha256(name.as_bytes()).first_chunk().copied().unwrap_or_default()
+}
+
+/// Notes where a name stands. Returns the place of an earlier row that has it.
 fn first_place(names: &mut BTreeMap<[u8; 16], Place>, name: &str, place: Place) -> Option<Place> {
-    match names.entry(*sha256(name.as_bytes()).first_chunk()?) {
+    match names.entry(digest(name)) {
         Entry::Occupied(first) => Some(*first.get()),
         Entry::Vacant(free) => {
             free.insert(place);

@@ -84,9 +84,16 @@ export class Load {
 
   async run(rows: readonly Row[]): Promise<LoadReport> {
     const { fields, insist, amend = false, propose = false, endorsers = [] } = this.options;
+    const seen = new Map<number, number | undefined>();
     for (let left = rows, idle = 0; left.length > 0; left = this.#again) {
       const compared = await this.table.compare(left, { fields, insist });
       const faults = faultsOf(compared, { amend, askPeople: propose || endorsers.length > 0 });
+      for (const { at, verdict } of compared) {
+        const { status, name, current, changes = [] } = verdict;
+        if (!seen.has(at)) seen.set(at, current?.revision);
+        if (status !== "changed" || !amend || seen.get(at) === current?.revision) continue;
+        faults.push({ row: at, name, kind: "stale-revision", detail: "somebody has changed it meanwhile", changes });
+      }
       if (faults.length > 0) throw new BadRows(faults, this.table.holders !== undefined);
       this.#again = [];
       await this.#round(this.#plan(compared));

@@ -57,8 +57,10 @@ export async function readRows(given: Rows<unknown>): Promise<Row[]> {
 export function faultsOf(compared: readonly Comparison[], may: { amend: boolean; askPeople: boolean }): RowFault[] {
   const faults: RowFault[] = [];
   const first = new Map<string | null, number>();
+  const names = new Set(compared.map(({ verdict }) => verdict.name));
   for (const { at, verdict } of compared) {
-    const { name, status, refusal, changes = [] } = verdict;
+    const { name, status, refusal, changes = [], awaits = [] } = verdict;
+    const missing = awaits.find((awaited) => !names.has(awaited));
     const fault = (kind: string, detail: string) => faults.push({ row: at, name, kind, detail, changes });
     const earlier = first.get(name);
     const people = peopleFor(verdict).join(", ");
@@ -66,6 +68,7 @@ export function faultsOf(compared: readonly Comparison[], may: { amend: boolean;
     if (earlier !== undefined) fault("bad-record-key", `rows[${earlier}] has the same key`);
     else if (refusal) fault(refusal.kind, refusal.detail);
     else if (name === null) fault("wrong-operation", "its type has no key; use submit");
+    else if (missing) fault("bad-reference", `it names ${missing}, which is neither on the ledger nor in a row`);
     else if (status === "changed" && !may.amend) fault("record-exists", "the record differs; to amend it, give amend");
     else if (people && !may.askPeople) fault("policy-not-met", `it needs ${people}; give propose or endorsers`);
   }

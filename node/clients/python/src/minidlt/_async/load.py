@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from ..draft import Draft
 from ..errors import BadRows, LedgerError
 from ..refusals import OversizedTransaction, PayloadTooLarge
-from ..sheet import Change, Comparison, LoadReport, Row, change_of, faults_of, parts_of, people_for
+from ..sheet import Change, Comparison, LoadReport, Row, change_of, faults_of, overtaken, parts_of, people_for
 from ..user import User
 from .io import aside
 from .submission import AsyncSubmission
@@ -50,9 +50,11 @@ class AsyncLoad:
     async def run(self, rows: list[Row]) -> LoadReport:
         """Load the rows."""
         idle = 0
+        seen: dict[int, int] = {}
         while rows:
             compared = await self.table.compare(rows, fields=self.fields, insist=self.insist)
-            if faults := faults_of(compared, amend=self.amend, ask_people=self.propose or bool(self.endorsers)):
+            faults = faults_of(compared, amend=self.amend, ask_people=self.propose or bool(self.endorsers))
+            if faults := faults or overtaken(compared, seen):
                 raise BadRows(faults, self.table.holders is not None)
             self._again = []
             await self._round(self._plan(compared))

@@ -77,7 +77,14 @@ class Keyed(unittest.TestCase):
         del rows[5]["after"]
         report = self.shipments.load(rows)
         self.assertEqual((report.new, len(report.transactions)), (6, 2))
-        self.assertRaises(refusals.BadReference, self.shipments.load, [{"number": "F-6", "after": "F-7"}])
+        self.refusal(self.shipments, [{"number": "F-6", "after": "F-7"}], ["0 bad-reference"])
+
+    def test_loser_of_a_race_does_not_amend_the_winner(self) -> None:
+        rows = [{"number": f"R-{at}", "note": "x" * 60_000} for at in range(6)]
+        winner = {"number": "R-5", "note": "first"}
+        # Between the two transactions of the sheet.
+        self.refusal(self.lots, rows, ["5 stale-revision"], amend=True, on_progress=lambda _: self.lots.load([winner]))
+        self.assertEqual(self.lots.get("R-5")["content"], winner)
 
     def test_numbers_are_kept_and_the_past_is_told(self) -> None:
         lots, name = self.lots, "B/1 ?"

@@ -16,7 +16,10 @@ fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
     alone(|| {
         let figures = bench(&["--nodes", "1", "--duration", "1s", "--keyed", "--fill", "2500", "--random-keys"]);
         assert!(figures["record_keys"] == "random" && figures["filled_records"] == 2500, "{figures}");
-        assert!(figures["read_count"].as_u64() > Some(1000) && figures["read_p99_ms"].is_f64(), "{figures}");
+        for what in ["read", "links"] {
+            let (count, p99) = (&figures[format!("{what}_count")], &figures[format!("{what}_p99_ms")]);
+            assert!(count.as_u64() > Some(1000) && p99.is_f64(), "{figures}");
+        }
     });
 }
 

@@ -44,7 +44,7 @@ pub struct Bench {
     /// Put this many records into each transaction, which has one signature
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count)]
     records_per_transaction: usize,
-    /// Give each record a new key, such as T1-00000123, and afterwards measure how long it takes to read one
+    /// Give each record a new key, such as T1-00000123, and afterwards measure how long it takes to read one, and its links
     #[arg(long, conflicts_with = "contract")]
     keyed: bool,
     /// Commit this many records with a key before the load

@@ -18,7 +18,7 @@ use minidlt_protocol::{
     transaction::{Content, Operation},
     types::{Height, Name},
 };
-use minidlt_wire::{ProblemKind, Record, RecordQuery};
+use minidlt_wire::{LinksQuery, ProblemKind, Record, RecordQuery};
 use serde_json::{Value, json};
 
 use super::{
@@ -38,6 +38,17 @@ const FILL_UNDER_WAY: usize = 8;
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 /// Records that are read after the load.
 const READS: usize = 2_000;
+/// A basket names some of these, so that they have links.
+const BASKET_TYPE: &str = "bench-basket";
+const BASKET_FIELD: &str = "trades";
+const BASKET_TRADES: usize = 5;
+
+/// How long each request took.
+#[derive(Debug, Default)]
+pub struct Reads {
+    pub by_key: Vec<Duration>,
+    pub links: Vec<Duration>,
+}
 
 /// The records of one run. Those that fill the ledger have the first numbers.
 #[derive(Debug, Clone)]
@@ -48,7 +59,7 @@ pub struct Series {
 }
 
 impl Series {
-    /// Sets the record type, unless an earlier run on this network did, and finds a series that is free.
+    /// Sets the record types, unless an earlier run on this network did, and finds a series that is free.
     pub async fn begin(
         keyed: Keyed,
         directory: &Path,
@@ -56,12 +67,17 @@ impl Series {
         notices: &Notices,
     ) -> Result<Self, BenchError> {
         let mut series = Self { record_type: TYPE.parse().expect("it is a name"), id: 1, keyed };
-        if node.listed_type(&series.record_type).await?.is_none() {
-            let schema = Content::from_json(&json!({"type": "object"}));
-            let keyed = Some(KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() });
-            let set = SetRecordType { keyed, ..SetRecordType::new(series.record_type.clone(), schema) };
-            let (change, what) = (Operation::Change(Change::SetRecordType(set).into()), format!("setting type {TYPE}"));
-            commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what).await?;
+        let trades = KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() };
+        let baskets =
+            KeyRules { references: [(BASKET_FIELD.into(), series.record_type.clone())].into(), ..trades.clone() };
+        for (name, keyed) in [(series.record_type.clone(), trades), (basket_type(), baskets)] {
+            if node.listed_type(&name).await?.is_none() {
+                let (what, schema) = (format!("setting type {name}"), Content::from_json(&json!({"type": "object"})));
+                let set = SetRecordType { keyed: Some(keyed), ..SetRecordType::new(name, schema) };
+                let change = Operation::Change(Change::SetRecordType(set).into());
+                commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what)
+                    .await?;
+            }
         }
         while series.find(node, &series.key(0)).await?.is_some() {
             series.id += 1;
@@ -101,13 +117,14 @@ impl Series {
     }
 
     /// Reads records from all over the series, one after another and from each node in turn, and checks their contents.
-    /// Returns how long each took. `sent` are the transactions of the load, each with so many `records`.
+    /// Then it reads their links. `sent` are the transactions of the load, each with so many `records`.
     pub async fn read(
         &self,
+        users: &mut Users,
         nodes: &[NodeClient],
         sent: &[Sample],
         records: usize,
-    ) -> Result<Vec<Duration>, BenchError> {
+    ) -> Result<Reads, BenchError> {
         let mut head = Height::GENESIS;
         for node in nodes {
             head = head.max(node.status().await?.height);
@@ -119,13 +136,49 @@ impl Series {
         };
         let count = (self.keyed.fill + sent.len() * records) as u64;
         let numbers = (0..READS).filter_map(|read| scattered(read).checked_rem(count)).map(|number| number as usize);
-        let mut times = Vec::new();
-        for (number, node) in numbers.filter(is_committed).zip(nodes.iter().cycle()) {
+        let numbers: Vec<usize> = numbers.filter(is_committed).collect();
+        let mut by_key = Vec::new();
+        for (&number, node) in numbers.iter().zip(nodes.iter().cycle()) {
             let (key, began) = (self.key(number), Instant::now());
             let found = self.find(node, &key).await?;
-            times.push(began.elapsed());
+            by_key.push(began.elapsed());
             if found.is_none_or(|found| found.content != Content::from_json(&self.content(number))) {
                 return Err(BenchError::Unread { url: node.url().to_string(), key });
+            }
+        }
+        Ok(Reads { by_key, links: self.read_links(users, nodes, &numbers).await? })
+    }
+
+    /// Puts these records into baskets, and asks for one step of links: of each basket, and of each record.
+    async fn read_links(
+        &self,
+        users: &mut Users,
+        nodes: &[NodeClient],
+        numbers: &[usize],
+    ) -> Result<Vec<Duration>, BenchError> {
+        let trades: Vec<String> = numbers.iter().map(|number| self.key(*number)).collect();
+        let baskets: Vec<_> =
+            trades.chunks(BASKET_TRADES).enumerate().map(|(number, of)| (self.key(number), of)).collect();
+        if baskets.is_empty() {
+            return Ok(vec![]);
+        }
+        let content = |(key, trades): &(String, _)| Content::from_json(&json!({KEY_FIELD: key, BASKET_FIELD: trades}));
+        let edits = baskets.iter().map(|basket| Edit::create(basket_type(), content(basket))).collect();
+        commit(users, &[TRADER.into()], Operation::Revise(edits), "making baskets").await?;
+        let (step, basket_type) = (LinksQuery { depth: Some(1), ..LinksQuery::default() }, basket_type());
+        // The first answer of a node waits until its index has the baskets.
+        for node in nodes {
+            node.record_links(&basket_type, &baskets[0].0, &step).await?;
+        }
+        let records = baskets.iter().map(|(key, _)| (&basket_type, key));
+        let records = records.chain(trades.iter().map(|key| (&self.record_type, key)));
+        let mut times = Vec::new();
+        for ((record_type, key), node) in records.zip(nodes.iter().cycle()) {
+            let began = Instant::now();
+            let found = node.record_links(record_type, key, &step).await?;
+            times.push(began.elapsed());
+            if found.links.is_empty() {
+                return Err(BenchError::Unread { url: node.url().to_string(), key: key.clone() });
             }
         }
         Ok(times)
@@ -155,6 +208,10 @@ impl Series {
             false => format!("T{}-{number:08}", self.id),
         }
     }
+}
+
+fn basket_type() -> Name {
+    BASKET_TYPE.parse().expect("it is a name")
 }
 
 /// A number that looks random. Each step can be undone, so no two numbers give the same.

@@ -22,7 +22,7 @@ use minidlt_wire::{BlockIds, ItemStatus};
 use tokio::sync::{Notify, Semaphore};
 
 use super::{
-    cluster::Process, counters::Counters, error::BenchError, pace::Pace, plan::WARM_UP, process::Usage,
+    cluster::Process, counters::Counters, error::BenchError, keyed::Reads, pace::Pace, plan::WARM_UP, process::Usage,
     progress::Tracker, workload::Workload,
 };
 
@@ -56,8 +56,8 @@ pub struct Measurement {
     pub client: UsageSamples,
     /// The counters of all nodes of a throwaway cluster together, over the measured time.
     pub counted: Option<Counters>,
-    /// How long it took to read each of some records by its key, after the load.
-    pub reads: Vec<Duration>,
+    /// How long it took to read some records and their links, after the load.
+    pub reads: Reads,
     /// The first reason why a request failed or a transaction was refused.
     pub complaint: Option<String>,
     /// All signed transactions were sent before the end, though more were due.

@@ -58,6 +58,7 @@ use self::{
     pace::Pace,
     plan::{TRADER, WARM_UP},
     progress::{Stage, Tracker},
+    users::Users,
     workload::{Work, Workload},
 };
 use crate::interrupt::Interrupts;
@@ -143,8 +144,9 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         cluster.check_alive()?;
     }
     if let Work::Keyed(records, series) = &work {
-        notices.note("reading records by their keys");
-        measured.reads = series.read(&session.nodes, &measured.sent, *records).await?;
+        notices.note("reading records by their keys, and their links");
+        let mut users = Users::of(users, notices.clone());
+        measured.reads = series.read(&mut users, &session.nodes, &measured.sent, *records).await?;
     }
     if let Some(complaint) = &measured.complaint {
         notices.note(format_args!("not all were taken: {complaint}"));

@@ -93,9 +93,11 @@ impl Report {
 
     /// Only records with a key are read.
     fn add_reads(&mut self, measured: &Measurement) {
-        if !measured.reads.is_empty() {
-            self.add("read_count", json!(measured.reads.len()));
-            self.add_times("read", measured.reads.clone());
+        for (what, times) in [("read", &measured.reads.by_key), ("links", &measured.reads.links)] {
+            if !times.is_empty() {
+                self.add(format!("{what}_count"), json!(times.len()));
+                self.add_times(what, times.clone());
+            }
         }
     }
 

@@ -45,6 +45,7 @@ mod questions;
 mod race;
 mod record_types;
 mod records;
+mod recovery;
 mod released;
 mod renewal;
 mod revival;

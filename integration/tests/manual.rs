@@ -122,7 +122,7 @@ fn blocks(page: &str, mark: &str, language: &str) -> String {
 }
 
 /// Returns all code blocks of a page that have this mark, as one script. Replaces the ports with those of the test.
-fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
+pub fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
     // The test runs in another directory, so paths into the repository must be absolute.
     let integration = root().join("integration").display().to_string();
     let script = blocks(page, mark, "sh\n").replace("integration/", &format!("{integration}/"));
@@ -130,7 +130,7 @@ fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
 }
 
 /// Runs a script from the manual, with the program in `PATH`.
-fn type_in(cluster: &Cluster, script: &str) -> String {
+pub fn type_in(cluster: &Cluster, script: &str) -> String {
     type_at(cluster.directory.path(), script)
 }
 

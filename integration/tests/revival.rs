@@ -1,5 +1,5 @@
 //! Recovery of a network that has permanently lost too many members to decide anything. The others sign a recovery
-//! genesis (`genesis`) without them, and continue with the complete state. Earlier receipts remain valid.
+//! genesis without them, and the chain goes on. `recovery.rs` tests that nothing disappears.
 
 use std::{
     fs::{self, File},
@@ -10,6 +10,7 @@ use std::{
 };
 
 use minidlt_integration::{Cluster, Load, Memory, Mode, Plan, checker, program, run, until};
+use minidlt_protocol::types::RulesVersion;
 use serde_json::Value;
 
 const NODES: usize = 4;
@@ -21,6 +22,8 @@ struct Revival {
     gone: Vec<usize>,
     left: Vec<usize>,
     receipt: PathBuf,
+    /// What clients were told before.
+    memory: Memory,
     /// Members and policies of the old network.
     members: Value,
     genesis: PathBuf,
@@ -66,6 +69,9 @@ const UNCHANGED: [&str; 3] = ["users", "organisations", "policies"];
 /// members are of this kind.
 fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     let mut cluster = Cluster::init_with(NODES, mode, &["--keys", keys]);
+    if mode == Mode::Bft {
+        cluster.change_genesis(|genesis| genesis.rules = RulesVersion::SECOND);
+    }
     cluster.start_all();
     let memory = load(&cluster, &[], 2, 100);
     let trader = cluster.user("trader");
@@ -96,7 +102,7 @@ fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     }
     let (genesis, successor) =
         (cluster.network().join("genesis.yaml"), cluster.directory.path().join("successor.yaml"));
-    Revival { cluster, gone: gone.to_vec(), left, receipt, members, genesis, successor }
+    Revival { cluster, gone: gone.to_vec(), left, receipt, memory, members, genesis, successor }
 }
 
 impl Revival {
@@ -155,7 +161,7 @@ impl Revival {
         for node in self.left.clone() {
             let (directory, from) = (self.cluster.node(node), self.ledger(node));
             let said = done(&self.cluster, &[&"restore", &directory, &"--from", &from]);
-            assert!(said.contains("keeps the network before in "), "{said}");
+            assert!(said.contains(" has the chain up to block ") && !said.contains("--vote-from"), "{said}");
             self.cluster.start_node(node);
         }
         self.left.iter().for_each(|node| self.cluster.wait_ready(*node));
@@ -166,7 +172,7 @@ impl Revival {
         assert_eq!(members(&self.cluster, &UNCHANGED), self.members, "with their revisions");
         let nodes = self.cluster.get(0, "/v1/nodes").to_string();
         assert_eq!(nodes.matches("suspended").count(), self.gone.len(), "{nodes}");
-        let memory = load(&self.cluster, through, 3, 50);
+        let mut memory = load(&self.cluster, through, 3, 50);
         assert!(memory.count(|fate| !fate.committed.is_empty()) >= 50);
         // Users of an organisation whose node is gone are still members.
         let (status, body) = self.cluster.request(0, "admin-Org04", "/v1/status", &[]);
@@ -181,17 +187,21 @@ impl Revival {
         assert!(said.starts_with("ok: transaction ") && said.contains(network), "{said}");
         self.cluster.wait_agreed();
         let chains: Vec<Vec<Value>> = self.left.iter().map(|node| self.cluster.chain(*node)).collect();
+        memory.0.extend(self.memory.0);
         let verdict = checker::compare(&chains, &memory);
         let faults = [&verdict.lost, &verdict.duplicated, &verdict.forks, &verdict.others];
         assert!(faults.iter().all(|faults| faults.is_empty()), "{verdict:?}");
         for node in self.left.clone() {
             assert_eq!(self.cluster.stop_node(node), 0);
             run(program(&[]).arg("verify").arg(self.cluster.node(node)));
-            // The old chain is kept, and can be verified with the new genesis file.
-            let kept = fs::read_dir(self.cluster.node(node).join("data/predecessors")).expect("kept").flatten().next();
-            let kept = kept.expect("the chain before").path();
-            let said = run(program(&[]).arg("verify").arg("--data").arg(&kept).arg("--genesis").arg(&self.genesis));
-            assert!(said.contains("101 transactions") && said.contains("carried on after block "), "{said}");
+            // As earlier releases did, older rules keep the old chain apart, too. The new genesis file verifies it.
+            let kept = fs::read_dir(self.cluster.node(node).join("data/predecessors")).into_iter().flatten().flatten();
+            let kept: Vec<PathBuf> = kept.map(|entry| entry.path()).collect();
+            assert_eq!(kept.len(), usize::from(self.cluster.genesis().rules < RulesVersion::THIRD));
+            for kept in kept {
+                let said = run(program(&[]).arg("verify").arg("--data").arg(kept).arg("--genesis").arg(&self.genesis));
+                assert!(said.contains("101 transactions") && said.contains("carried on after block "), "{said}");
+            }
         }
     }
 }
@@ -226,7 +236,8 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     revival.agree();
     let edited = cluster.directory.path().join("edited.yaml");
     let text = fs::read_to_string(&revival.successor).expect("the successor");
-    fs::write(&edited, text.replacen("submitter", "admin", 1)).expect("written");
+    let (unsigned, _) = text.split_once("  signatures:").expect("signatures");
+    fs::write(&edited, unsigned.replacen("submitter", "node-invoker", 1)).expect("written");
     let said = sign(&edited, &revival.ledger(1));
     assert!(said.contains("not the members that the state leads to"), "{said}");
     let none = sign(&revival.successor, &cluster.node(1).join("data"));

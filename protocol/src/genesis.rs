@@ -1,14 +1,17 @@
-//! Checks of a genesis, before a node or a client trusts it. A recovery genesis also needs the engine of contracts: its
-//! check executes the last block of the network before.
+//! Checks of a genesis, before a node or a client trusts it, and what a recovery genesis does to a chain.
 
 mod recovery;
+mod restart;
 
 use minidlt_rules::registry::Registry;
 
-pub use self::recovery::{ChainSnapshot, make_recovery_genesis, outcomes};
+pub use self::{
+    recovery::{ChainEnd, carry_on, make_recovery_genesis, succeed},
+    restart::{ChainSnapshot, make_restart_genesis, outcomes},
+};
 pub use minidlt_proofs::genesis::{
-    Consent, Genesis, GenesisError, MAX_TIMEOUT_MILLIS, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError,
-    Timeouts, TypeDefinition,
+    Consent, Genesis, GenesisError, Lineage, MAX_TIMEOUT_MILLIS, Origin, PREDECESSOR_KEY, Predecessor, Recovery,
+    RecoveryGenesisError, Roots, Timeouts, TypeDefinition,
 };
 
 /// Makes all checks that need no other file. Certificates are checked by the crate `minidlt_config`.

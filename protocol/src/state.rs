@@ -1,7 +1,7 @@
 //! The state machine of the ledger: what a block does to the state. The state itself is in the crate `minidlt-state`.
 //!
 //! Keys are readable: `network`, `organisation/Org01`, `node/node0@Org01`, `user/admin@Org01`, `policy/orderers`,
-//! `evidence/node3@Org04`; after a recovery genesis also `predecessor` and `predecessor/evidence/node3@Org04`. Values
+//! `evidence/node3@Org04`; after a recovery also `predecessor`. Values
 //! are CBOR. A contract has its entry under `contract/NAME`, its module under `module/HASH`, and its own keys under
 //! `state/NAME/`. Modules and the values of contracts are stored as they are. Records with a key are under `record/`.
 //!
@@ -75,7 +75,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         reader,
         engine,
         head,
-        writes: Writes::new(),
+        writes: registry.unwritten.clone(),
         before: registry,
         registry: registry.clone(),
         created: header.created,
@@ -100,6 +100,9 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         outcomes.push(leaf.outcome);
     }
     state.finish(head.height.next());
+    if !registry.unwritten.is_empty() {
+        Arc::make_mut(&mut state.registry).unwritten.clear();
+    }
     if header.rules != registry.rules {
         Arc::make_mut(&mut state.registry).rules = header.rules;
         state.writes.insert(EntryKey::Rules.to_bytes(), Some(codec::encode(&header.rules)));
@@ -262,8 +265,9 @@ fn read_recorded(key: &[u8], value: Option<Vec<u8>>) -> Result<Vec<EvidenceRecor
     Ok(known.map_err(|error| StateError(format!("{}: {error}", key.escape_ascii())))?.unwrap_or_default())
 }
 
-/// The entries of the state at genesis.
+/// The entries of the state at height 0.
 pub fn genesis_writes(genesis: &Genesis) -> Writes {
+    let genesis = genesis.at(Height::GENESIS);
     let settings = (&genesis.network, genesis.consensus, genesis.timeouts, genesis.synchronise);
     let registry = genesis.registry();
     let entries = registry.keys().map(|key| (key.to_bytes(), registry.encoded(&key)));
@@ -288,6 +292,7 @@ pub fn registry(reader: &impl StateReader, version: u64, mode: ConsensusMode) ->
 
 /// The head of a chain that consists of genesis alone, and what the store must write for it.
 pub fn genesis_head(genesis: &Genesis) -> Result<(Head, StateUpdate), StateError> {
+    let genesis = genesis.at(Height::GENESIS);
     let update = update(&Empty, 0, &genesis_writes(genesis))?;
     let head = Head {
         height: Height::GENESIS,

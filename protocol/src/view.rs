@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::{
     block::{Block, Header},
     crypto::Signature,
+    genesis::Recovery,
     private::{Attachment, PrivateContent},
     state::ExecutionResult,
     transaction::{Body, Content, Endorsement, Refusal, SignedTransaction, TransactionBytes, id_of, open},
@@ -83,6 +84,9 @@ pub struct BlockView<T = TransactionView> {
     /// Left out in the first version.
     #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
     pub rules: RulesVersion,
+    /// Only in the first block after a recovery of the network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
     pub content: Vec<T>,
     /// The certificate that decided it, on request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -107,6 +111,7 @@ impl BlockView {
             results_root,
             state_root,
             rules,
+            recovery: None,
             content,
             certificate: None,
         })

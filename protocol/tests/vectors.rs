@@ -24,7 +24,7 @@ use minidlt_protocol::{
     draft::Draft,
     endorsement::{Answer, EndorsementContent, Reason, Verdict},
     evidence::{Evidence, state_key},
-    genesis::make_recovery_genesis,
+    genesis::make_restart_genesis,
     governance::{Change, SetRecordType},
     hiding,
     keyed::{Moment, Origin},
@@ -396,7 +396,7 @@ fn successor(vectors: &mut Vectors) {
     let network = Network::bft();
     let snapshot = network.snapshot(&chain(&network));
     let mut successor =
-        make_recovery_genesis(&network.genesis, snapshot, [node(3)].into(), NOW).expect("it can be carried on");
+        make_restart_genesis(&network.genesis, snapshot, [node(3)].into(), NOW).expect("it can be carried on");
     vectors.encoded("successor", &successor);
     vectors.text("successor, id", successor.id().to_string());
     let (head, _) = genesis_head(&successor).expect("a successor executes");

@@ -34,7 +34,7 @@ use actix_web::{
 };
 use minidlt_config::{Administrators, PrivateReading};
 use minidlt_protocol::{
-    genesis::{Genesis, Origin},
+    genesis::{Genesis, Lineage, Origin},
     types::{Hash, Identity},
 };
 use minidlt_services::{
@@ -144,6 +144,7 @@ struct State {
     gateway: Gateway,
     private: Arc<PrivateRecords>,
     network: Hash,
+    lineage: Lineage,
     /// The network that this one continues, after a recovery genesis. Computed only once, since this hashes the whole
     /// former genesis.
     origin: Option<Origin>,
@@ -201,6 +202,7 @@ impl State {
             gateway: Gateway { mempool, endorsement, private: private.clone() },
             private,
             network: api.genesis.id(),
+            lineage: Lineage::shared(api.genesis.clone()),
             origin: api.genesis.predecessor.as_ref().map(|predecessor| predecessor.origin()),
             started: Instant::now(),
             strangers: Mutex::default(),

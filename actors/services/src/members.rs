@@ -27,6 +27,8 @@ use crate::{
 pub struct Members {
     heads: watch::Receiver<Head>,
     registries: watch::Receiver<Arc<Registry>>,
+    /// The last block before a recovery, and the members after it.
+    recovery: Option<(Height, Arc<Registry>)>,
     introductions: MemberOverlay,
     clocks: Clocks,
     programs: Programs,
@@ -38,6 +40,7 @@ impl Members {
         Self {
             heads,
             registries,
+            recovery: None,
             introductions: MemberOverlay::default(),
             clocks: Clocks::default(),
             programs: Programs::default(),
@@ -46,24 +49,33 @@ impl Members {
 
     /// Who is enrolled by a ledger.
     pub fn of(ledger: &Reader) -> Self {
-        Self::new(ledger.heads(), ledger.registries())
+        let lineage = ledger.lineage();
+        let recovery = lineage.recovered_members().map(|members| (lineage.recovered_at(), members.clone()));
+        Self { recovery, ..Self::new(ledger.heads(), ledger.registries()) }
     }
 
     pub fn registry(&self) -> Arc<Registry> {
         self.registries.borrow().clone()
     }
 
+    /// The last block whose members this node knows, and these. It is the head, unless the node still fetches blocks
+    /// from before a recovery: then the genesis knows better.
+    pub fn newest(&self) -> (Height, Arc<Registry>) {
+        // Read the head first. The registry may then be that of a later block, which does no harm.
+        let head = self.heads.borrow().height;
+        self.recovery.clone().filter(|(last, _)| head < *last).unwrap_or_else(|| (head, self.registry()))
+    }
+
     /// Returns the peers with their keys, CAs and addresses: those of the last block, updated by newer membership
     /// proofs. This registry has no users and no policies. Do not use it to decide what a block may contain.
     pub fn peers(&self) -> Arc<Registry> {
-        // Read the head first. The registry may then be that of a later block, which does no harm.
-        let head = self.heads.borrow().height;
-        self.introductions.over(self.registry(), head)
+        let (height, registry) = self.newest();
+        self.introductions.over(registry, height)
     }
 
     /// Takes the entries of a membership proof. Returns `false` if they were known.
     pub fn introduce(&self, proven_members: &ProvenMembers) -> bool {
-        self.introductions.take(proven_members, self.heads.borrow().height)
+        self.introductions.take(proven_members, self.newest().0)
     }
 
     /// The time by which transactions and blocks are judged.
@@ -121,15 +133,21 @@ impl Members {
 
     /// The validators of the next height.
     pub fn validators(&self) -> Arc<ValidatorSet> {
-        let height = self.heads.borrow().height.next();
-        self.registries.borrow().validators_at(height).clone()
+        let (height, registry) = self.newest();
+        registry.validators_at(height.next()).clone()
     }
 
     /// The validators of this height. `None` means that they are not known yet.
     pub fn validators_at(&self, height: Height) -> Option<Arc<ValidatorSet>> {
-        let head = self.heads.borrow().height;
-        let known = head.get().saturating_add(VALIDATOR_UPDATE_DELAY);
-        (height.get() <= known).then(|| self.registries.borrow().validators_at(height).clone())
+        let (validators, is_known) = self.last_validators_up_to(height);
+        is_known.then_some(validators)
+    }
+
+    /// The last validators up to this height that are known, and whether it is certain that they are its own.
+    pub fn last_validators_up_to(&self, height: Height) -> (Arc<ValidatorSet>, bool) {
+        let is_old = self.recovery.as_ref().is_some_and(|(last, _)| height <= *last);
+        let (head, registry) = if is_old { (self.head().height, self.registry()) } else { self.newest() };
+        (registry.validators_at(height).clone(), height.get() <= head.get().saturating_add(VALIDATOR_UPDATE_DELAY))
     }
 
     /// Whether this node keeps a connection with that node.

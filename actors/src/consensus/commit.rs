@@ -106,9 +106,9 @@ impl Consensus {
     /// Commits a block that others decided, if it is valid. The answer comes when it is on disk.
     pub(super) fn take_fetched(&mut self, block: CertifiedBlock, reply: FetchedReply, ctx: &mut Context<Self>) {
         let known = block.block.header.height <= self.head.height;
-        let network = self.links.reader.network();
+        let (height, lineage) = (self.height(), self.links.reader.lineage());
         // Sync may no longer wait for the answer.
-        let _given_up = match DecidedBlock::certified(block, &network, &self.head, &self.registry) {
+        let _given_up = match DecidedBlock::certified(block, &lineage.network_at(height), &self.head, &self.registry) {
             _ if known => reply.send(Ok(())),
             Err(refused) => {
                 if refused.is_of_another_state() {
@@ -119,6 +119,10 @@ impl Consensus {
                     );
                 }
                 reply.send(Err(NotTaken { reason: refused.to_string(), forked: refused.is_of_another_chain() }))
+            }
+            Ok(block) if lineage.is_abandoned(height, &block.hash) => {
+                let reason = format!("the network was recovered from another block {height}");
+                reply.send(Err(NotTaken { reason, forked: false }))
             }
             Ok(block) => {
                 debug!(

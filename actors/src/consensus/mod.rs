@@ -472,7 +472,8 @@ impl Handler<StartVoting> for Consensus {
     fn handle(&mut self, StartVoting(from): StartVoting, ctx: &mut Self::Context) {
         self.takes_part = Some(from);
         self.show_voting();
-        if self.wanted {
+        // A first block shows that a recovery has worked, and certifies the results of the last one.
+        if self.wanted || !self.registry.unwritten.is_empty() {
             self.start(ctx);
         }
     }

@@ -85,7 +85,7 @@ pub struct ContentCounts {
 
 impl Worker {
     fn block_at(&self, height: Height) -> Result<Option<Hash>, Trouble> {
-        let network = self.reader.network();
+        let network = self.reader.lineage().network_at(height);
         Ok(self.reader.outline(height)?.map(|block| block.header.hash(&network)))
     }
 
@@ -148,7 +148,7 @@ impl Worker {
         for bytes in &block.transactions {
             let (signed, body) =
                 open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
-            let id = || id_of(&self.reader.network(), &signed.body);
+            let id = || id_of(&body.network, &signed.body);
             events.extend(self.event_of(id, body.operation.kind(), head)?);
         }
         Ok(events)

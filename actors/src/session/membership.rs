@@ -88,7 +88,7 @@ impl ProofRequest<'_> {
         W: AsyncWrite + Unpin,
     {
         let Some(place) = self.asking.place(self.peer) else { return Ok(false) };
-        let from = self.members.registry().validator_epochs.last().from;
+        let from = self.members.newest().1.validator_epochs.last().from;
         let content = Content::Sync(SyncContent::GetMembershipProof { from });
         let recipient = Recipient::One(self.peer.clone());
         writer.write(&self.routes.sign_message.send(SignFrame { recipient, content }).await?).await?;
@@ -109,7 +109,7 @@ impl ProofRequest<'_> {
     /// The proof has many signatures. They are verified on another thread, because all sessions share this one. The
     /// peer keeps its place until this is done, even if nobody waits for the result any more.
     async fn check(&self, content: Vec<u8>, place: Arc<Place>) -> Result<ProvenMembers, DisconnectReason> {
-        let (network, known) = (self.network, self.members.registry());
+        let (network, known) = (self.network, self.members.newest().1);
         let checked = spawn_blocking(move || {
             let proven_members = panics::contain(|| decode_membership_proof(&content)?.verify(&network, &known));
             drop(place);

@@ -37,7 +37,7 @@ use minidlt_protocol::{
     consensus::Absences,
     message::{Alive, Content, Recipient as To, SyncContent},
     receipt::CertifiedHeader,
-    registry::{Registry, VALIDATOR_UPDATE_DELAY},
+    registry::VALIDATOR_UPDATE_DELAY,
     sync::{BlockId, Chain, Input, Output, Participation, Settings, Synchroniser, TICK_EVERY, VoteRecord},
     types::{Hash, Height, Identity, RulesVersion},
     vote::ValidatorSet,
@@ -107,7 +107,7 @@ impl Chain for OwnChain<'_> {
     /// If the ledger cannot be read, the node stops. Otherwise it would take the peer's block for a fork.
     fn holds(&self, place: &BlockId) -> bool {
         match place.height {
-            Height::GENESIS => place.block == self.0.network(),
+            Height::GENESIS => place.block == self.0.lineage().network_at(Height::GENESIS),
             height => self.0.height_of(&place.block).unwrap_or_else(|error| fatal::stop(error)) == Some(height),
         }
     }
@@ -148,8 +148,9 @@ pub struct Sync {
     fork: Option<Fork>,
 }
 
-/// Returns the validators of the height after the head, and of the height after that.
-pub fn validators(registry: &Registry, head: Height) -> (Arc<ValidatorSet>, Arc<ValidatorSet>) {
+/// Returns the validators of the next two heights that are to be decided.
+pub fn validators(ledger: &Reader) -> (Arc<ValidatorSet>, Arc<ValidatorSet>) {
+    let (head, registry) = Members::of(ledger).newest();
     let next = head.next();
     (registry.validators_at(next).clone(), registry.validators_at(next.next()).clone())
 }
@@ -205,8 +206,7 @@ impl Sync {
         let head = self.links.reader.head();
         if head.height > self.head {
             self.head = head.height;
-            let registry = self.links.reader.registry();
-            let (next, coming) = validators(&registry, head.height);
+            let (next, coming) = validators(&self.links.reader);
             if *next != *self.validators || *coming != *self.coming {
                 (self.validators, self.coming) = (next.clone(), coming.clone());
                 self.feed(
@@ -320,6 +320,8 @@ impl Sync {
     fn block_against(&self, from: Height) -> Option<Height> {
         let registry = self.links.reader.registry();
         let shown = self.shown.values().map(|shown| shown.header.height);
+        // Votes before a recovery were for another network.
+        let from = from.max(self.links.reader.lineage().recovered_at().next());
         let blocks = shown.chain([self.head]).filter(|height| *height >= from);
         blocks.filter(|height| registry.validators_at(*height).get(&self.me).is_some()).max()
     }
@@ -398,20 +400,15 @@ impl Sync {
         if !self.asked.remove(&peer) {
             return count(&self.metrics.messages_refused, UNASKED_STANDING);
         }
-        let network = self.links.reader.network();
-        let place = match &shown {
-            None => BlockId { height: Height::GENESIS, block: network },
-            Some(shown) => BlockId { height: shown.header.height, block: shown.hash },
-        };
+        let height = shown.as_ref().map_or(Height::GENESIS, |shown| shown.header.height);
+        let network = self.links.reader.lineage().network_at(height);
+        let place = BlockId { height, block: shown.as_ref().map_or(network, |shown| shown.hash) };
         self.look_at_head(ctx);
         // A block on this node's own chain was checked before it was committed.
         if let Some(shown) = shown.filter(|_| place.height > self.head || !OwnChain(&self.links.reader).holds(&place)) {
             // If the height is too far ahead to know its validators, the last known ones are tried. Usually they still
             // are the validators.
-            let members = Members::of(&self.links.reader);
-            let known = members.validators_at(place.height);
-            let is_known = known.is_some();
-            let validators = known.unwrap_or_else(|| members.registry().validators_at(place.height).clone());
+            let (validators, is_known) = Members::of(&self.links.reader).last_validators_up_to(height);
             if let Err(reason) = shown.verify("standing", &network, &validators) {
                 if !is_known {
                     return self.ask_below(peer, place);

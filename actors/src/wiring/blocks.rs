@@ -210,7 +210,7 @@ fn start_sync(
         absences,
     };
     let head = node.reader.head();
-    let (validators, coming) = sync::validators(&node.reader.registry(), head.height);
+    let (validators, coming) = sync::validators(&node.reader);
     let settings = minidlt_protocol::sync::Settings {
         me: node.me.clone(),
         validators: ValidatorSet::clone(&validators),
@@ -218,6 +218,7 @@ fn start_sync(
         policy: node.genesis.synchronise,
         record: *record,
         head: BlockId { height: head.height, block: head.hash },
+        recovered_at: node.reader.lineage().recovered_at(),
     };
     let (data_dir, seen_fork, metrics) = (node.data_dir.clone(), seen_fork.clone(), node.metrics.clone());
     let sync = Sync::new(settings, *vote_from, links, data_dir, seen_fork, metrics);

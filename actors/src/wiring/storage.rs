@@ -10,7 +10,7 @@ use minidlt_config::PrivateLimits;
 use minidlt_protocol::{
     genesis::Genesis,
     membership::MembershipProof,
-    types::{Hash, Identity},
+    types::{Hash, Height, Identity},
 };
 use minidlt_services::{members::Members, metrics::Metrics};
 use minidlt_storage::{
@@ -69,16 +69,18 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         health: bind("health_listen", ports.health)?,
     };
     let members = Members::of(&reader);
+    let (newest, known) = members.newest();
     // The ledger has what an older one proves, and may have forgotten the validators of that time.
-    if let Some(introduction) = introduction.filter(|one| one.header.header.height > reader.head().height) {
+    if let Some(introduction) = introduction.filter(|one| one.header.header.height > newest) {
         // The proof was checked against the genesis before. The ledger may know newer validators.
-        members.introduce(&introduction.verify(&network, &reader.registry())?);
+        members.introduce(&introduction.verify(&network, &known)?);
     }
     let index_settings = index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
     let (index, follower) = index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
     let PrivateLimits { organisation_bytes, attachment_bytes } = private;
     let limits = vault::Limits { organisation_bytes, attachment_bytes };
-    let vault = Arc::new(Vault::open(&data_dir, me.organisation.clone(), network, limits)?);
+    let chain = reader.lineage().network_at(Height::GENESIS);
+    let vault = Arc::new(Vault::open(&data_dir, me.organisation.clone(), chain, limits)?);
     let proposals = Arc::new(ProposalStore::open(&data_dir, &network, &reader.registry())?);
     let node = Node { me, network, genesis, data_dir, reader, vault, proposals, members, metrics };
     Ok((node, Storage { writer, index, follower, ports }))

@@ -11,6 +11,7 @@
 //! | [`vote_log`] | `signer-0.log`, `signer-1.log`: the vote log |
 //! | [`fork`] | `fork.json`: the proof that the chain forked |
 //! | [`restore`] | makes a data directory from a copy of a ledger |
+//! | [`succession`] | hands a ledger over to the network that continues it after a recovery |
 
 #![forbid(unsafe_code)]
 
@@ -25,5 +26,6 @@ mod own_files;
 pub mod panics;
 pub mod proposals;
 pub mod restore;
+pub mod succession;
 pub mod vault;
 pub mod vote_log;

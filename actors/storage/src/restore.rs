@@ -23,17 +23,8 @@
 //! certificate. So the longest of all copies must be restored on every node. If receipts of later blocks are known to
 //! exist, the members should use a recovery genesis instead: its votes belong to another network.
 //!
-//! **The first start after a recovery genesis.** Only one thing shows that a node has signed nothing in the new
-//! network: its own ledger still belongs to the former network, and has a vote log beside it. So only the run that
-//! removes both may create the vote log of a new node. A copy of the old chain proves nothing, wherever it is: the node
-//! may have voted in the new network already.
-//!
-//! ```text
-//! own ledger verified ─▶ old vote log removed ─▶ ledger to predecessors/ ─▶ fork.json, too ─▶ new vote log
-//! ```
-//!
-//! After a crash between two of these steps, the node signs nothing, and the same command completes the rest. But it
-//! then creates no vote log, because only the operator can know whether the node has run meanwhile.
+//! **After a recovery**, [`crate::succession`] takes a ledger over. A restart, as earlier releases made it, has the same
+//! steps, but the ledger moves to `predecessors/`, and the node begins a new one.
 
 use std::{
     fs::{self, DirBuilder, File, TryLockError},
@@ -44,7 +35,7 @@ use std::{
 
 use minidlt_config::Lock;
 use minidlt_protocol::{
-    genesis::{Genesis, Predecessor},
+    genesis::{Genesis, Predecessor, RecoveryGenesisError},
     receipt::CertifiedHeader,
     types::{Height, Identity},
 };
@@ -93,6 +84,8 @@ pub enum RestoreError {
         .last.header.height, .last.hash
     )]
     OtherEnd { found: Height, last: Box<CertifiedHeader> },
+    #[error("the genesis file does not fit the ledger: {0}")]
+    Recovery(Box<RecoveryGenesisError>),
     #[error("the record of votes: {0}")]
     Votes(#[from] VoteLogError),
     #[error(transparent)]
@@ -121,18 +114,17 @@ pub struct FormerChain {
     pub votes: bool,
 }
 
-fn failed(path: &Path) -> impl Fn(io::Error) -> RestoreError {
+pub(crate) fn failed(path: &Path) -> impl Fn(io::Error) -> RestoreError {
     move |error| RestoreError::Io { path: path.to_owned(), error }
 }
 
-/// Makes the ledger of `node` in `data_dir`, which need not exist, from the ledger or backup in `from`. If that is the
-/// chain of the former network, it is kept, and the node creates its own ledger when it starts.
-pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restoration, RestoreError> {
+/// Makes sure that no node and no other run uses the data directory, which need not exist.
+pub(crate) fn lock(data_dir: &Path) -> Result<Lock, RestoreError> {
     DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(data_dir).map_err(failed(data_dir))?;
     let lock = data_dir.join(LOCK_FILE);
     // Some network file systems refuse an exclusive lock on a directory, or on a file that is open only for reading.
     let lock = File::options().create(true).truncate(false).write(true).open(&lock).map_err(failed(&lock))?;
-    let _lock = match Lock::alone(lock) {
+    let lock = match Lock::alone(lock) {
         Ok(lock) => lock,
         Err(TryLockError::WouldBlock) => return Err(RestoreError::Busy(data_dir.to_owned())),
         Err(TryLockError::Error(error)) => return Err(failed(data_dir)(error)),
@@ -141,7 +133,14 @@ pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path)
     if is_in_use(&data_dir.join(LEDGER)) || VoteLog::is_in_use(data_dir) {
         return Err(RestoreError::Running(data_dir.to_owned()));
     }
-    if let Some(predecessor) = &genesis.predecessor
+    Ok(lock)
+}
+
+/// Makes the ledger of `node` in `data_dir` from the ledger or backup in `from`. If that is the chain before a restart, it
+/// is kept, and the node creates its own ledger when it starts.
+pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restoration, RestoreError> {
+    let _lock = lock(data_dir)?;
+    if let Some(predecessor) = genesis.restarted()
         && is_of(from, predecessor, data_dir)?
     {
         return keep_predecessor(data_dir, predecessor, node, from);
@@ -163,26 +162,30 @@ fn is_of(from: &Path, predecessor: &Predecessor, data_dir: &Path) -> Result<bool
 }
 
 /// Whether `from` is the path of the node's own ledger, even if there is none any more.
-fn its_own(from: &Path, data_dir: &Path) -> bool {
+pub(crate) fn its_own(from: &Path, data_dir: &Path) -> bool {
     let (Ok(from), ledger) = (absolute(from), data_dir.join(LEDGER)) else { return false };
     let same = |a: &Path, b: &Path| matches!((a.canonicalize(), b.canonicalize()), (Ok(a), Ok(b)) if a == b);
     let was = from.file_name() == ledger.file_name() && from.parent().is_some_and(|parent| same(parent, data_dir));
     same(&from, &ledger) || was
 }
 
-fn kept_at(data_dir: &Path, predecessor: &Predecessor) -> PathBuf {
+pub(crate) fn kept_at(data_dir: &Path, predecessor: &Predecessor) -> PathBuf {
     data_dir.join(PREDECESSORS).join(&predecessor.genesis.id().to_string()[..ID_LETTERS])
 }
 
-/// Keeps the chain of the former network. The documentation of this module explains the order of the steps.
+pub(crate) fn predecessors(data_dir: &Path) -> Result<(), RestoreError> {
+    let all = data_dir.join(PREDECESSORS);
+    DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&all).map_err(failed(&all))
+}
+
+/// Keeps the chain before a restart.
 fn keep_predecessor(
     data_dir: &Path,
     predecessor: &Predecessor,
     node: &Identity,
     from: &Path,
 ) -> Result<Restoration, RestoreError> {
-    let all = data_dir.join(PREDECESSORS);
-    DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&all).map_err(failed(&all))?;
+    predecessors(data_dir)?;
     let (ledger, chain) = (data_dir.join(LEDGER), kept_at(data_dir, predecessor));
     // A damaged file would keep the node from starting. So this error must come before anything is moved.
     let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
@@ -220,7 +223,7 @@ fn keep_predecessor(
 
 /// Moves the proof that the former chain forked, and puts it beside that chain. Otherwise it would keep the node from
 /// voting in the new network.
-fn keep_fork(data_dir: &Path, chain: &Path) -> Result<PathBuf, RestoreError> {
+pub(crate) fn keep_fork(data_dir: &Path, chain: &Path) -> Result<PathBuf, RestoreError> {
     let beside = chain.with_extension(FORK_FILE);
     put(&data_dir.join(FORK_FILE), &beside)?;
     Ok(beside)
@@ -235,13 +238,13 @@ fn check_end(summary: Summary, predecessor: &Predecessor) -> Result<Summary, Res
 }
 
 /// The path for the ledger. An error if there already is one.
-fn none_yet(data_dir: &Path) -> Result<PathBuf, RestoreError> {
+pub(crate) fn none_yet(data_dir: &Path) -> Result<PathBuf, RestoreError> {
     let ledger = data_dir.join(LEDGER);
     if ledger.symlink_metadata().is_ok() { Err(RestoreError::Exists(ledger)) } else { Ok(ledger) }
 }
 
 /// The copy under its temporary name. If it has no other name when this is dropped, it is removed.
-struct PartialCopy(PathBuf);
+pub(crate) struct PartialCopy(pub(crate) PathBuf);
 
 impl Drop for PartialCopy {
     fn drop(&mut self) {
@@ -251,7 +254,7 @@ impl Drop for PartialCopy {
 }
 
 /// Makes a verified copy under a temporary name.
-fn verified_copy(
+pub(crate) fn verified_copy(
     genesis: &Genesis,
     node: &Identity,
     from: &Path,
@@ -268,7 +271,7 @@ fn verified_copy(
 }
 
 /// Renames a file or directory, and syncs the change.
-fn put(from: &Path, to: &Path) -> Result<(), RestoreError> {
+pub(crate) fn put(from: &Path, to: &Path) -> Result<(), RestoreError> {
     let synced = |path: &Path| File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all();
     fs::rename(from, to).and_then(|()| synced(to)).and_then(|()| synced(from)).map_err(failed(to))
 }

@@ -161,6 +161,7 @@ impl World {
         let (sender, heard) = mpsc::unbounded_channel();
         let head = reader.head();
         let settings = Settings {
+            recovered_at: Height::GENESIS,
             me: identity(me),
             validators: ValidatorSet::clone(reader.registry().validators_at(head.height.next())),
             coming: ValidatorSet::clone(reader.registry().validators_at(head.height.next().next())),

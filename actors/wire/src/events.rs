@@ -2,6 +2,7 @@
 
 use minidlt_protocol::{
     contract::Event,
+    genesis::Recovery,
     keyed::FieldChange,
     transaction::Content,
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -70,6 +71,9 @@ pub struct BlockIds {
     pub created: Timestamp,
     /// Null for the genesis.
     pub proposer: Option<Identity>,
+    /// Only in the first block after a recovery of the network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
     /// Of its transactions.
     pub ids: Vec<Hash>,
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use minidlt_protocol::{
     evidence::EvidenceRecord,
-    genesis::{Genesis, Origin},
+    genesis::{Genesis, Origin, Recovery},
     receipt::CertifiedHeader,
     registry::{Agreement, Role, User},
     types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
@@ -44,6 +44,9 @@ pub struct Status {
     pub fork: Option<Fork>,
     /// After a recovery: the network that this one carries on.
     pub predecessor: Option<Origin>,
+    /// Where this chain went on under another id, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recoveries: Vec<Recovery>,
     /// The height of its last block.
     pub height: Height,
     /// The hash of its last block.

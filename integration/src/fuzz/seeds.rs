@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minidlt_protocol::{
     codec,
     consensus::ConsensusMessage,
-    genesis::make_recovery_genesis,
+    genesis::make_restart_genesis,
     governance::Change,
     limits::MAX_FRAME_BYTES,
     message::{ConsensusContent, Content},
@@ -108,7 +108,7 @@ pub fn genesis() -> Vec<Vec<u8>> {
     small.policies.clear();
     let yaml = |genesis| yaml_serde::to_string(genesis).expect("a genesis is YAML").into_bytes();
     let chain = NETWORK.chain(&[vec![NETWORK.transaction(TRADER, 1)]]);
-    let successor = make_recovery_genesis(genesis, NETWORK.snapshot(&chain), [node(3)].into(), NOW);
+    let successor = make_restart_genesis(genesis, NETWORK.snapshot(&chain), [node(3)].into(), NOW);
     let mut successor = successor.expect("it can be carried on");
     ADMINS.iter().for_each(|(who, seed)| successor.consent(identity(who), &key(*seed)));
     vec![yaml(genesis), yaml(&small), yaml(&successor)]

@@ -9,8 +9,10 @@ use clap::Args;
 use minidlt_actors::{
     restore::{FormerChain, LEDGER, PREDECESSORS, Restoration, RestoreError, restore},
     store::{CopyError, OpenError, open_copy, verify::Summary},
+    succession::{Succession, take_over},
 };
 use minidlt_config::{Flags, Settings, typed};
+use minidlt_protocol::types::Height;
 use thiserror::Error;
 
 use crate::{failure::Failure, say};
@@ -40,10 +42,17 @@ impl Restore {
     pub fn run(self) -> Result<(), Failure> {
         let settings = minidlt_config::load(&self.node, Flags { genesis: self.genesis, ..Flags::default() })?;
         settings.warnings.iter().for_each(say::warn);
+        let taken = take_over(&settings.data_dir, &settings.genesis, &settings.identity, &self.from);
+        if let Some(succession) = taken.map_err(failure)? {
+            return go_on(&settings, &self.node, &succession);
+        }
         let restored = restore(&settings.data_dir, &settings.genesis, &settings.identity, &self.from);
         let Restoration { summary, forgot_votes, kept } = restored.map_err(failure)?;
         let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
-        if kept.is_none() && settings.genesis.predecessor.is_some() && !settings.data_dir.join(PREDECESSORS).exists() {
+        if kept.is_none()
+            && settings.genesis.at(Height::GENESIS).restarted().is_some()
+            && !settings.data_dir.join(PREDECESSORS).exists()
+        {
             say::note(format_args!(
                 "blocks from before the recovery genesis are in no backup: copy {PREDECESSORS}/ from the data directory of \
                  another node to {}",
@@ -82,7 +91,21 @@ fn has_other_key(settings: &Settings) -> bool {
     key.is_some_and(|key| key != settings.key.public_key())
 }
 
-/// Prints what to do before a node's first start with a recovery genesis.
+/// Prints what became of a ledger from before a recovery.
+fn go_on(
+    settings: &Settings,
+    node: &Path,
+    Succession { height, votes, kept, fork }: &Succession,
+) -> Result<(), Failure> {
+    if let Some(kept) = kept {
+        let (me, kept) = (&settings.identity, kept.display());
+        writeln!(say::out(), "{me} keeps the network before in {kept}, for earlier releases; it may be removed")?;
+    }
+    writeln!(say::out(), "{} has the chain up to block {height}", settings.identity)?;
+    tell_start(settings, node, *votes, fork.as_deref())
+}
+
+/// Prints what became of a ledger from before a restart.
 fn begin(
     settings: &Settings,
     node: &Path,
@@ -93,21 +116,24 @@ fn begin(
     if forgot_votes {
         say::note("the record of votes that lay there was not of the successor, as far as anybody knows: removed");
     }
+    writeln!(say::out(), "{} keeps the network before in {}: {summary}", settings.identity, chain.display())?;
+    tell_start(settings, node, *votes, fork.as_deref())
+}
+
+/// Prints what to do for a node's first start with a recovery genesis.
+fn tell_start(settings: &Settings, node: &Path, votes: bool, fork: Option<&Path>) -> Result<(), Failure> {
     if let Some(fork) = fork {
         say::note(format!("the proof that the network before forked is now {}", fork.display()));
     }
     let (mut out, node) = (say::out(), typed(node));
-    writeln!(out, "{} keeps the network before in {}: {summary}", settings.identity, chain.display())?;
     writeln!(out, "and begins with its successor, {}:", settings.network)?;
-    if *votes {
-        writeln!(out, "  minidlt start {node}")?;
-        return Ok(());
+    if !votes {
+        writeln!(out, "  minidlt start {node} --vote-from 1")?;
+        writeln!(
+            out,
+            "if it has never run in the successor, as that promises; else it votes once it knows from where on:"
+        )?;
     }
-    writeln!(out, "  minidlt start {node} --vote-from 1")?;
-    writeln!(
-        out,
-        "if it has never run in the successor, as that promises; else it votes once it knows from where on:"
-    )?;
     writeln!(out, "  minidlt start {node}")?;
     Ok(())
 }

@@ -124,6 +124,8 @@ enum ReviveError {
     Longer { path: PathBuf, found: Height, last: Height },
     #[error("{}: block {height} of it is another than the successor's: sign nothing, and find out who signed both", path.display())]
     Fork { path: PathBuf, height: Height },
+    #[error("{}: the successor is not what this chain led to ({error}): sign nothing, and make one of this copy", path.display())]
+    Untrue { path: PathBuf, error: RecoveryGenesisError },
     #[error(
         "{}: created {}, more than {} s ahead of this machine's clock ({}): sign nothing before both clocks are right",
         path.display(), rfc3339(*created), CLOCK_WINDOW_MILLIS / 1000, rfc3339(*now)
@@ -168,14 +170,11 @@ impl Make {
         let from = || self.from.clone();
         verify_directory(&self.from, &genesis).map_err(|error| copy(&self.from, error))?;
         let reader = open_copy(&self.from, genesis.clone().into()).map_err(|error| copy(&self.from, error.into()))?;
-        let snapshot = reader.snapshot().map_err(|error| ReviveError::Read { path: from(), error })?;
-        let snapshot = snapshot.ok_or_else(|| ReviveError::NoBlock(from()))?;
+        let end = reader.end().map_err(|error| ReviveError::Read { path: from(), error })?;
+        let end = end.ok_or_else(|| ReviveError::NoBlock(from()))?;
         let without: BTreeSet<Identity> = self.without.into_iter().collect();
-        let successor = make_recovery_genesis(&genesis, snapshot, without, clock::now()).map_err(ReviveError::from)?;
+        let successor = make_recovery_genesis(&genesis, end, without, clock::now()).map_err(ReviveError::from)?;
         write(&self.out, &successor)?;
-        if let Some(predecessor) = &successor.predecessor {
-            tell_changed(&self.from, &reader, predecessor)?;
-        }
         show(&self.out, &successor)
     }
 }
@@ -185,7 +184,7 @@ impl Sign {
         let successor = load_unsigned_genesis(&self.file)?;
         let no_successor = || ReviveError::NoSuccessor(self.file.clone());
         let predecessor = successor.predecessor.as_deref().ok_or_else(no_successor)?;
-        // The new chain's time begins here. What is signed earlier would be too old for its blocks.
+        // A restart's time begins here. What is signed earlier would be too old for its blocks.
         let (created, now) = (successor.created, clock::now());
         // It cannot begin before the last block, whose time is ahead if all clocks were.
         if created > now.max(predecessor.last.header.created).plus_millis(CLOCK_WINDOW_MILLIS) {
@@ -197,7 +196,7 @@ impl Sign {
         if found != expected {
             return Err(ReviveError::OtherNetwork { user: user.identity, found, expected }.into());
         }
-        self.compare(predecessor)?;
+        self.compare(&successor, predecessor)?;
         let signed = self.add_signature(&successor.id(), &user)?;
         show(&self.file, &signed)
     }
@@ -216,8 +215,8 @@ impl Sign {
         Ok(successor)
     }
 
-    /// Checks that the chain ended there. The file itself proves everything else.
-    fn compare(&self, predecessor: &Predecessor) -> Result<(), Failure> {
+    /// Checks that the chain ended there, and led to what the file says.
+    fn compare(&self, successor: &Genesis, predecessor: &Predecessor) -> Result<(), Failure> {
         let path = || self.from.clone();
         let summary = verify_directory(&self.from, &predecessor.genesis).map_err(|error| copy(&self.from, error))?;
         let (head, last) = (summary.head, &predecessor.last);
@@ -237,12 +236,16 @@ impl Sign {
             Ordering::Equal => {
                 let genesis = Arc::from(predecessor.genesis.clone());
                 let reader = open_copy(&self.from, genesis).map_err(|error| copy(&self.from, error.into()))?;
-                tell_changed(&self.from, &reader, predecessor)
+                if successor.restarted().is_some() {
+                    return tell_changed(&self.from, &reader, predecessor);
+                }
+                let fits = genesis::succeed(successor, &head, &reader.registry()).map(drop);
+                Ok(fits.map_err(|error| ReviveError::Untrue { path: path(), error })?)
             }
             Ordering::Less => {
                 say::warn(format_args!(
-                    "{} ends at block {}, before the file's last block {}: whether that chain has all blocks of this copy \
-                     was not checked",
+                    "{} ends at block {}, before the file's last block {}: whether that chain has all blocks of this copy, \
+                     and led to the file's members, was not checked. To check it, sign with a copy that has the last block",
                     self.from.display(),
                     head.height,
                     last.header.height
@@ -269,10 +272,10 @@ fn take_turn(file: &Path) -> Result<File, ReviveError> {
     }
 }
 
-/// Executes the last block again on the state that the successor carries, which has no records. Warns of each call
+/// Executes the last block again on the state that a restart carries, which has no records. Warns of each call
 /// whose result changes by this.
 fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Result<(), Failure> {
-    let anew = genesis::outcomes(predecessor, predecessor.genesis.consensus).map_err(ReviveError::from)?;
+    let anew = genesis::outcomes(predecessor).map_err(ReviveError::from)?;
     let ids: Vec<Hash> = anew.iter().map(|(id, _)| *id).collect();
     let before = reader.outcomes(&ids).map_err(|error| ReviveError::Read { path: from.to_owned(), error })?;
     let differ = |anew: &ExecutionResult, before: &ExecutionResult| anew != before && (anew.is_ok() || before.is_ok());
@@ -304,7 +307,7 @@ fn copy(path: &Path, error: VerifyError) -> ReviveError {
 }
 
 fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
-    let head = "# Block 0 of a network that carries on another: all but the signatures is hashed to its id.\n";
+    let head = "# The genesis of a network that carries on another: all but the signatures is hashed to its id.\n";
     let text = [head, &yaml_serde::to_string(successor).map_err(ReviveError::from)?].concat();
     if text.len() > MAX_GENESIS_BYTES {
         return Err(ReviveError::TooLarge(text.len()).into());

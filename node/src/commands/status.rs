@@ -54,6 +54,7 @@ fn report(status: &Status) -> String {
         voting,
         fork,
         predecessor,
+        recoveries: _,
         height,
         head,
         created,

@@ -1,6 +1,7 @@
 //! The genesis, block 0: the first members, and the rules they agreed on. The digest of its encoding is the id of the
 //! network.
 
+mod lineage;
 mod predecessor;
 mod record_types;
 
@@ -23,7 +24,8 @@ use minidlt_rules::registry::{
 };
 
 pub use self::{
-    predecessor::{Consent, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError},
+    lineage::{Lineage, Recovery},
+    predecessor::{Consent, Origin, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError, Roots},
     record_types::TypeDefinition,
 };
 
@@ -48,7 +50,7 @@ pub struct Genesis {
     /// The record types with which the network begins. From version 3 of the rules on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub record_types: BTreeMap<Name, TypeDefinition>,
-    /// Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state.
+    /// Only in a recovery genesis: the network that it carries on. The lists above are then as that one left them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_object")]
     pub predecessor: Option<Box<Predecessor>>,
@@ -120,11 +122,11 @@ impl Genesis {
         digest(Domain::Genesis, &Hash::ZERO, &[&encoded])
     }
 
-    /// The registry as of block 0. Empty for a recovery genesis whose state cannot be decoded; its check refuses
-    /// such a genesis.
+    /// The registry with which the network begins. If it continues a chain, that has the record types and contracts.
+    /// Empty for a recovery genesis whose state cannot be decoded; its check refuses such a genesis.
     pub fn registry(&self) -> Registry {
-        if let Some(predecessor) = &self.predecessor {
-            return predecessor.registry(self.consensus).unwrap_or_else(|_| Registry::new(self.consensus, []));
+        if let Some(predecessor) = self.restarted() {
+            return predecessor.registry().unwrap_or_else(|_| Registry::new(self.consensus, []));
         }
         let organisations = self.organisations.iter().cloned().map(Entry::Organisation);
         let nodes = self.nodes.iter().cloned().map(Entry::Node);
@@ -170,7 +172,7 @@ impl Genesis {
     ) -> Result<ValidatorHistory, ValidatorHistoryError> {
         // Not the whole registry: reading record types takes the engine for schemas, which is twice the size of all else
         // in the clients' verifier.
-        let nodes = self.predecessor.as_ref().map_or_else(|| self.nodes.clone(), |predecessor| predecessor.nodes());
+        let nodes = self.restarted().map_or_else(|| self.nodes.clone(), Predecessor::nodes);
         let known = Registry::new(self.consensus, nodes.into_iter().map(Entry::Node));
         validator_history::follow(&self.id(), &known, changes, last)
     }

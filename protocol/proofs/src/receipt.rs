@@ -149,11 +149,14 @@ impl Receipt {
     /// genesis.
     pub fn verify(&self, genesis: &Genesis) -> Result<Transaction, ReceiptError> {
         same("minidlt_receipt", &self.minidlt_receipt, &RECEIPT_VERSION)?;
-        let genesis = genesis.of_proof(&self.network, &self.next)?;
         let network = self.network;
-        let validator_history = genesis.follow(&self.voter_changes, self.next.header.height)?;
-        for (which, header) in [("block", &self.block), ("next", &self.next)] {
-            header.verify(which, &network, validator_history.at(header.header.height))?;
+        match self.successor(genesis) {
+            None => self.verify_headers(genesis, &[("block", &self.block), ("next", &self.next)])?,
+            Some(successor) => {
+                self.verify_headers(genesis, &[("block", &self.block)])?;
+                let height = self.next.header.height;
+                self.next.verify("next", &successor.id(), successor.follow(&[], height)?.at(height))?;
+            }
         }
         same("height", &self.height, &self.block.header.height)?;
         same("next.header.height", &self.next.header.height, &self.height.next())?;
@@ -176,6 +179,27 @@ impl Receipt {
         same("result_inclusion.position", &self.result_inclusion.position, &self.inclusion.position)?;
         same("result_inclusion.count", &self.result_inclusion.count, &self.inclusion.count)?;
         Ok(transaction)
+    }
+
+    /// The network that decided the next block, if it was recovered in between.
+    fn successor<'a>(&self, genesis: &'a Genesis) -> Option<&'a Genesis> {
+        let successor = genesis.at(self.next.header.height);
+        let follows = successor.continued()?.last.hash == self.block.hash;
+        (follows && self.next.header.hash(&successor.id()) == self.next.hash).then_some(successor)
+    }
+
+    /// Checks the headers that the receipt's own network certified, the oldest first.
+    fn verify_headers(
+        &self,
+        genesis: &Genesis,
+        headers: &[(&'static str, &CertifiedHeader)],
+    ) -> Result<(), ReceiptError> {
+        let newest = headers.last().map_or(&self.block, |(_, newest)| newest);
+        let history = genesis.of_proof(&self.network, newest)?.follow(&self.voter_changes, newest.header.height)?;
+        for (which, header) in headers {
+            header.verify(which, &self.network, history.at(header.header.height))?;
+        }
+        Ok(())
     }
 
     /// The public keys of the signers, from the state before the block.

@@ -93,6 +93,13 @@ impl ValidatorHistory {
         &epoch_at(&self.0, height).validators
     }
 
+    /// This history below a height, and the other one from there on.
+    pub(crate) fn then(mut self, from: Height, later: Self) -> Self {
+        self.0.retain(|epoch| epoch.from < from);
+        self.0.extend(later.0.into_iter().map(|epoch| ValidatorEpoch { from: epoch.from.max(from), ..epoch }));
+        self
+    }
+
     fn last(&self) -> &ValidatorEpoch {
         &self.0[self.0.len() - 1]
     }

@@ -1,4 +1,4 @@
-//! Making and checking a recovery genesis, which executes the last block of the network before.
+//! Making and checking a recovery genesis, and carrying a chain on by it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,74 +8,74 @@ use std::{
 use minidlt_core::{
     codec,
     limits::{MAX_PREDECESSORS, max_endorsements},
-    types::{Hash, Identity, RulesVersion, Timestamp},
-    vote::ConsensusMode,
+    types::{Identity, Timestamp},
 };
-use minidlt_engine::Engine;
 use minidlt_proofs::{
     certified::CertifiedHeader,
-    genesis::{Consent, Genesis, GenesisError, Predecessor, RecoveryGenesisError},
-    proven::Base64,
+    genesis::{Consent, Genesis, GenesisError, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError, Roots},
     validator_history::ValidatorSetChange,
 };
 use minidlt_rules::{
-    block::{Block, Head},
+    block::Head,
     governance::{self, Change, ChangeNode, ChangeRefused},
-    keyed,
     registry::{Entry, EntryKey, MemberStatus, Node, PolicyContext, PolicyEntry, Registry},
-    result::ExecutionResult,
-    transaction::{Transaction, TransactionBytes},
 };
-use minidlt_state::{Empty, Memory, Writes};
+use minidlt_state::Writes;
 
-use crate::state::{Execution, execute};
+use super::restart;
 
-type Changes = BTreeMap<String, Option<Base64>>;
-
-/// The end of a chain, read from a node's database.
-pub struct ChainSnapshot {
-    pub voter_changes: Vec<ValidatorSetChange>,
+/// The end of a chain, read from a node's ledger.
+pub struct ChainEnd {
+    pub head: Head,
+    pub registry: Arc<Registry>,
     pub last: CertifiedHeader,
-    pub transactions: Vec<TransactionBytes>,
-    /// The state that the last header certifies, by key.
-    pub state: BTreeMap<Vec<u8>, Vec<u8>>,
+    pub voter_changes: Vec<ValidatorSetChange>,
 }
 
 /// Makes a recovery genesis that suspends the nodes in `without`. It has no signatures yet; all else is checked.
 pub fn make_recovery_genesis(
     genesis: &Genesis,
-    snapshot: ChainSnapshot,
+    ChainEnd { head, registry, last, voter_changes }: ChainEnd,
     without: BTreeSet<Identity>,
     created: Timestamp,
 ) -> Result<Genesis, RecoveryGenesisError> {
-    let text = |(key, value): (Vec<u8>, Vec<u8>)| match String::from_utf8(key) {
-        Ok(key) => Ok((key, Base64(value))),
-        Err(error) => Err(RecoveryGenesisError::Key { key: error.into_bytes() }),
+    let (last, voter_changes) = match genesis.continued().filter(|earlier| earlier.last.hash == last.hash) {
+        Some(earlier) => (earlier.last.clone(), vec![]),
+        None => (last, voter_changes),
     };
-    let mut predecessor = Predecessor {
-        genesis: Box::new(genesis.clone()),
-        voter_changes: snapshot.voter_changes,
-        last: snapshot.last,
-        transactions: snapshot.transactions.iter().map(|bytes| Base64(bytes.as_slice().to_vec())).collect(),
-        state: snapshot.state.into_iter().map(text).collect::<Result<_, _>>()?,
-        changes: BTreeMap::new(),
-        without,
-        signatures: vec![],
-    };
-    let (after, _) = executed(&predecessor, genesis.consensus)?;
-    predecessor.changes = after;
-    let registry = predecessor.registry(genesis.consensus).map_err(RecoveryGenesisError::Registry)?;
-    let rules = registry.rules;
-    let created = created.max(earliest(&predecessor, rules));
-    let mut successor = Genesis { created, rules, record_types: BTreeMap::new(), predecessor: None, ..genesis.clone() };
-    (successor.organisations, successor.nodes, successor.users) = (
-        registry.organisations.into_values().collect(),
-        registry.nodes.into_values().collect(),
-        registry.users.into_values().collect(),
-    );
+    let predecessor =
+        Predecessor { roots: Some(roots(&head)), ..Predecessor::new(genesis.clone(), voter_changes, last, without) };
+    let mut registry = Arc::unwrap_or_clone(registry);
+    suspend(&predecessor, &mut registry)?;
+    successor(predecessor, registry, created)
+}
+
+fn roots(head: &Head) -> Roots {
+    Roots { results_root: head.results_root, state_root: head.state_root }
+}
+
+/// The genesis that begins with this registry.
+pub(super) fn successor(
+    predecessor: Predecessor,
+    registry: Registry,
+    created: Timestamp,
+) -> Result<Genesis, RecoveryGenesisError> {
+    let Genesis { network, consensus, timeouts, synchronise, .. } = &*predecessor.genesis;
     let policy = |(name, entry): (_, PolicyEntry)| (name, entry.policy);
-    successor.policies = registry.policies.into_iter().map(policy).collect();
-    successor.predecessor = Some(predecessor.into());
+    let successor = Genesis {
+        network: network.clone(),
+        created: created.max(predecessor.last.header.created),
+        rules: registry.rules,
+        consensus: *consensus,
+        timeouts: *timeouts,
+        synchronise: *synchronise,
+        organisations: registry.organisations.into_values().collect(),
+        nodes: registry.nodes.into_values().collect(),
+        users: registry.users.into_values().collect(),
+        policies: registry.policies.into_iter().map(policy).collect(),
+        record_types: BTreeMap::new(),
+        predecessor: Some(predecessor.into()),
+    };
     match super::check_unsigned(&successor) {
         Ok(()) => Ok(successor),
         Err(GenesisError::RecoveryGenesis(reason)) => Err(*reason),
@@ -83,73 +83,44 @@ pub fn make_recovery_genesis(
     }
 }
 
-/// The earliest time of a recovery genesis. The moments of records stay in order, though heights begin again, only if it
-/// is later than every old block.
-fn earliest(predecessor: &Predecessor, rules: RulesVersion) -> Timestamp {
-    predecessor.last.header.created.plus_millis(u64::from(rules >= keyed::SINCE))
-}
-
-/// Checks the end of the old chain and executes its last block. Returns the changes of the state, suspensions
-/// included, and the registry after the last block, without the suspensions.
-fn executed(predecessor: &Predecessor, mode: ConsensusMode) -> Result<(Changes, Registry), RecoveryGenesisError> {
-    let (_, execution) = execute_last(predecessor, mode)?;
-    let after = Registry::clone(&execution.registry);
-    let mut writes = execution.writes;
-    writes.extend(suspensions(predecessor, &after)?);
-    let text =
-        |key: Vec<u8>| String::from_utf8(key).map_err(|error| RecoveryGenesisError::Key { key: error.into_bytes() });
-    let changes = writes.into_iter().map(|(key, value)| Ok::<_, RecoveryGenesisError>((text(key)?, value.map(Base64))));
-    Ok((changes.collect::<Result<_, _>>()?, after))
-}
-
-/// The execution results of the last block's transactions, with their ids. A contract call that reads a record may
-/// have had another result on the old network.
-pub fn outcomes(
-    predecessor: &Predecessor,
-    mode: ConsensusMode,
-) -> Result<Vec<(Hash, ExecutionResult)>, RecoveryGenesisError> {
-    let (transactions, execution) = execute_last(predecessor, mode)?;
-    Ok(transactions.into_iter().map(|transaction| transaction.id).zip(execution.outcomes).collect())
-}
-
-fn execute_last(
-    predecessor: &Predecessor,
-    mode: ConsensusMode,
-) -> Result<(Vec<Transaction>, Execution), RecoveryGenesisError> {
-    let (network, header) = (predecessor.genesis.id(), &predecessor.last.header);
-    let before = header.height.previous().ok_or(RecoveryGenesisError::NoBlock)?;
-    let validator_history = predecessor.genesis.follow(&predecessor.voter_changes, header.height)?;
-    predecessor.last.verify("last", &network, validator_history.at(header.height))?;
-
-    let entries = || predecessor.state.iter().map(|(key, Base64(value))| (key.clone().into_bytes(), value.clone()));
-    let writes: Writes = entries().map(|(key, value)| (key, Some(value))).collect();
-    let update = minidlt_state::update(&Empty, 0, &writes)?;
-    if update.root != header.state_root {
-        return Err(RecoveryGenesisError::StateRoot { computed: update.root, certified: header.state_root });
+/// The registry with which the chain goes on after `head`. `registry` is the one that the blocks led to, and stays unless
+/// the network was recovered there.
+pub fn carry_on(
+    genesis: &Genesis,
+    head: &Head,
+    mut registry: Arc<Registry>,
+) -> Result<Arc<Registry>, RecoveryGenesisError> {
+    for (successor, predecessor) in genesis.successions() {
+        if predecessor.last.header.height == head.height {
+            registry = succeed(successor, head, &registry)?.into();
+        }
     }
-    keyed::check_histories(&writes)?;
-    let registry = Arc::new(Registry::read(mode, entries()).map_err(RecoveryGenesisError::Registry)?);
-    let transactions = predecessor.transactions.iter().map(|Base64(bytes)| bytes.clone().into()).collect();
-    let transactions = Block { header: header.clone(), transactions }.parse(&network)?;
-    header.check_transactions(transactions.iter(), &registry)?;
-    let head = Head {
-        height: before,
-        hash: header.previous,
-        created: header.created,
-        results_root: header.results_root,
-        state_root: header.state_root,
-        state_version: 0,
-        certified_version: 0,
-        transactions: 0,
-    };
-    // The records of earlier blocks are not in the file, so a contract that reads one finds none.
-    let (memory, engine) = (Arc::new(Memory::of(update.entries)), Engine::default());
-    let execution = execute(&memory, &registry, &head, header, transactions.iter(), &engine)?;
-    Ok((transactions, execution))
+    Ok(registry)
 }
 
-fn suspensions(predecessor: &Predecessor, registry: &Registry) -> Result<Writes, RecoveryGenesisError> {
-    let (mut registry, mut writes) = (registry.clone(), Writes::new());
+/// The registry with which a recovery genesis goes on from the last block of the network before. Checks what the file
+/// cannot prove by itself: that the chain led to its roots and its members.
+pub fn succeed(successor: &Genesis, head: &Head, registry: &Registry) -> Result<Registry, RecoveryGenesisError> {
+    let predecessor = successor.continued().ok_or(RecoveryGenesisError::Form)?;
+    if predecessor.last.hash != head.hash {
+        return Err(RecoveryGenesisError::OtherBlock { height: head.height, found: head.hash });
+    }
+    if predecessor.roots != Some(roots(head)) {
+        return Err(RecoveryGenesisError::Roots { height: head.height });
+    }
+    let mut registry = registry.clone();
+    let mut writes = suspend(predecessor, &mut registry)?;
+    check_lists(successor, &registry)?;
+    let validators = registry.replace_validators(head.height.next());
+    writes.extend(validators.iter().map(|key| (key.to_bytes(), registry.encoded(key))));
+    writes.insert(PREDECESSOR_KEY.into(), Some(codec::encode(&predecessor.origin())));
+    registry.unwritten.extend(writes);
+    Ok(registry)
+}
+
+/// Suspends the nodes that are gone. Returns their entries.
+pub(super) fn suspend(predecessor: &Predecessor, registry: &mut Registry) -> Result<Writes, RecoveryGenesisError> {
+    let mut writes = Writes::new();
     for node in &predecessor.without {
         let orderer = registry.nodes.get(node).filter(|node| node.votes());
         let revision = orderer.ok_or_else(|| RecoveryGenesisError::NotAnOrderer(node.clone()))?.revision;
@@ -162,7 +133,7 @@ fn suspensions(predecessor: &Predecessor, registry: &Registry) -> Result<Writes,
             address: None,
             standing: Some(MemberStatus::Suspended),
         });
-        let suspended = governance::apply(&change, &mut registry, predecessor.last.header.created);
+        let suspended = governance::apply(&change, registry, predecessor.last.header.created);
         match suspended {
             // Members can give the type another policy on the new chain. On the old one, nobody can.
             Err(ChangeRefused::BadTypePolicy { .. }) if !registry.rules.is_first() => {
@@ -192,18 +163,49 @@ pub(super) fn check_predecessor(
     super::check(&predecessor.genesis)?;
     check_settings(genesis, &predecessor.genesis)?;
     let last = predecessor.last.header.created;
-    if genesis.created < earliest(predecessor, genesis.rules) {
+    if genesis.created < last {
         return Err(RecoveryGenesisError::GoesBack { created: genesis.created, last });
     }
-    let (changes, after) = executed(predecessor, genesis.consensus)?;
-    let differs = |key: &&String| changes.get(*key) != predecessor.changes.get(*key);
-    if let Some(key) = changes.keys().chain(predecessor.changes.keys()).find(differs) {
-        return Err(RecoveryGenesisError::Changes { key: codec::clip(key) });
-    }
-    let registry = predecessor.registry(genesis.consensus).map_err(RecoveryGenesisError::Registry)?;
-    check_lists(genesis, &registry)?;
+    let after = match predecessor.roots {
+        Some(_) => check_continuation(genesis, predecessor)?,
+        None => restart::check(genesis, predecessor)?,
+    };
     check_signatures(genesis, predecessor, &after)?;
     Ok(after)
+}
+
+/// Returns the registry after the last block, as the lists of the genesis say that it was.
+fn check_continuation(genesis: &Genesis, predecessor: &Predecessor) -> Result<Registry, RecoveryGenesisError> {
+    if !(predecessor.state.is_empty() && predecessor.changes.is_empty() && predecessor.transactions.is_empty()) {
+        return Err(RecoveryGenesisError::Form);
+    }
+    match predecessor.genesis.continued() {
+        // The network before was itself recovered at this block, and decided none of its own.
+        Some(earlier) if earlier.last.header.height >= predecessor.last.header.height => {
+            let is_same = (&earlier.last, earlier.roots) == (&predecessor.last, predecessor.roots);
+            if !is_same || !predecessor.voter_changes.is_empty() {
+                return Err(RecoveryGenesisError::Earlier { height: earlier.last.header.height });
+            }
+        }
+        _ => check_last(predecessor)?,
+    }
+    let mut registry = genesis.registry();
+    // Otherwise a member could stand twice, once for people to read and once to count.
+    check_lists(genesis, &registry)?;
+    for node in &predecessor.without {
+        let gone = registry.nodes.get(node).filter(|gone| gone.standing == MemberStatus::Suspended);
+        let gone = gone.ok_or(RecoveryGenesisError::List { list: "nodes" })?;
+        registry.put(Entry::Node(Node { standing: MemberStatus::Active, ..gone.clone() }));
+    }
+    Ok(registry)
+}
+
+/// Checks that the validators of the network before certified its last block.
+pub(super) fn check_last(predecessor: &Predecessor) -> Result<(), RecoveryGenesisError> {
+    let Predecessor { genesis, voter_changes, last, .. } = predecessor;
+    let height = last.header.height;
+    height.previous().ok_or(RecoveryGenesisError::NoBlock)?;
+    Ok(last.verify("last", &genesis.id(), genesis.follow(voter_changes, height)?.at(height))?)
 }
 
 fn check_settings(genesis: &Genesis, before: &Genesis) -> Result<(), RecoveryGenesisError> {
@@ -219,9 +221,8 @@ fn check_settings(genesis: &Genesis, before: &Genesis) -> Result<(), RecoveryGen
     }
 }
 
-/// Checks that the version of the rules and the lists of members and policies repeat the state. They are there for people, and for programs that
-/// do not decode the state.
-fn check_lists(genesis: &Genesis, registry: &Registry) -> Result<(), RecoveryGenesisError> {
+/// Checks that the version of the rules and the lists of members and policies are those of the registry.
+pub(super) fn check_lists(genesis: &Genesis, registry: &Registry) -> Result<(), RecoveryGenesisError> {
     let policies = registry.policies.iter().map(|(name, entry)| (name, &entry.policy));
     let lists = [
         ("rules", genesis.rules == registry.rules),

@@ -79,7 +79,7 @@ impl StateReader for Empty {
 #[error("the ledger's state cannot be read: {0}")]
 pub struct StateError(pub String);
 
-/// All entries of this version of the main tree. A recovery genesis carries them over.
+/// All entries of this version of the main tree. A restart carries them over.
 pub fn entries(reader: &impl StateReader, version: u64) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
     let mut entries = BTreeMap::new();
     for_each_with_prefix(reader, version, &[], |key, value| drop(entries.insert(key, value)))?;

@@ -36,7 +36,7 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
     }
     let mut growing = VersionBuilder { reader, version, entries: Vec::new() };
     let (mut changes, mut records) = (Vec::new(), Vec::new());
-    // The root of the records is computed, whatever a recovery genesis says that it was.
+    // The root of the records is computed, never taken.
     for (key, value) in writes.iter().filter(|(key, _)| *key != RECORDS_ROOT.as_bytes()) {
         if !is_of_records(key) {
             changes.push(growing.put(key, value.as_deref()));

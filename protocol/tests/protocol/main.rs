@@ -10,5 +10,5 @@ mod keyed;
 mod mempool;
 mod messages;
 mod proposals;
-mod recovery_genesis;
+mod restart;
 mod state;

@@ -99,11 +99,11 @@ pub async fn compare(
 }
 
 fn hash_of(state: &State, height: Height) -> Result<Hash, Problem> {
-    let head = state.api.ledger.head();
+    let (head, network) = (state.api.ledger.head(), state.lineage.network_at(height));
     let hash = match height {
-        Height::GENESIS => Some(state.network),
+        Height::GENESIS => Some(network),
         height if height == head.height => Some(head.hash),
-        height => state.api.ledger.block(height)?.map(|block| block.header.hash(&state.network)),
+        height => state.api.ledger.block(height)?.map(|block| block.header.hash(&network)),
     };
     hash.ok_or_else(|| Problem::no_such_block(height, head.height))
 }

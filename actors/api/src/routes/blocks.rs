@@ -4,7 +4,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     block::Block,
     codec,
-    genesis::Genesis,
+    genesis::{Genesis, Recovery},
     limits::MAX_BLOCK_BYTES,
     transaction::{Operation, TransactionBytes, id_of, open},
     types::{Hash, Height},
@@ -50,8 +50,8 @@ pub fn text_of(
 }
 
 fn genesis(state: &State) -> GenesisBlock<&Genesis> {
-    let genesis = &*state.api.genesis;
-    let (height, hash, previous, created) = (Height::GENESIS, state.network, Hash::ZERO, genesis.created);
+    let (genesis, height) = (state.lineage.founding(), Height::GENESIS);
+    let (hash, previous, created) = (state.lineage.network_at(height), Hash::ZERO, genesis.created);
     GenesisBlock { height, hash, previous, created, content: Vec::new(), genesis, certificate: None }
 }
 
@@ -62,7 +62,8 @@ fn view(
     access: Option<&Access>,
 ) -> Result<Option<BlockView>, Problem> {
     let Some(block) = state.api.ledger.block(height)? else { return Ok(None) };
-    let mut view = BlockView::of(&state.network, &block).map_err(|error| unreadable(height, &error))?;
+    let view = BlockView::of(&state.lineage.network_at(height), &block).map_err(|error| unreadable(height, &error))?;
+    let mut view = BlockView { recovery: recovery_before(state, height), ..view };
     if let Some(access) = access {
         let room = room_for_contents(&block, &view.content);
         access.add_contents(&mut view.content, room)?;
@@ -80,6 +81,11 @@ fn view(
         transaction.result = Some(outcome);
     }
     Ok(Some(view))
+}
+
+/// The recovery after which this block is the first.
+pub fn recovery_before(state: &State, height: Height) -> Option<Recovery> {
+    state.lineage.recovery_before(height).filter(|recovery| recovery.height.next() == height).cloned()
 }
 
 /// How many bytes of private contents a block is shown with, so that its JSON is no larger than that of any other block.
@@ -103,7 +109,8 @@ fn unreadable(height: Height, error: &dyn std::fmt::Display) -> Problem {
 
 /// The ids of a block's transactions.
 pub fn ids_of(state: &State, block: &Block) -> Result<Vec<Hash>, Problem> {
-    let id = |bytes: &TransactionBytes| open(bytes.as_slice()).map(|(signed, _)| id_of(&state.network, &signed.body));
+    let network = state.lineage.network_at(block.header.height);
+    let id = |bytes: &TransactionBytes| open(bytes.as_slice()).map(|(signed, _)| id_of(&network, &signed.body));
     block.transactions.iter().map(id).collect::<Result<_, _>>().map_err(|error| unreadable(block.header.height, &error))
 }
 
@@ -200,7 +207,7 @@ fn height_of(state: &State, at: &str) -> Result<Height, Problem> {
         return Ok(state.api.ledger.head().height);
     }
     if let Ok(hash) = at.parse::<Hash>() {
-        if hash == state.network {
+        if hash == state.lineage.network_at(Height::GENESIS) {
             return Ok(Height::GENESIS);
         }
         let height = state.api.ledger.height_of(&hash)?;

@@ -82,7 +82,7 @@ fn entry(state: &State, place: ChangePosition, value: Option<StateValue>) -> Res
         height: place.height,
         position: place.position,
         created: outline.header.created,
-        id: id_of(&state.network, &signed.body),
+        id: id_of(&body.network, &signed.body),
         author: body.author,
         endorsers: signed.endorsements.into_iter().map(|one| one.endorser).collect(),
         operation: readable(&body.operation).map_err(|error| error.to_string())?,

@@ -51,6 +51,7 @@ pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
         voting: sync.voting,
         fork: sync.fork.map(|fork::Fork { ours, theirs, shown_by, seen }| Fork { ours, theirs, shown_by, seen }),
         predecessor: state.origin.clone(),
+        recoveries: state.lineage.recoveries().to_vec(),
         height: head.height,
         head: head.hash,
         created: head.created,

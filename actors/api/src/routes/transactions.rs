@@ -118,7 +118,7 @@ async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Res
     let (reading, access) = (state.clone(), state.private.access(caller).ok());
     let made = made_in_turn(&state.shown, caller, move || {
         let Some((located, bytes)) = reading.api.ledger.transaction(&id)? else { return Ok(None) };
-        let mut transaction = view(&reading.network, &bytes)?;
+        let mut transaction = view(&reading.lineage.network_at(located.height), &bytes)?;
         if let Some(access) = access {
             access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;
         }

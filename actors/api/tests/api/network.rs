@@ -446,7 +446,7 @@ impl Ledger for Chain {
 }
 
 impl minidlt_storage::index::Chain for Chain {
-    fn network(&self) -> Hash {
+    fn network_at(&self, _: Height) -> Hash {
         self.network
     }
 

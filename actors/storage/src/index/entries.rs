@@ -148,28 +148,6 @@ impl<'a> Entries<'a> {
             latest => latest.filter(|latest| latest.revision == number),
         })
     }
-
-    /// Adds the revisions that a record had at the genesis. No block of this chain has them.
-    pub fn add_inherited(&mut self, id: &RecordId, genesis: Moment) -> Result<(), FollowError> {
-        let fields = self.fields_for(Some(&id.record_type)).filter(|at| self.indexes[*at].0.record_type.is_some());
-        let (fields, wants_links) = (fields.collect::<Vec<_>>(), self.wants_links(&id.record_type));
-        if fields.is_empty() && !wants_links {
-            return Ok(());
-        }
-        let last = RecordTable::at(&*self.state, genesis).get(id).map_err(ReadError::from)?;
-        for number in 1..=last.map_or(0, |last| last.revision) {
-            let Some(revision) = self.revision(id, number)? else { continue };
-            if wants_links {
-                self.pending.add_links(id, &revision);
-            }
-            let Ok(content) = revision.content.in_place() else { continue };
-            for (subject, standing) in fields.iter().map(|at| &self.indexes[*at]) {
-                self.pending.add_record(standing, &keys(content, &subject.field), id);
-            }
-            self.pending.write_if_large()?;
-        }
-        Ok(())
-    }
 }
 
 /// The keys under which a record is found by a field.

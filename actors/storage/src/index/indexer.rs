@@ -105,7 +105,7 @@ impl Indexer {
     ) -> Result<Self, FollowError> {
         let mut kept = table.standings()?;
         let is_of_this_chain = |standing: &IndexProgress| match standing.next.previous() {
-            Some(Height::GENESIS) => standing.after == chain.network(),
+            Some(Height::GENESIS) => standing.after == chain.network_at(Height::GENESIS),
             // If the ledger cannot be read now, indexing will find the error again.
             Some(last) => chain.height_of(&standing.after).map_or(true, |found| found == Some(last)),
             None => false,
@@ -158,7 +158,7 @@ impl Indexer {
             self.table.write(batch).inspect_err(|_| self.keep(unwanted))?;
         }
         let taken: BTreeSet<u16> = self.indexes.iter().map(|(_, standing)| standing.number).collect();
-        let (first, after) = (Height::GENESIS.next(), self.chain.network());
+        let (first, after) = (Height::GENESIS.next(), self.chain.network_at(Height::GENESIS));
         let begin = |number| IndexProgress { number, next: first, after, part: first, places: 0 };
         let new: Indexes = wanted.into_iter().zip((0..).filter(|number| !taken.contains(number)).map(begin)).collect();
         if !new.is_empty() {
@@ -166,9 +166,6 @@ impl Indexer {
             for (subject, standing) in &entries.indexes {
                 // Removes the entries of a former index with this number, in case their removal was lost in a crash.
                 entries.pending.batch.remove(subject, standing.number);
-            }
-            if let Some((genesis, records)) = self.chain.inherited() {
-                records.iter().try_for_each(|id| entries.add_inherited(id, genesis))?;
             }
             let new = finish(entries)?;
             self.keep(new);
@@ -288,7 +285,7 @@ impl Indexer {
                 total += u64::from(count);
                 entries.pending.batch.put_block(height, BlockFacts { created: header.created, transactions: total });
             }
-            last = Some(header.hash(&self.chain.network()));
+            last = Some(header.hash(&self.chain.network_at(height)));
             height = height.next();
         }
         drop((piece_at, of_types));

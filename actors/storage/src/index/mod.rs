@@ -35,7 +35,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use minidlt_protocol::{
     block::{DecidedBlock, Head},
     contract::SharedReader,
-    keyed::{Moment, RecordId},
+    keyed::RecordId,
     registry::Registry,
     types::{Hash, Height, Name},
 };
@@ -73,7 +73,8 @@ pub type Pieces<'a> = Box<dyn FnMut(TransactionPosition) -> Result<Option<Piece>
 
 /// The chain that is indexed, and from which transactions are read.
 pub trait Chain: Send + Sync + 'static {
-    fn network(&self) -> Hash;
+    /// The id under which a block was made.
+    fn network_at(&self, height: Height) -> Hash;
     /// Changes with each commit, after the block is on disk.
     fn heads(&self) -> watch::Receiver<Head>;
     /// A block without its transactions, from height 1 on.
@@ -86,10 +87,6 @@ pub trait Chain: Send + Sync + 'static {
     fn registry(&self) -> Arc<Registry>;
     /// The tables of the state, from which records with a key are read.
     fn state(&self) -> SharedReader;
-    /// The moment of a recovery genesis, and the records that it carries on.
-    fn inherited(&self) -> Option<(Moment, Vec<RecordId>)> {
-        None
-    }
     /// A block as it was committed, if it is one of the latest and still in memory.
     fn recent(&self, _height: Height) -> Option<Arc<DecidedBlock>> {
         None
@@ -101,8 +98,8 @@ pub trait Chain: Send + Sync + 'static {
 }
 
 impl Chain for Reader {
-    fn network(&self) -> Hash {
-        self.network()
+    fn network_at(&self, height: Height) -> Hash {
+        self.lineage().network_at(height)
     }
 
     fn heads(&self) -> watch::Receiver<Head> {
@@ -132,10 +129,6 @@ impl Chain for Reader {
 
     fn state(&self) -> SharedReader {
         self.state()
-    }
-
-    fn inherited(&self) -> Option<(Moment, Vec<RecordId>)> {
-        self.inherited()
     }
 
     fn recent(&self, height: Height) -> Option<Arc<DecidedBlock>> {

@@ -306,7 +306,7 @@ impl PageBuilder<'_> {
         if !self.search.question.has_traits(&body) {
             return Ok(());
         }
-        let id = || id_of(&self.search.chain.network(), &signed.body);
+        let id = || id_of(&body.network, &signed.body);
         let private = self.private(id, &body)?;
         let content = private.as_ref().and_then(Option::as_ref);
         let record = content.map(|content| &content.record);

@@ -1,13 +1,7 @@
 //! The open database.
 
-use std::sync::Arc;
-
 use minidlt_config::Lock;
-use minidlt_protocol::{
-    genesis::Genesis,
-    state::StateError,
-    types::{Hash, Identity},
-};
+use minidlt_protocol::{genesis::Lineage, state::StateError, types::Identity};
 use rocksdb::{ColumnFamily, DB, DBPinnableSlice, WriteBatch};
 use thiserror::Error;
 
@@ -18,8 +12,7 @@ pub struct Database {
     pub db: DB,
     /// `None` if the database is only read.
     pub mark: Option<Mark>,
-    pub genesis: Arc<Genesis>,
-    pub network: Hash,
+    pub lineage: Lineage,
     pub node: Identity,
     /// The latest blocks that this process has committed.
     pub recent: Recent,

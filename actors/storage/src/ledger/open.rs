@@ -12,11 +12,10 @@ use minidlt_config::Lock;
 use minidlt_protocol::{
     block::Head,
     contract::Engine,
-    genesis::Genesis,
+    genesis::{Genesis, Lineage, RecoveryGenesisError, carry_on},
     registry::Registry,
     state::{self, StateError, genesis_head},
     types::{Hash, Height, Identity},
-    vote::ConsensusMode,
 };
 use rocksdb::{DB, DBRecoveryMode, ErrorKind, Options};
 use thiserror::Error;
@@ -74,8 +73,8 @@ pub enum OpenError {
     )]
     OtherNetwork { path: PathBuf, found: Hash, expected: Hash },
     #[error(
-        "{}: the ledger of network {found}, which the genesis file's carries on. 'minidlt restore DIR --from {}' keeps \
-         it, and the node begins anew. If this directory comes from a backup or a snapshot, first remove signer-0.log and \
+        "{}: the ledger of network {found}, which the genesis file's carries on. 'minidlt restore DIR --from {}' takes \
+         it over. If this directory comes from a backup or a snapshot, first remove signer-0.log and \
          signer-1.log beside it",
         path.display(), minidlt_config::typed(path)
     )]
@@ -111,6 +110,8 @@ pub enum OpenError {
          no LimitAS= of its service), and to make memory executable (no MemoryDenyWriteExecute=)"
     )]
     Contracts(String),
+    #[error("{}: the genesis file does not fit this ledger: {reason}", path.display())]
+    Recovery { path: PathBuf, reason: Box<RecoveryGenesisError> },
     #[error("the genesis state cannot be computed: {0}")]
     Genesis(StateError),
 }
@@ -129,18 +130,18 @@ pub fn open(settings: Settings) -> Result<(Writer, Reader), OpenError> {
     let mark = mark.map_or_else(|| make_mark(&directory), Ok)?;
     let db = DB::open_cf_descriptors(&schema::database_options(), &directory, schema::families())
         .map_err(|error| refused(&directory, &error))?;
-    let (network, mode) = (genesis.id(), genesis.consensus);
+    let lineage = Lineage::shared(genesis);
     let cannot =
         |path: &Path, error: io::Error| OpenError::CannotMake { path: path.to_owned(), reason: error.to_string() };
     let compiled_modules =
         contracts.map(|path| CompiledModules::at(path.clone()).map_err(|error| cannot(&path, error))).transpose()?;
     let recent = Recent::default();
-    let database = Database { db, mark: Some(mark), genesis, network, node, recent, _lock: Some(lock) };
+    let database = Database { db, mark: Some(mark), lineage, node, recent, _lock: Some(lock) };
     let head = match stored_schema(&directory, &database.db)? {
         Some(()) => stored_head(&directory, &database)?,
         None => make_genesis(&directory, &database)?,
     };
-    let registry = registry_at(&directory, &database, &head, mode)?;
+    let registry = registry_at(&directory, &database, &head)?;
     let engine =
         Arc::new(compiled_modules.clone().map_or_else(Engine::default, |stored| Engine::default().with(stored)));
     engine.check_node().map_err(|StateError(reason)| OpenError::Contracts(reason))?;
@@ -152,15 +153,12 @@ pub fn open(settings: Settings) -> Result<(Writer, Reader), OpenError> {
     Ok((writer, Reader::new(database, (engine, compiler), head, tip)))
 }
 
-fn registry_at(
-    directory: &Path,
-    database: &Database,
-    head: &Head,
-    mode: ConsensusMode,
-) -> Result<Arc<Registry>, OpenError> {
-    let registry = state::registry(database, head.state_version, mode);
-    let damaged = |error: StateError| OpenError::Damaged { path: directory.to_owned(), reason: error.to_string() };
-    registry.map(Arc::new).map_err(damaged)
+fn registry_at(directory: &Path, database: &Database, head: &Head) -> Result<Arc<Registry>, OpenError> {
+    let (genesis, path) = (database.lineage.genesis(), || directory.to_owned());
+    let registry = state::registry(database, head.state_version, genesis.consensus);
+    let registry = registry.map_err(|error| OpenError::Damaged { path: path(), reason: error.to_string() })?;
+    carry_on(genesis, head, registry.into())
+        .map_err(|reason| OpenError::Recovery { path: path(), reason: reason.into() })
 }
 
 /// Opens a backup, or the ledger of any node of this network that is not running, only for reading. No byte of it is
@@ -168,10 +166,10 @@ fn registry_at(
 pub fn open_copy(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
     let (db, lock) = open_read_only(directory)?;
     let node = read_meta(directory, &db, meta::NODE)?.ok_or_else(|| missing(directory, meta::NODE))?;
-    let (network, mode) = (genesis.id(), genesis.consensus);
-    let database = Database { db, mark: None, genesis, network, node, recent: Recent::default(), _lock: lock };
+    let lineage = Lineage::shared(genesis);
+    let database = Database { db, mark: None, lineage, node, recent: Recent::default(), _lock: lock };
     let head = stored_head(directory, &database)?;
-    let (_, tip) = watch::channel(registry_at(directory, &database, &head, mode)?);
+    let (_, tip) = watch::channel(registry_at(directory, &database, &head)?);
     let (_, head) = watch::channel(head);
     let engine: Arc<Engine> = Arc::default();
     let compiler = Compiler::new(engine.clone());
@@ -420,12 +418,12 @@ fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError>
     let path = directory.to_owned();
     let missing = |key: &[u8]| missing(directory, key);
     let found = read_meta(directory, &database.db, meta::NETWORK)?.ok_or_else(|| missing(meta::NETWORK))?;
-    let before = database.genesis.predecessor.as_ref();
-    if before.is_some_and(|before| before.genesis.id() == found) {
-        return Err(OpenError::NetworkBefore { path, found });
-    }
-    if found != database.network {
-        return Err(OpenError::OtherNetwork { path, found, expected: database.network });
+    let expected = database.lineage.network();
+    if found != expected {
+        return Err(match database.lineage.genesis().of_network(&found) {
+            Some(_) => OpenError::NetworkBefore { path, found },
+            None => OpenError::OtherNetwork { path, found, expected },
+        });
     }
     let found = read_meta(directory, &database.db, meta::NODE)?.ok_or_else(|| missing(meta::NODE))?;
     if found != database.node {
@@ -442,12 +440,12 @@ fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError>
 }
 
 fn make_genesis(directory: &Path, database: &Database) -> Result<Head, OpenError> {
-    let (head, update) = genesis_head(&database.genesis).map_err(OpenError::Genesis)?;
+    let (head, update) = genesis_head(database.lineage.founding()).map_err(OpenError::Genesis)?;
     let mut batch = database.batch(0);
     let meta_family = handle(&database.db, Family::Meta);
-    let rules = database.genesis.registry().rules;
+    let rules = database.lineage.founding().rules;
     batch.put_cf(meta_family, meta::SCHEMA, seal(&schema::schema_of(rules)));
-    batch.put_cf(meta_family, meta::NETWORK, seal(&database.network));
+    batch.put_cf(meta_family, meta::NETWORK, seal(&database.lineage.network()));
     batch.put_cf(meta_family, meta::NODE, seal(&database.node));
     batch.put_cf(meta_family, meta::HEAD, seal(&head));
     put_state(&database.db, &mut batch, &update);

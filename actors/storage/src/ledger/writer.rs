@@ -6,6 +6,7 @@ use minidlt_protocol::{
     block::{BlockError, DecidedBlock, Head},
     codec,
     contract::Engine,
+    genesis::{RecoveryGenesisError, carry_on},
     merkle,
     registry::Registry,
     state::{self, Execution, StateError, StateUpdate},
@@ -54,6 +55,8 @@ pub enum CommitError {
     AlreadyCommitted { id: Hash, height: Height },
     #[error(transparent)]
     State(#[from] StateError),
+    #[error("the genesis file does not fit the chain: {0}")]
+    Recovery(Box<RecoveryGenesisError>),
     #[error("the ledger cannot be read or written: {0}")]
     Write(String),
 }
@@ -92,7 +95,6 @@ impl Writer {
         let (state_version, StateUpdate { root: state_root, entries }) =
             self.put_execution(&mut batch, &head, &execution)?;
         stopwatch.lap("state");
-        let registry = execution.registry.clone();
         let head = Head {
             height: block.header.height,
             hash: block.hash,
@@ -103,6 +105,8 @@ impl Writer {
             certified_version,
             transactions: block.transactions.len(),
         };
+        let registry = carry_on(self.database.lineage.genesis(), &head, execution.registry.clone());
+        let registry = registry.map_err(|reason| CommitError::Recovery(reason.into()))?;
         self.put_block(&mut batch, block, execution);
         if registry.rules != before.rules {
             let schema = schema_of(registry.rules);
@@ -133,8 +137,15 @@ impl Writer {
         self.database.db.flush_cfs_opt(&families, &FlushOptions::default())
     }
 
+    /// Makes the ledger that of the network which continues its chain. It must be opened anew, with that genesis.
+    pub(crate) fn hand_over(self, network: &Hash) -> Result<(), rocksdb::Error> {
+        let mut batch = self.database.batch(0);
+        batch.put_cf(handle(&self.database.db, Family::Meta), meta::NETWORK, seal(network));
+        self.database.db.write_opt(batch, &synced())
+    }
+
     fn check_follows(&self, block: &DecidedBlock) -> Result<(), CommitError> {
-        let computed = block.header.hash(&self.database.network);
+        let computed = block.header.hash(&self.database.lineage.network_at(block.header.height));
         if computed != block.hash {
             return Err(CommitError::Hash { computed, claimed: block.hash });
         }

@@ -159,7 +159,7 @@ impl Fresh<'_> {
 }
 
 impl Vault {
-    /// Opens the vault of an organisation in a node's data directory, or creates it.
+    /// Opens the vault of an organisation in a node's data directory, or creates it. `network` founded the chain.
     pub fn open(data_dir: &Path, own: Name, network: Hash, limits: Limits) -> Result<Self, VaultError> {
         let (path, attachments) = (data_dir.join(DIRECTORY), data_dir.join(ATTACHMENTS));
         let failed = |reason: String| VaultError { path: path.clone(), reason };
@@ -184,7 +184,7 @@ impl Vault {
         Ok(vault)
     }
 
-    /// Forgets what was lacking in the network before a recovery genesis: nobody can be asked for it in this one. A node
+    /// Forgets what was lacking on the chain before a restart: nobody can be asked for it on this one. A node
     /// that runs there again searches its ledger anew.
     fn forget_other_networks(&self) -> Result<(), VaultError> {
         let reached = self.db.get(REACHED).map_err(|error| self.failed(error))?;

@@ -1,9 +1,9 @@
-//! Records with a key in a real ledger: their proofs, the snapshot for a recovery, and what `verify` notices.
+//! Records with a key in a real ledger: their proofs, and what `verify` notices.
 
 use std::sync::Arc;
 
 use minidlt_protocol::{
-    genesis::{Genesis, make_recovery_genesis},
+    genesis::Genesis,
     keyed::{Edit, Moment, RecordId, RecordTable},
     state::is_of_records,
     transaction::{Content, Operation},
@@ -17,7 +17,7 @@ use tempfile::tempdir;
 use crate::support::{self, Network, TRADER};
 
 #[test]
-fn records_are_proven_recovered_and_verified_row_by_row() {
+fn records_are_proven_and_verified_row_by_row() {
     let record_types =
         serde_json::from_value(json!({"lot": {"schema": true, "keyed": {"key": ["n"], "common": true}}}));
     let genesis =
@@ -43,10 +43,6 @@ fn records_are_proven_recovered_and_verified_row_by_row() {
     // The head certifies the state before its own block.
     let proven = |n| reader.record_proof(&reader.head(), &[id(n)]).unwrap().unwrap().verify(&network.genesis).unwrap();
     assert_eq!([0, 2, 3].map(|n| proven(n).revision.map(|found| found.revision)), [Some(3), Some(1), None]);
-    let snapshot = reader.snapshot().unwrap().unwrap();
-    let successor = make_recovery_genesis(&network.genesis, snapshot, [].into(), reader.head().created).unwrap();
-    let carried = successor.predecessor.unwrap().initial_state();
-    assert_eq!(carried.keys().filter(|key| is_of_records(key)).count(), 12);
     verify(&reader).unwrap();
     writer.flush().unwrap();
     drop((writer, reader));

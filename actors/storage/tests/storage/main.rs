@@ -9,6 +9,7 @@ mod keyed;
 mod ledger;
 #[path = "../../../tests/support/random.rs"]
 mod random;
+mod recovery;
 mod restore;
 #[path = "../../../tests/support/seed.rs"]
 mod seed;

@@ -8,8 +8,9 @@ use std::{
 };
 
 use minidlt_protocol::{
-    genesis::{self, Genesis, make_recovery_genesis},
+    genesis::{self, ChainEnd, ChainSnapshot, Genesis, make_restart_genesis},
     registry::MemberStatus,
+    state,
     types::Height,
 };
 use minidlt_storage::{
@@ -199,12 +200,15 @@ impl LostLedger {
         Fork { theirs: ours.clone(), ours, shown_by: identity(2), seen: genesis.created }
     }
 
-    /// A recovery genesis that continues the chain of the copy without the last node, signed by its admin.
+    /// A restart that continues the state of the copy without the last node, signed by its admin.
     fn successor(&self) -> Genesis {
         let reader = open_copy(&self.copy, self.network.genesis.clone()).unwrap();
-        let snapshot = reader.snapshot().unwrap().expect("a block");
+        let ChainEnd { head, last, voter_changes, .. } = reader.end().unwrap().expect("a block");
+        let transactions = reader.block(head.height).unwrap().expect("a block").transactions;
+        let state = state::entries(&reader.state(), head.certified_version).unwrap();
+        let snapshot = ChainSnapshot { voter_changes, last, transactions, state };
         let mut successor =
-            make_recovery_genesis(&self.network.genesis, snapshot, [identity(3)].into(), self.network.genesis.created)
+            make_restart_genesis(&self.network.genesis, snapshot, [identity(3)].into(), self.network.genesis.created)
                 .unwrap();
         successor.consent(ADMIN.0.parse().unwrap(), &support::key(ADMIN.1));
         genesis::check(&successor).unwrap();

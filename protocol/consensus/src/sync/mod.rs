@@ -128,6 +128,9 @@ pub struct Settings {
     pub policy: Synchronise,
     pub record: VoteRecord,
     pub head: BlockId,
+    /// The last block before a recovery of the network, or 0. Until this node has it, the validators above are those
+    /// of the block after it.
+    pub recovered_at: Height,
 }
 
 /// An input of the [`Synchroniser`].

@@ -99,7 +99,8 @@ impl Synchroniser {
         if chain.holds(&place) {
             // All nodes have genesis. So it counts as a match only while this node has nothing else.
             known.matches |= is_last && (place.height > Height::GENESIS || self.head.height == Height::GENESIS);
-        } else {
+        } else if place.height > self.settings.recovered_at {
+            // Below, the members have chosen the branch.
             self.forked = true;
             self.outputs.push(Output::Fork { peer: peer.clone(), place });
         }
@@ -107,7 +108,7 @@ impl Synchroniser {
 
     /// Reports new conclusions, each once.
     pub(super) fn decide(&mut self) {
-        if self.forked {
+        if self.forked || self.head.height < self.settings.recovered_at {
             return;
         }
         if self.vote_from.is_none()

@@ -45,7 +45,8 @@ impl World {
         let key = |n: u8| SecretKey::from_bytes(&[n + 1; 32]).unwrap().public_key();
         let validators = (0..nodes).map(|n| Validator { identity: node(n), key: key(n) }).collect();
         let validators = ValidatorSet::new(mode, validators);
-        let settings = Settings { me: node(0), coming: validators.clone(), validators, policy, record, head: at(head) };
+        let (coming, recovered_at) = (validators.clone(), Height::GENESIS);
+        let settings = Settings { me: node(0), coming, validators, policy, record, head: at(head), recovered_at };
         Self { core: Synchroniser::new(settings), chain: HeldBlocks((0..=head).map(at).collect()), now: Duration::ZERO }
     }
 

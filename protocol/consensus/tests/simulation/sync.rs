@@ -65,6 +65,7 @@ impl World {
             policy: self.plan.policy,
             record: this.disk.record,
             head: this.disk.place(),
+            recovered_at: Height::GENESIS,
         };
         let this = &mut self.nodes[node];
         this.sync = Some(Synchroniser::new(settings));

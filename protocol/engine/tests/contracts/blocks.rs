@@ -9,12 +9,11 @@ use minidlt_protocol::{
         At, ContractQuery, Effort, Engine, Event, Invoke, MAX_FUEL, MAX_FUEL_PER_BLOCK, MAX_WORK, MAX_WORK_PER_BLOCK,
         Mode, QueryError, SharedReader, Stop, accept, ask,
     },
-    genesis::{self, make_recovery_genesis},
+    genesis::{self, make_restart_genesis},
     mempool::{Bounds, Mempool},
     state::{self, ExecutionResult},
     transaction::{Content, Operation, Refusal, SignedTransaction, Transaction},
     types::Timestamp,
-    vote::ConsensusMode,
 };
 use serde_json::json;
 
@@ -112,8 +111,8 @@ fn call_reads_its_caller_and_committed_records() {
     // A recovery genesis executes this block again, but does not contain the earlier records. Its signers learn which
     // results differ.
     let snapshot = world.network.snapshot(&world.blocks);
-    let successor = make_recovery_genesis(&world.network.genesis, snapshot, [node(3)].into(), NOW).unwrap();
-    let anew = genesis::outcomes(&successor.predecessor.unwrap(), ConsensusMode::Bft).unwrap();
+    let successor = make_restart_genesis(&world.network.genesis, snapshot, [node(3)].into(), NOW).unwrap();
+    let anew = genesis::outcomes(&successor.predecessor.unwrap()).unwrap();
     assert_eq!(anew[2].0.to_string(), later_id);
     let same: Vec<bool> = anew.iter().zip(&outcomes).map(|((_, anew), before)| anew == before).collect();
     assert_eq!(same, [true, false, true, true]);

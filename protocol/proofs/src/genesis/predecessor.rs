@@ -1,31 +1,29 @@
-//! Recovery genesis (`genesis` in the code): a genesis that carries on the state of another network.
+//! Recovery genesis: a genesis that carries on the chain of another network, with other validators.
 //!
 //! Members make one if the old network cannot decide blocks any more, or after a fork.
 //!
 //! ```text
-//! old genesis ─changes─▶ validators of H ─certify─▶ header(H).state_root ◀─ state before H ─┐
-//!                                           header(H).transactions_root ◀─ block H ─────────┴▶ state after H
-//!                                                                                                  │
-//! new genesis = state after H, with the nodes that are gone suspended ◀────────────────────────────┘
-//!             ◀─ signatures that the policies of that state require
+//! old genesis ─changes─▶ validators of H ─certify─▶ header(H) ◀─previous─ header(H + 1) ◀─certify─ new validators
+//!                                                      ▲                                                 ▲
+//!                                   new genesis: the last block, what it led to, the members, who is gone
+//!                                                ◀─ signatures that the members' policies require
 //! ```
 //!
-//! A header certifies the state before its own block, so nothing certifies the state after the last block H yet. The
-//! recovery genesis therefore contains the state that header H certifies and the transactions of block H, and everybody
-//! who checks it executes them.
+//! The file holds no state, so it has the same size for every ledger. Contracts and purges read old blocks, so each node
+//! needs the chain anyway, and the chain leads to the state.
 //!
-//! Two things cannot be proven: that there was no block after H, and that the suspended nodes are gone. The members
-//! vouch for them with their signatures. Policy `organisations` must be met and, if validators are suspended, policy
-//! `orderers`. Keys and roles are those in the state after H.
+//! **Trust.** The members vouch with their signatures that there was no block after H, and that the suspended nodes
+//! are gone. Policy `organisations` must be met and, if validators are suspended, policy `orderers`. That the file lists
+//! the true members is checked by whoever has the chain: each signer, each node, and `minidlt verify`. A verifier that
+//! has only this file trusts whoever gave it the file, as with any genesis.
 //!
-//! **Trust.** A verifier that has only this file trusts whoever gave it the file, as with any genesis. A verifier that
-//! knows the id of the old network compares it with the old genesis in the file, and then trusts the old network's
-//! members.
+//! **Releases 0.1.0 and 0.2.0** put the whole state into the file, and began a new chain at height 0. Such a *restart*
+//! is still read.
 //!
 //! **Two recovery genesis files for one network** are a fork made by the members. If each has enough signatures, both
 //! are valid, and nothing here can tell which one counts. Members must sign only one.
 //!
-//! **Ids.** The new network begins at height 0. Its id does not cover the signatures, so copies of the file with
+//! **Ids.** The id of the new network does not cover the signatures, so copies of the file with
 //! different signatures are the same network. Votes and transactions for the old network are invalid in the new one,
 //! because they contain the network's id. Proofs about the old network up to H stay valid, because the old genesis is
 //! in the file, together with those before it.
@@ -50,7 +48,6 @@ use minidlt_core::{
     crypto::{CryptoError, Domain, SecretKey, Signature, Statement},
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_PREDECESSORS},
     types::{Hash, Height, Identity, Timestamp},
-    vote::ConsensusMode,
 };
 use minidlt_rules::{
     block::BlockError,
@@ -76,10 +73,14 @@ pub struct Predecessor {
     pub voter_changes: Vec<ValidatorSetChange>,
     /// The certified header of the last block.
     pub last: CertifiedHeader,
+    /// What the last block led to. A restart has the next three in place of this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roots: Option<Roots>,
     /// The transactions of the last block, each as it was signed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub transactions: Vec<Base64>,
     /// The whole state before the last block. `state_root` in the last header covers it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub state: BTreeMap<String, Base64>,
     /// The changes of that state by the last block and by the suspension of `without`. `None` for removed entries.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -90,6 +91,14 @@ pub struct Predecessor {
     /// Signatures of users over the genesis without this list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signatures: Vec<Consent>,
+}
+
+/// The results of a block and the state after it, as the next header has them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Roots {
+    pub results_root: Hash,
+    pub state_root: Hash,
 }
 
 /// A user's signature on a recovery genesis.
@@ -122,6 +131,14 @@ pub enum RecoveryGenesisError {
     GoesBack { created: Timestamp, last: Timestamp },
     #[error("last.header.height: 0; a network without blocks has nothing to carry on: begin it anew")]
     NoBlock,
+    #[error("it needs 'roots', and then none of 'state', 'changes' and 'transactions'; make it anew")]
+    Form,
+    #[error("last: the network before goes on from another block, at height {height}")]
+    Earlier { height: Height },
+    #[error("it goes on from another block {height} than this ledger's ({found}): restore a copy of its chain")]
+    OtherBlock { height: Height, found: Hash },
+    #[error("roots: block {height} led to others in this ledger; check the ledger with 'minidlt verify'")]
+    Roots { height: Height },
     #[error(transparent)]
     ValidatorHistory(#[from] ValidatorHistoryError),
     #[error(transparent)]
@@ -163,7 +180,18 @@ impl From<GenesisError> for RecoveryGenesisError {
 }
 
 impl Predecessor {
-    /// The state with which the new network begins, except for its validators and settings.
+    /// One that says nothing of the state yet.
+    pub fn new(
+        genesis: Genesis,
+        voter_changes: Vec<ValidatorSetChange>,
+        last: CertifiedHeader,
+        without: BTreeSet<Identity>,
+    ) -> Self {
+        let (roots, transactions, state, changes, signatures) = Default::default();
+        Self { genesis: genesis.into(), voter_changes, last, roots, transactions, state, changes, without, signatures }
+    }
+
+    /// The state with which a restart begins, except for its validators and settings.
     ///
     /// Evidence moves to `predecessor/evidence/`, and with the next recovery genesis to
     /// `predecessor/predecessor/evidence/`. Heights begin again at 0, so old evidence must not be mistaken for evidence
@@ -188,8 +216,8 @@ impl Predecessor {
         initial_state.into_iter().map(|(key, Base64(value))| (under(key).into_bytes(), value)).collect()
     }
 
-    pub fn registry(&self, mode: ConsensusMode) -> Result<Registry, CodecError> {
-        Registry::read(mode, self.initial_state())
+    pub fn registry(&self) -> Result<Registry, CodecError> {
+        Registry::read(self.genesis.consensus, self.initial_state())
     }
 
     /// The nodes of [`Self::registry`]. Empty if one of them cannot be decoded.
@@ -214,6 +242,11 @@ impl Predecessor {
 }
 
 impl Genesis {
+    /// The network whose state this one holds, if it is a restart.
+    pub fn restarted(&self) -> Option<&Predecessor> {
+        self.predecessor.as_deref().filter(|predecessor| predecessor.roots.is_none())
+    }
+
     /// Adds a user's signature. Does nothing if this is not a recovery genesis.
     pub fn consent(&mut self, user: Identity, key: &SecretKey) {
         let statement = self.consent_statement();

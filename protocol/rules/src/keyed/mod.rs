@@ -49,5 +49,5 @@ pub use self::{
     links::{MAX_LINKS, Reference},
     refusal::{EditRefusal, EditRefused},
     revision::{Moment, Revision},
-    table::{Lookup, RecordTable, check_histories, split_name},
+    table::{Lookup, RecordTable, split_name},
 };

@@ -11,8 +11,7 @@ use minidlt_core::{
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 
-/// The end of a block. Moments are ordered by time first, so their order holds across a recovery, after which heights
-/// begin again.
+/// The end of a block. Moments are ordered by time first, so that a time alone is one, too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
     pub created: Timestamp,

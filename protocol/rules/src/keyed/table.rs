@@ -3,19 +3,16 @@
 //! A store has only the current revision under a record's key, and each replaced one under its number. An earlier
 //! moment is found among these, so it needs no earlier version of the tree.
 
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::BTreeMap;
 
 use super::{
-    entry::{Entry, digest, entry_of},
-    id::{RecordId, TAGS},
+    entry::Entry,
+    id::RecordId,
     revision::{Moment, Revision},
 };
 use crate::registry::{KeyRules, Registry};
-use minidlt_core::{codec, types::Name};
-use minidlt_state::{self as state, RECORDS, REVISIONS, StateError, StateReader, Writes};
+use minidlt_core::types::Name;
+use minidlt_state::{self as state, RECORDS, StateError, StateReader, Writes};
 
 /// Most owners that are named if a key is ambiguous.
 const OWNERS_NAMED: usize = 4;
@@ -209,28 +206,6 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         }
         Ok(all)
     }
-
-    /// All entries of the state that hold public records and their histories. A recovery genesis carries them over.
-    pub fn entries(&self) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
-        let (mut latest, mut entries) = (Vec::new(), BTreeMap::new());
-        state::for_each_with_prefix(self.reader, u64::MAX, RECORDS.as_bytes(), |key, value| latest.push((key, value)))?;
-        latest.retain(|(key, _)| !key.starts_with(TAGS.as_bytes()));
-        for (key, bytes) in latest {
-            let id = RecordId::of_state_key(&key).ok_or_else(|| StateError("a record has no proper key".into()))?;
-            let Some(current) = self.back_from(&id, &bytes)? else { continue };
-            let current = self.whole(&id, current)?;
-            for revision in 1..current.revision {
-                entries.insert(id.revision_key(revision), codec::encode(&self.replaced(&id, revision)?));
-            }
-            let encoded = codec::encode(&current);
-            let entry = entry_of(&current, &encoded);
-            if let Cow::Owned(_) = entry {
-                entries.insert(id.revision_key(current.revision), encoded.clone());
-            }
-            entries.insert(key, entry.into());
-        }
-        Ok(entries)
-    }
 }
 
 /// The keys with this prefix that come after a record.
@@ -248,27 +223,6 @@ pub fn split_name<'a>(name: &'a str, rules: &KeyRules, registry: &Registry) -> (
     let parts = parts.and_then(|(key, owner)| Some((key, owner.parse::<Name>().ok()?)));
     let parts = parts.filter(|(_, owner)| registry.organisations.contains_key(owner));
     parts.map_or((name, None), |(key, owner)| (key, Some(owner)))
-}
-
-/// Checks that the replaced revisions among these entries are exactly those that the current ones vouch for. No root
-/// covers them.
-pub fn check_histories(entries: &Writes) -> Result<(), StateError> {
-    let wrong = || StateError("the replaced revisions of records are not those that the current ones name".into());
-    let mut vouched = BTreeSet::new();
-    for (id, bytes) in entries.iter().filter_map(|(key, bytes)| RecordId::of_state_key(key).zip(bytes.as_ref())) {
-        let mut later = decode(&id, bytes)?;
-        while let Some((revision, hash)) = match &later {
-            Entry::Whole(later) => later.previous.map(|previous| (later.revision.saturating_sub(1), previous)),
-            Entry::Stub(stub) => Some((stub.revision, stub.sha256)),
-        } {
-            let key = id.revision_key(revision);
-            let bytes = entries.get(&key).and_then(Option::as_ref).filter(|bytes| digest(bytes) == hash);
-            later = decode(&id, bytes.ok_or_else(wrong)?)?;
-            vouched.insert(key);
-        }
-    }
-    let all = entries.keys().filter(|key| key.starts_with(REVISIONS.as_bytes()));
-    if all.eq(&vouched) { Ok(()) } else { Err(wrong()) }
 }
 
 fn decode(id: &RecordId, bytes: &[u8]) -> Result<Entry, StateError> {

@@ -191,6 +191,7 @@ impl Registry {
             contracts: BTreeMap::new(),
             validator_epochs: ValidatorEpochs::new(none),
             rules: RulesVersion::FIRST,
+            unwritten: BTreeMap::new(),
             holders: BTreeMap::new(),
             keys: BTreeMap::new(),
             addresses: BTreeMap::new(),

@@ -32,6 +32,7 @@ use minidlt_core::{
     types::{Height, Identity, Name, RulesVersion},
     vote::{ConsensusMode, Validator, ValidatorSet},
 };
+use minidlt_state::Writes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -80,6 +81,8 @@ pub struct Registry {
     pub validator_epochs: ValidatorEpochs,
     /// The version of the rules that is in force.
     pub rules: RulesVersion,
+    /// What a recovery has changed, as entries of the state. The next block writes them.
+    pub unwritten: Writes,
     /// The number of active members of an organisation with a role. Only entries above 0.
     holders: BTreeMap<(Name, SignerRole), usize>,
     /// The owner of each public key.
@@ -168,6 +171,14 @@ impl Registry {
         let validators = self.nodes.values().filter(|node| node.votes());
         let validators = validators.map(|node| Validator { identity: node.identity(), key: node.public_key });
         ValidatorSet::new(self.mode, validators.collect())
+    }
+
+    /// Makes the orderers the validators from this height on, whatever was to come. Returns the keys of the entries that
+    /// were added or removed.
+    pub fn replace_validators(&mut self, from: Height) -> Vec<EntryKey> {
+        let dropped: Vec<Height> = self.validator_epochs.iter().map(|set| set.from).filter(|of| *of > from).collect();
+        let forgotten = self.validator_epochs.push(ValidatorEpoch { from, validators: Arc::new(self.orderers()) });
+        forgotten.map(|set| set.from).into_iter().chain(dropped).chain([from]).map(EntryKey::ValidatorSet).collect()
     }
 
     /// Updates the validator sets after block `height`: if the orderers or their keys changed, a new set is in force

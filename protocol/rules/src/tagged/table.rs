@@ -1,8 +1,6 @@
 //! What the state has of private records with a key: one entry for each revision, which never changes. The current
 //! revision is the last one. So an earlier moment needs no earlier version of the tree.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -179,18 +177,6 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             all.push(entry.transaction);
         }
         Ok(all)
-    }
-
-    /// All entries. A recovery genesis carries them over.
-    pub fn entries(&self) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StateError> {
-        let (mut stored, mut entries) = (Vec::new(), BTreeMap::new());
-        state::for_each_with_prefix(self.reader, u64::MAX, TAGS.as_bytes(), |key, value| stored.push((key, value)))?;
-        for (key, bytes) in stored {
-            if TagEntry::decode(&bytes)?.moment() <= self.moment {
-                entries.insert(key, bytes);
-            }
-        }
-        Ok(entries)
     }
 }
 

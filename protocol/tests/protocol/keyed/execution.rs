@@ -1,9 +1,7 @@
 //! What edits do to the state.
 
-use std::collections::BTreeMap;
-
 use minidlt_protocol::{
-    keyed::{Edit, Lookup, Moment, RecordTable, check_histories},
+    keyed::{Edit, Lookup, Moment, RecordTable},
     state::{self, Empty, Memory},
     transaction::Operation,
 };
@@ -140,13 +138,10 @@ fn large_record_is_named_and_defended_without_being_read() {
     assert_eq!(proof.verify(&food.network.genesis).unwrap().revision.as_ref(), Some(&second));
 
     // In this state, reading a large revision is an error.
-    let mut entries = RecordTable::at(&*food.ledger.state, moment).entries().unwrap();
-    let writes =
-        |entries: &BTreeMap<_, Vec<u8>>| entries.clone().into_iter().map(|(key, value)| (key, Some(value))).collect();
-    assert_eq!(check_histories(&writes(&entries)), Ok(()));
-    entries.retain(|_, value| value.len() < 1_000);
-    assert!(check_histories(&writes(&entries)).is_err());
-    let stubs = Memory::of(state::update(&Empty, 0, &writes(&entries)).unwrap().entries);
+    let mut entries = state::Writes::new();
+    let keep = |key, value: Vec<u8>| drop(entries.insert(key, (value.len() < 1_000).then_some(value)));
+    state::for_each_with_prefix(&*food.ledger.state, u64::MAX, state::RECORDS.as_bytes(), keep).unwrap();
+    let stubs = Memory::of(state::update(&Empty, 0, &entries).unwrap().entries);
     let conflict = |edit| {
         let transaction = food.check(BOTH, Operation::Revise(vec![edit])).unwrap();
         transaction.conflict(&stubs, &food.ledger.registry).map(|refusal| refusal.map(|refusal| refusal.kind()))

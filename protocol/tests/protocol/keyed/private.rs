@@ -1,11 +1,10 @@
 //! Private records with a key: what holders check, what blocks ask for, and what execution decides.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use minidlt_protocol::{
     codec,
-    genesis::make_recovery_genesis,
-    keyed::{Moment, RecordTable, Revisions as _},
+    keyed::{Moment, Revisions as _},
     private::{ContentId, CustodyChange, Keyed, PrivateContent, PrivateRecord, Purge, Share},
     registry::{Policy, Role},
     state::{ExecutionResult, StateError},
@@ -15,7 +14,7 @@ use minidlt_protocol::{
 };
 use serde_json::{Value, json};
 
-use super::{FARM, lot, shipment, stocked};
+use super::{FARM, shipment, stocked};
 use crate::common::{
     ADMINS, BROKER, NOW, TRADER,
     food::{Food, Signer, id},
@@ -132,14 +131,7 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
         assert!(holders.custody(change).ends_with("never shared or purged"));
     }
 
-    // A recovery keeps the key taken, and a holder without the secret refuses.
-    let (certified, food) = (holders.food.now(), &mut holders.food);
-    food.commit(FARM, vec![lot("L-9", 1)]);
-    let mut snapshot = food.network.snapshot(&food.chain);
-    snapshot.state.extend(RecordTable::at(&food.ledger.state, certified).entries().unwrap());
-    snapshot.state.extend(TagTable::at(&food.ledger.state, certified).entries().unwrap());
-    holders.food = Food::of(make_recovery_genesis(&food.network.genesis, snapshot, BTreeSet::new(), NOW).unwrap());
-    assert!(holders.commit(&late[..1]).1[0].ends_with("its key stays taken"));
+    // A holder without the secret refuses.
     holders.contents.remove(&secret.root);
     assert!(holders.held(&late[0]).starts_with("this node lacks the holders' secret"));
 }

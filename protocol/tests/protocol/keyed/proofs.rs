@@ -1,22 +1,12 @@
-//! Proofs of records, and records in a recovery genesis.
+//! Proofs of records.
 
-use std::collections::BTreeSet;
-
-use minidlt_protocol::{
-    codec,
-    genesis::{self, make_recovery_genesis},
-    keyed::{Moment, RecordTable},
-    record_proof::RecordProof,
-    state_proof::Base64,
-    transaction::Content,
-};
+use minidlt_protocol::{codec, record_proof::RecordProof, state_proof::Base64, transaction::Content};
 use serde_json::json;
 
-use super::{FARM, lot, stocked};
+use super::{FARM, stocked};
 use crate::common::{
-    ADMINS, NOW,
     food::{Food, id},
-    identity, key, name,
+    name,
 };
 
 #[test]
@@ -72,33 +62,4 @@ fn proof_of_absence_names_its_organisations_and_gives_no_record_away() {
     for (at, forged) in [without_owner, with_owner, of_other_type, rootless, unkeyed].iter().enumerate() {
         assert!(forged.verify(&genesis).is_err(), "{at}");
     }
-}
-
-#[test]
-fn recovery_carries_records_with_their_histories() {
-    let mut food = stocked();
-    let first = food.now();
-    food.commit(FARM, vec![food.set("lot", "L-1@Org01", json!({"kg": 510}))]);
-    let certified = food.now();
-    food.commit(FARM, vec![food.set("lot", "L-1@Org01", json!({"kg": 520})), lot("L-3", 1)]);
-    let make = |edit: &dyn Fn(&[u8]) -> bool| {
-        let mut snapshot = food.network.snapshot(&food.chain);
-        snapshot.state.extend(RecordTable::at(&*food.ledger.state, certified).entries().unwrap());
-        snapshot.state.retain(|key, _| edit(key));
-        make_recovery_genesis(&food.network.genesis, snapshot, BTreeSet::new(), NOW)
-    };
-    for left_out in ["record/", "record/lot/L-2", "revision/"] {
-        assert!(make(&|key| !key.starts_with(left_out.as_bytes())).is_err(), "{left_out}");
-    }
-    let mut successor = make(&|_| true).unwrap();
-    ADMINS[..3].iter().for_each(|(who, seed)| successor.consent(identity(who), &key(*seed)));
-    assert_eq!(genesis::check(&successor), Ok(()));
-
-    let mut after = Food::of(successor);
-    let begin = after.now();
-    assert!(after.commit(FARM, vec![lot("L-3", 2)]).contains("the key is taken"));
-    assert_eq!(after.commit(FARM, vec![after.set("lot", "L-1@Org01", json!({"kg": 530}))]), "ok");
-    let revision = |moment| after.at(moment, "lot", "L-1@Org01").unwrap().revision;
-    assert_eq!([first, certified, begin, Moment::LATEST].map(revision), [1, 2, 3, 4]);
-    assert!(after.prove(&[id("lot", "L-2@Org01")]).verify(&after.network.genesis).unwrap().revision.is_some());
 }

@@ -98,7 +98,7 @@ fn emitted(state: &State, place: ChangePosition) -> Result<Vec<ContractEvent>, S
     let bytes = state.api.ledger.transaction_at(place).map_err(|error| error.to_string())?;
     let bytes = bytes.ok_or_else(|| format!("there is no transaction {position}"))?;
     let (signed, body) = open(bytes.as_slice()).map_err(|error| error.to_string())?;
-    let transaction = id_of(&state.network, &signed.body);
+    let transaction = id_of(&body.network, &signed.body);
     let located = state.api.ledger.locate(&transaction).map_err(|error| error.to_string())?;
     let Some(ExecutionResult::Returned(returned)) = located.map(|located| located.outcome) else {
         return Err(format!("transaction {transaction} is not indexed as one that returned"));

@@ -93,10 +93,11 @@ async fn frame_of(
 }
 
 fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
-    let network = &state.network;
+    let (network, recovery) = (&state.lineage.network_at(height), blocks::recovery_before(state, height));
     if height == Height::GENESIS {
-        let created = state.api.genesis.created;
-        return encode(&BlockIds { height, hash: *network, created, proposer: None, ids: Vec::new() }).map(Some);
+        let created = state.lineage.founding().created;
+        return encode(&BlockIds { height, hash: *network, created, proposer: None, recovery, ids: Vec::new() })
+            .map(Some);
     }
     let (header, ids) = match state.api.ledger.recent(height) {
         Some(block) => (block.header.clone(), block.transactions.iter().map(|transaction| transaction.id).collect()),
@@ -107,5 +108,5 @@ fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
         }
     };
     let (hash, created) = (header.hash(network), header.created);
-    encode(&BlockIds { height, hash, created, proposer: Some(header.proposer), ids }).map(Some)
+    encode(&BlockIds { height, hash, created, proposer: Some(header.proposer), recovery, ids }).map(Some)
 }

@@ -42,7 +42,7 @@ pub fn next(state: &State, record_type: &Name, from: Height, head: Height) -> Re
         let (signed, body) = open(bytes.as_slice()).map_err(|error| broken(&error))?;
         let Operation::Revise(edits) = &body.operation else { continue };
         let edits: Vec<&Edit> = edits.iter().filter(|edit| edit.record_type == *record_type).collect();
-        let id = id_of(&state.network, &signed.body);
+        let id = id_of(&body.network, &signed.body);
         if edits.is_empty() || !ledger.outcomes(&[id])?.iter().all(|outcome| outcome.is_ok()) {
             continue;
         }

@@ -63,7 +63,7 @@ impl Reader {
             return Ok(known.clone());
         }
         let Some(from) = self.voter_changes_up_to(height)?.pop() else {
-            return Ok(self.database.genesis.registry().orderers().into());
+            return Ok(self.lineage().genesis().at(height).registry().orderers().into());
         };
         let version = self.database.version_at(before(from))?;
         let key = EntryKey::ValidatorSet(from);
@@ -115,8 +115,9 @@ impl Reader {
         later.map(change).collect()
     }
 
-    /// The first heights of all validator sets after that of the genesis, up to this height.
+    /// The first heights of all validator sets after that of this height's genesis, up to this height.
     fn voter_changes_up_to(&self, height: Height) -> Result<Vec<Height>, ReadError> {
+        let recovered_at = self.lineage().recovery_before(height).map_or(Height::GENESIS, |recovery| recovery.height);
         let mut heights = Vec::new();
         let mode = IteratorMode::From(VOTERS, Direction::Forward);
         for row in self.database.db.iterator_cf(handle(&self.database.db, Family::History), mode) {
@@ -126,7 +127,8 @@ impl Reader {
             if from > height.get() {
                 break;
             }
-            heights.push(Height::new(from));
+            // What a block before the recovery determined is void.
+            heights.extend(Some(Height::new(from)).filter(|from| before(*from) > recovered_at));
         }
         Ok(heights)
     }

@@ -37,7 +37,7 @@ impl ProofCache {
 
 impl Reader {
     /// The membership proof for a peer that knows the validator sets up to the one in force from height `from` on.
-    /// `None` before the first block.
+    /// `None` before the network's first block.
     pub fn membership_proof_since(&self, me: &Identity, from: Height) -> Result<Option<MembershipProof>, ReadError> {
         self.make_membership_proof(me, from, ANSWER_MEMBERS_BYTES)
     }
@@ -50,7 +50,8 @@ impl Reader {
         most_bytes: usize,
     ) -> Result<Option<MembershipProof>, ReadError> {
         let (head, registry) = (self.head(), self.registry());
-        let Some(header) = self.certified_header(head.height)? else { return Ok(None) };
+        let header = self.certified_header(head.height)?.filter(|_| head.height > self.lineage().recovered_at());
+        let Some(header) = header else { return Ok(None) };
         let (mut members, mut bytes) = (Vec::new(), 0usize);
         for key in whom(&registry, me) {
             let proven = self.proven(&key.to_string(), head.certified_version)?;

@@ -8,7 +8,6 @@ mod membership;
 mod queries;
 mod receipts;
 mod records;
-mod snapshot;
 
 use std::{
     path::Path,
@@ -19,6 +18,7 @@ use minidlt_protocol::{
     block::{Block, CertifiedBlock, DecidedBlock, Head, Header},
     contract::Engine,
     evidence::EvidenceRecord,
+    genesis::{ChainEnd, Lineage},
     membership::MembershipProof,
     receipt::{CertifiedHeader, Receipt},
     registry::Registry,
@@ -85,8 +85,13 @@ impl Reader {
         Self { database, engine, compiler, heads, registries, receipts, introductions, seen_changes }
     }
 
+    /// Today's id of the network. Old blocks may have [another](Lineage::network_at).
     pub fn network(&self) -> Hash {
-        self.database.network
+        self.database.lineage.network()
+    }
+
+    pub fn lineage(&self) -> &Lineage {
+        &self.database.lineage
     }
 
     /// The head. It is kept in memory, so this is cheap.
@@ -220,7 +225,7 @@ impl Reader {
     /// A header with exactly as many signatures of its validators as decide it.
     fn certify(&self, header: Header, certificate: Certificate) -> Result<CertifiedHeader, ReadError> {
         let validators = self.validators_at(header.height)?;
-        Ok(CertifiedHeader::new(&self.database.network, header, certificate, &validators))
+        Ok(CertifiedHeader::new(&self.lineage().network_at(header.height), header, certificate, &validators))
     }
 
     /// The blocks from `from` on: at most `max`, and at most about `limit_bytes` of transactions and signatures. The
@@ -276,8 +281,15 @@ impl Reader {
         let head = self.head();
         let Some(header) = self.certified_header(head.height)? else { return Ok(None) };
         let proven = self.proven(key, head.certified_version)?;
-        let (network, voter_changes) = (self.network(), self.voter_changes(head.height)?);
+        let (network, voter_changes) = (self.lineage().network_at(head.height), self.voter_changes(head.height)?);
         Ok(Some(StateProof { minidlt_state_proof: STATE_PROOF_VERSION, network, voter_changes, proven, header }))
+    }
+
+    /// What a recovery genesis goes on from. `None` before the first block.
+    pub fn end(&self) -> Result<Option<ChainEnd>, ReadError> {
+        let (head, registry) = (self.head(), self.registry());
+        let Some(last) = self.certified_header(head.height)? else { return Ok(None) };
+        Ok(Some(ChainEnd { voter_changes: self.voter_changes(head.height)?, head, registry, last }))
     }
 
     /// Copies the current ledger into `directory`, which must not exist yet. A node can start on the copy, and `verify`

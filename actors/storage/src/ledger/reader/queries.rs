@@ -33,7 +33,7 @@ impl Reader {
             let key = key.to_bytes();
             entries.extend(state::value(&*self.database, version, &key)?.map(|value| (key, value)));
         }
-        let registry = Registry::read(self.database.genesis.consensus, entries);
+        let registry = Registry::read(self.lineage().founding().consensus, entries);
         registry.map(Arc::new).map_err(|error| StateError(error.to_string()))
     }
 

@@ -48,7 +48,7 @@ impl Receipts {
         let transaction = prepared.block.transactions.get(position).ok_or_else(misplaced)?;
         Ok(Some(Receipt {
             minidlt_receipt: RECEIPT_VERSION,
-            network: reader.network(),
+            network: reader.lineage().network_at(height),
             id: *id,
             height,
             voter_changes: prepared.voter_changes.clone(),
@@ -81,7 +81,9 @@ fn prepare(reader: &Reader, height: Height) -> Result<Option<ReceiptParts>, Read
     let Some(next) = reader.certified_block(height.next())? else { return Ok(None) };
     let certified = reader.certified_block(height)?;
     let certified = certified.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
-    let network = reader.network();
+    let network = reader.lineage().network_at(height);
+    // After a recovery, the genesis names the validators of the next block.
+    let newest = if reader.lineage().successor_after(height).is_some() { height } else { height.next() };
     let block = certified.block;
     let parsed = block.parse(&network).map_err(|error| ReadError(format!("block {height}: {error}")))?;
     let count = parsed.len() as u64;
@@ -99,7 +101,7 @@ fn prepare(reader: &Reader, height: Height) -> Result<Option<ReceiptParts>, Read
         next: reader.certify(next.block.header, next.certificate)?,
         transactions: parsed,
         version: reader.database.version_at(height.previous().unwrap_or_default())?,
-        voter_changes: reader.voter_changes(height.next())?,
+        voter_changes: reader.voter_changes(newest)?,
         block,
     }))
 }

@@ -18,17 +18,8 @@ impl Reader {
 
     /// The end of a block that exists.
     pub fn moment(&self, height: Height) -> Result<Moment, ReadError> {
-        let created = self.outline(height)?.map_or(self.database.genesis.created, |outline| outline.header.created);
+        let created = self.outline(height)?.map_or(self.lineage().founding().created, |outline| outline.header.created);
         Ok(Moment { created, height })
-    }
-
-    /// The moment of a recovery genesis, and the records that it carries on.
-    pub fn inherited(&self) -> Option<(Moment, Vec<RecordId>)> {
-        let genesis = &self.database.genesis;
-        let predecessor = genesis.predecessor.as_ref()?;
-        let changed = predecessor.changes.keys().filter(|key| !predecessor.state.contains_key(*key));
-        let records = predecessor.state.keys().chain(changed).filter_map(|key| RecordId::of_state_key(key.as_bytes()));
-        Some((Moment { created: genesis.created, height: Height::GENESIS }, records.collect()))
     }
 
     /// The proof of one record, or of the absence of several with one key, as this head's header certifies it. `None`
@@ -39,6 +30,6 @@ impl Reader {
         };
         let (state, chain) =
             ((head.certified_version, self.moment(before)?), (header, self.voter_changes(head.height)?));
-        Ok(RecordProof::make(&*self.database, state, self.network(), chain, ids)?)
+        Ok(RecordProof::make(&*self.database, state, self.lineage().network_at(head.height), chain, ids)?)
     }
 }

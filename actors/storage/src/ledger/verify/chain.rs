@@ -38,11 +38,11 @@ pub struct Chain<'a> {
 
 impl<'a> Chain<'a> {
     pub fn at_genesis(rows: &'a Rows<'a>, database: &Arc<Database>) -> Result<Self, FirstBad> {
-        let (head, update) = genesis_head(&database.genesis).map_err(|error| bad(Height::GENESIS, error))?;
+        let (head, update) = genesis_head(database.lineage.founding()).map_err(|error| bad(Height::GENESIS, error))?;
         let (mut state, mut stored) = (RecomputedState::new(database.clone()), StoredState::new(rows));
         state.advance(head.height, head.state_version, &update);
         stored.compare(head.height, written(update))?;
-        let (network, registry) = (database.network, Arc::new(database.genesis.registry()));
+        let (network, registry) = (database.lineage.network(), Arc::new(database.lineage.founding().registry()));
         let (state, engine) = (Arc::new(state), Engine::default());
         Ok(Self { rows, network, registry, head, state, stored, engine, transactions: 0 })
     }

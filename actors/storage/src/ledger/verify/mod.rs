@@ -22,7 +22,7 @@ use std::{fmt, path::Path, sync::Arc};
 
 use minidlt_protocol::{
     block::Head,
-    genesis::Genesis,
+    genesis::{Genesis, Lineage},
     types::{Height, RulesVersion},
 };
 use thiserror::Error;
@@ -78,8 +78,8 @@ pub enum VerifyError {
 pub fn verify_directory(directory: &Path, genesis: &Genesis) -> Result<Summary, VerifyError> {
     let (db, _lock) = open_read_only(directory)?;
     let meta = meta::check(&Rows::new(&db), genesis)?;
-    let (network, node, genesis) = (genesis.id(), meta.node.clone(), Arc::new(genesis.clone()));
-    let database = Database { db, mark: None, genesis, network, node, recent: Recent::default(), _lock };
+    let (lineage, node) = (Lineage::of(genesis), meta.node.clone());
+    let database = Database { db, mark: None, lineage, node, recent: Recent::default(), _lock };
     let database = Arc::new(database);
     Ok(verify_rows(&Rows::new(&database.db), &database, meta)?)
 }
@@ -88,7 +88,7 @@ pub fn verify_directory(directory: &Path, genesis: &Genesis) -> Result<Summary, 
 /// thread.
 pub fn verify(reader: &Reader) -> Result<Summary, FirstBad> {
     let rows = Rows::new(&reader.database.db);
-    let meta = meta::check(&rows, &reader.database.genesis)?;
+    let meta = meta::check(&rows, reader.lineage().genesis())?;
     verify_rows(&rows, &reader.database, meta)
 }
 
@@ -100,6 +100,6 @@ fn verify_rows(rows: &Rows<'_>, database: &Arc<Database>, meta: Meta) -> Result<
     if summary.rules != meta.rules {
         return Err(bad(meta.head.height, "the entry 'schema' does not go with the rules of the last block"));
     }
-    indexes::check_nothing_more(rows, &summary, &database.network)?;
+    indexes::check_nothing_more(rows, &summary, &database.lineage.network())?;
     Ok(summary)
 }

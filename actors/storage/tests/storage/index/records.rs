@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
-    genesis::{self, Genesis, TypeDefinition, make_recovery_genesis},
+    genesis::{self, Genesis, TypeDefinition},
     governance::{Change, SetRecordType},
     keyed::{Edit, Moment, RecordId},
     registry::{Organisation, Role, User},
     state::ExecutionResult,
     transaction::{Content, Operation, Transaction},
-    types::{Height, Name, RulesVersion},
+    types::{Name, RulesVersion},
 };
 use minidlt_storage::index::{
     COST, Index, MAX_INDEXED_VALUES, SearchError, TransactionPosition,
@@ -75,7 +75,7 @@ struct Revision {
 struct Model {
     world: World,
     revisions: Vec<Revision>,
-    /// The end of each block, also of those before a recovery.
+    /// The end of each block.
     moments: Vec<AsOf>,
     /// The transactions of this chain that took effect, with the type and content of each record.
     transactions: Vec<(TransactionPosition, Vec<(Name, Value)>)>,
@@ -187,17 +187,6 @@ impl Model {
             }
             self.commit(block);
         }
-    }
-
-    /// Continues on a new chain, which has the records only in its state.
-    fn recover(&mut self) {
-        let (snapshot, before) = (self.world.reader.snapshot().unwrap().unwrap(), &self.world.network.genesis);
-        let mut successor = make_recovery_genesis(before, snapshot, [identity(3)].into(), before.created).unwrap();
-        successor.consent(ADMIN.0.parse().unwrap(), &support::key(ADMIN.1));
-        self.world = World::of(Network::of(successor.into()));
-        self.transactions.clear();
-        self.moments.iter_mut().for_each(|as_of| as_of.height = Height::GENESIS);
-        self.note_head();
     }
 
     fn check(&self, index: &Index, random: &mut Random) {
@@ -373,15 +362,6 @@ fn records_are_listed_linked_and_found_as_the_model_says() {
     drop((index, follower));
     std::fs::remove_dir_all(model.world.index_path()).unwrap();
     model.check(&model.world.indexed(&["b"]), &mut random);
-
-    println!("after a recovery");
-    model.recover();
-    let (index, mut follower) = model.world.open(&[]);
-    model.check(&index, &mut random);
-    model.set_type("box", definition(json!({"key": ["id"], "references": {"lots": "lot"}}), &["a"]));
-    model.fill(&mut random, 10);
-    finish(&mut follower, &model.world.reader);
-    model.check(&index, &mut random);
 }
 
 #[test]

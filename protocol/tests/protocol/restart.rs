@@ -1,4 +1,4 @@
-//! Recovery genesis: what it carries over, and every reason for which one is refused.
+//! The recovery genesis of earlier releases: what it carries over, and every reason for which one is refused.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,7 +10,7 @@ use minidlt_protocol::{
     codec,
     crypto::SecretKey,
     evidence,
-    genesis::{self, Genesis, Predecessor, RecoveryGenesisError, make_recovery_genesis},
+    genesis::{self, Genesis, Predecessor, RecoveryGenesisError, make_restart_genesis},
     governance::{Change, ChangeNode, ChangeUser, EnrolUser, FormerKeyFor, SetRecordType},
     limits::{MAX_GENESIS_BYTES, MAX_PREDECESSORS},
     registry::{EntryKey, MemberStatus, NodeRole, Policy, Role, policies},
@@ -58,7 +58,7 @@ fn chain_of(network: &Network) -> Vec<CertifiedBlock> {
 
 fn make(network: &Network, chain: &[CertifiedBlock], without: &[u8]) -> Result<Genesis, RecoveryGenesisError> {
     let without: BTreeSet<Identity> = without.iter().map(|at| node(*at)).collect();
-    make_recovery_genesis(&network.genesis, network.snapshot(chain), without, NOW)
+    make_restart_genesis(&network.genesis, network.snapshot(chain), without, NOW)
 }
 
 /// Signs as the admins of this many organisations.
@@ -230,7 +230,7 @@ fn recovery_genesis_carries_entries_of_unknown_kinds() {
     // A state with an entry of a kind that does not exist yet.
     let mut snapshot = NETWORK.snapshot(&CHAIN);
     snapshot.state.insert(b"contract/escrow/balance".to_vec(), vec![7]);
-    let refused = make_recovery_genesis(&NETWORK.genesis, snapshot, BTreeSet::new(), NOW).unwrap_err();
+    let refused = make_restart_genesis(&NETWORK.genesis, snapshot, BTreeSet::new(), NOW).unwrap_err();
     assert!(matches!(refused, RecoveryGenesisError::StateRoot { .. }), "no header certifies it: {refused}");
     let mut predecessor = before(&mut SUCCESSOR.clone()).clone();
     predecessor.state.insert("contract/escrow/balance".into(), Base64(vec![7]));
@@ -410,7 +410,7 @@ fn recovery_genesis_is_refused_without_validators_or_blocks() {
     );
     let mut snapshot = NETWORK.snapshot(&CHAIN);
     snapshot.last.header.height = Height::GENESIS;
-    let none = make_recovery_genesis(&NETWORK.genesis, snapshot, BTreeSet::new(), NOW);
+    let none = make_restart_genesis(&NETWORK.genesis, snapshot, BTreeSet::new(), NOW);
     assert_eq!(none, Err(RecoveryGenesisError::NoBlock));
 }
 

@@ -1,0 +1,134 @@
+//! Hands a ledger over to the network that continues its chain after a recovery. Only its id changes, so this takes no
+//! time at any size. A ledger that lacks the last old blocks is taken, too: the node fetches them.
+//!
+//! **The vote log.** Only one thing shows that a node has signed nothing in the new network: its own ledger still
+//! belongs to a former one, and has a vote log beside it. So only the run that changes both may create the vote log of
+//! a new node. A copy of the old chain proves nothing: the node may have voted in the new network already.
+//!
+//! ```text
+//! own ledger fits ─▶ old vote log removed ─▶ the ledger's id ─▶ fork.json moved away ─▶ new vote log
+//! ```
+//!
+//! After a crash between two of these steps, the node signs nothing, and the same command completes the rest. But it
+//! then creates no vote log, because only the operator can know whether the node has run meanwhile.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use minidlt_protocol::{
+    genesis::{Genesis, Lineage, Predecessor, succeed},
+    keyed,
+    receipt::CertifiedHeader,
+    types::{Height, Identity},
+};
+
+use crate::{
+    fork,
+    ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader},
+    restore::{
+        LEDGER, RestoreError, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors, put, verified_copy,
+    },
+    vote_log::VoteLog,
+};
+
+/// A ledger that today's network has taken over.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Succession {
+    /// Its last block.
+    pub height: Height,
+    /// Whether there is a vote log for the new network. Without one, the node does not vote at first.
+    pub votes: bool,
+    /// A copy of the ledger as it was, if an earlier release can read it.
+    pub kept: Option<PathBuf>,
+    /// Where the proof that the chain forked was moved to, if the data directory contained one.
+    pub fork: Option<PathBuf>,
+}
+
+/// Makes `from` the ledger of `node` in today's network. `None` if it is not from before a recovery of this chain.
+pub fn take_over(
+    data_dir: &Path,
+    genesis: &Genesis,
+    node: &Identity,
+    from: &Path,
+) -> Result<Option<Succession>, RestoreError> {
+    let Some(predecessor) = genesis.continued() else { return Ok(None) };
+    let (_lock, lineage, is_own) = (lock(data_dir)?, Lineage::of(genesis), its_own(from, data_dir));
+    let (network, ledger) = (network_of(from)?, data_dir.join(LEDGER));
+    let Some((its_genesis, last)) = genesis.of_network(&network).filter(|_| lineage.has_been(&network)) else {
+        return Ok(None);
+    };
+    // A damaged file would keep the node from starting. So this error must come before anything is changed.
+    let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
+    let open_at = |at: &Path| open(Settings::new(at.to_owned(), Arc::new(its_genesis.clone()), node.clone()));
+    let (chain, mut kept, mut is_new) = (kept_at(data_dir, predecessor), None, false);
+    let height = match (last, is_own) {
+        (None, false) => return Ok(None),
+        // An earlier run got this far.
+        (None, true) => match open_at(&ledger)?.1.head().height {
+            height if height <= lineage.recovered_at() => height,
+            _ => return Err(RestoreError::Exists(ledger)),
+        },
+        (Some(last), true) => {
+            let (writer, reader) = open_at(&ledger)?;
+            check_end(&reader, genesis, last, forked)?;
+            kept = keep(&reader, data_dir, &chain)?;
+            is_new = VoteLog::forget(data_dir)?;
+            hand_over(writer, genesis, &ledger)?;
+            reader.head().height
+        }
+        (Some(last), false) => {
+            none_yet(data_dir)?;
+            let (unfinished, summary) = verified_copy(its_genesis, node, from, data_dir)?;
+            let (writer, reader) = open_at(&unfinished.0)?;
+            check_end(&reader, genesis, last, false)?;
+            kept = keep(&reader, data_dir, &chain)?;
+            drop(reader);
+            hand_over(writer, genesis, &unfinished.0)?;
+            VoteLog::forget(data_dir)?;
+            put(&unfinished.0, &ledger)?;
+            summary.head.height
+        }
+    };
+    let fork = forked.then(|| predecessors(data_dir).and_then(|()| keep_fork(data_dir, &chain))).transpose()?;
+    if is_new {
+        drop(VoteLog::begin_at(data_dir, Height::GENESIS)?);
+    }
+    Ok(Some(Succession { height, votes: VoteLog::open(data_dir)?.is_some(), kept, fork }))
+}
+
+/// `last` is the last block of the ledger's network. After a fork, a shorter ledger may be of the other branch.
+fn check_end(reader: &Reader, genesis: &Genesis, last: &CertifiedHeader, forked: bool) -> Result<(), RestoreError> {
+    let head = reader.head();
+    if head.height < last.header.height && !forked {
+        return Ok(());
+    }
+    if head.hash != last.hash {
+        return Err(RestoreError::OtherEnd { found: head.height, last: last.clone().into() });
+    }
+    let is_next = |(_, predecessor): &(_, &Predecessor)| predecessor.genesis.id() == reader.network();
+    let fits =
+        genesis.successions().into_iter().find(is_next).map(|(next, _)| succeed(next, &head, &reader.registry()));
+    fits.transpose().map(drop).map_err(|reason| RestoreError::Recovery(reason.into()))
+}
+
+/// Releases 0.1.0 and 0.2.0 kept the old chain here, and scripts read it. The copy shares its files with the ledger.
+fn keep(reader: &Reader, data_dir: &Path, chain: &Path) -> Result<Option<PathBuf>, RestoreError> {
+    if reader.registry().rules >= keyed::SINCE {
+        return Ok(None);
+    }
+    predecessors(data_dir)?;
+    if !chain.exists() {
+        // RocksDB makes it under this name first.
+        let _none = fs::remove_dir_all(chain.with_extension("tmp"));
+        reader.backup(chain).map_err(|error| failed(chain)(std::io::Error::other(error)))?;
+    }
+    Ok(Some(chain.to_owned()))
+}
+
+fn hand_over(writer: Writer, genesis: &Genesis, path: &Path) -> Result<(), OpenError> {
+    let failed = |error: rocksdb::Error| OpenError::CannotMake { path: path.to_owned(), reason: error.to_string() };
+    writer.hand_over(&genesis.id()).map_err(failed)
+}

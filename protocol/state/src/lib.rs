@@ -15,15 +15,17 @@ mod tree;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use minidlt_core::types::Hash;
 use thiserror::Error;
 
 pub use self::{
+    checksum::{verify_checksum, with_checksum},
     current::{Row, for_each_with_prefix, range, value},
     memory::Memory,
     row::version_of,
     tree::{
-        NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, StateUpdate, is_of_records, prove, specification,
-        update, written,
+        NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, Stale, StateUpdate, is_of_records, leaf_version,
+        proof_from, prove, siblings, specification, stale, update, written,
     },
 };
 
@@ -49,6 +51,11 @@ pub trait StateReader {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError>;
     /// The first entries from `from` (included) to `to` (excluded), ordered by key, at most `limit`.
     fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError>;
+
+    /// See [`leaf_version`]. A store that drops [`Stale`] pages answers without them, so that all values stay readable.
+    fn leaf_version(&self, version: u64, key: &Hash) -> Result<Option<u64>, StateError> {
+        leaf_version(self, version, key)
+    }
 }
 
 impl<R: StateReader + ?Sized> StateReader for Arc<R> {
@@ -58,6 +65,10 @@ impl<R: StateReader + ?Sized> StateReader for Arc<R> {
 
     fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
         (**self).range(table, from, to, limit)
+    }
+
+    fn leaf_version(&self, version: u64, key: &Hash) -> Result<Option<u64>, StateError> {
+        (**self).leaf_version(version, key)
     }
 }
 

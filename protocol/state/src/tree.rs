@@ -8,6 +8,7 @@ mod encoding;
 mod page;
 mod proof;
 mod records;
+mod stale;
 
 use self::{
     encoding::{LEVELS, branch, find_leaf, leaf_entry, page_entry, read_leaf, read_page},
@@ -15,8 +16,9 @@ use self::{
 };
 pub use self::{
     page::NOTHING,
-    proof::{prove, specification},
+    proof::{proof_from, prove, siblings, specification},
     records::{RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, is_of_records},
+    stale::{Stale, stale},
 };
 use super::{StateError, StateReader, Table, Writes, row};
 use minidlt_core::types::Hash;
@@ -62,15 +64,15 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
 
 /// Reads a value from any version of the main tree.
 pub fn value(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
-    let read = |leaf: Child| read_leaf(reader, leaf.version, &page::hash(key)).map(|(_, value)| value);
-    leaf_of(reader, version, key)?.map(read).transpose()
+    let hash = page::hash(key);
+    let read = |written| read_leaf(reader, written, &hash).map(|(_, value)| value);
+    reader.leaf_version(version, &hash)?.map(read).transpose()
 }
 
-/// The leaf of a key in a version of the main tree.
-fn leaf_of(reader: &(impl StateReader + ?Sized), version: u64, key: &[u8]) -> Result<Option<Child>, StateError> {
-    let hash = page::hash(key);
-    let leaf = descend(reader, read_page(reader, Tree::Main, version, 0, &hash)?, &hash, |_, _| ())?;
-    Ok(leaf.filter(|leaf| leaf.key == Some(hash)))
+/// The version that wrote the leaf which a key, given by its hash, has in a version of the main tree.
+pub fn leaf_version(reader: &(impl StateReader + ?Sized), version: u64, key: &Hash) -> Result<Option<u64>, StateError> {
+    let leaf = descend(reader, read_page(reader, Tree::Main, version, 0, key)?, key, |_, _| ())?;
+    Ok(leaf.filter(|leaf| leaf.key == Some(*key)).map(|leaf| leaf.version))
 }
 
 /// The row of [`Table::Current`] that `version` wrote for this key, made from its leaf. The version must have written or
@@ -218,6 +220,9 @@ mod tests {
                 }
                 for key in keys.keys().cloned().chain((60..90).map(|key| vec![b'k', key])) {
                     let (value, proof) = prove(&state, version, &key).unwrap();
+                    let again = value.as_ref().zip(siblings(&state, version, &key).unwrap());
+                    let again = again.map(|(value, siblings)| proof_from(&key, value, &siblings));
+                    prop_assert_eq!(again.as_ref(), value.as_ref().map(|_| &proof));
                     let theirs = tree.get_with_ics23_proof(key, version).unwrap();
                     prop_assert_eq!((value, proof), (theirs.0, prost::Message::encode_to_vec(&theirs.1)));
                 }

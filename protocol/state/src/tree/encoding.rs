@@ -20,9 +20,17 @@ pub fn branch(key: &Hash, depth: usize) -> usize {
     if depth.is_multiple_of(2) { byte / CHILDREN } else { byte % CHILDREN }
 }
 
+/// The key with another branch at this depth.
+pub fn with_branch(key: &Hash, depth: usize, at: usize) -> Hash {
+    let (mut bytes, at) = (*key.as_bytes(), at as u8);
+    let byte = &mut bytes[depth / 2];
+    *byte = if depth.is_multiple_of(2) { at << 4 | *byte & 0x0f } else { *byte & 0xf0 | at };
+    Hash::from_bytes(bytes)
+}
+
 /// The version (8 bytes, big-endian), the depth (1 byte; in the tree of records, 128 more), and the bits that the hashes
 /// of all keys below have in common.
-fn page_key(tree: Tree, version: u64, depth: usize, key: &Hash) -> Vec<u8> {
+pub fn page_key(tree: Tree, version: u64, depth: usize, key: &Hash) -> Vec<u8> {
     let level = depth as u8 | if tree == Tree::Records { 0x80 } else { 0 };
     let mut bytes = [&version.to_be_bytes()[..], &[level], &key.as_bytes()[..depth.div_ceil(2)]].concat();
     if let (false, Some(last)) = (depth.is_multiple_of(2), bytes.last_mut()) {

@@ -9,7 +9,7 @@ use prost::Message as _;
 use super::{
     super::{StateError, StateReader},
     descend,
-    encoding::{LEVELS, branch, read_leaf, read_page},
+    encoding::{LEVELS, branch, read_leaf, read_page, with_branch},
     page::{self, CHILDREN, Child, INNER, LEAF, NOTHING, Page, Tree},
 };
 use minidlt_core::types::Hash;
@@ -65,6 +65,36 @@ pub fn prove(
     Ok((value, CommitmentProof { proof: Some(proof) }.encode_to_vec()))
 }
 
+/// The hashes beside the way to a key, from the top down. `None` if the key has no value.
+pub fn siblings(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    key: &[u8],
+) -> Result<Option<Vec<Hash>>, StateError> {
+    let tree = Prover { reader, root: read_page(reader, Tree::Main, version, 0, &Hash::ZERO)? };
+    let hash = page::hash(key);
+    let MerklePath { leaf, beside } = tree.way(&hash)?;
+    Ok(leaf.is_some_and(|leaf| leaf.key == Some(hash)).then_some(beside))
+}
+
+/// The proof that [`prove`] makes for a key with this value and these [`siblings`].
+pub fn proof_from(key: &[u8], value: &[u8], siblings: &[Hash]) -> Vec<u8> {
+    CommitmentProof { proof: Some(Proof::Exist(existence(key.to_vec(), value.to_vec(), siblings))) }.encode_to_vec()
+}
+
+fn existence(key: Vec<u8>, value: Vec<u8>, beside: &[Hash]) -> ExistenceProof {
+    let hash = page::hash(&key);
+    let is_right = |depth: usize| hash.as_bytes().get(depth / 8).is_some_and(|byte| byte >> (7 - depth % 8) & 1 == 1);
+    let step = |(depth, beside): (usize, &Hash)| {
+        let beside = beside.as_bytes();
+        let (prefix, suffix) =
+            if is_right(depth) { ([INNER, beside].concat(), vec![]) } else { (INNER.to_vec(), beside.to_vec()) };
+        InnerOp { hash: HashOp::Sha256.into(), prefix, suffix }
+    };
+    let path = beside.iter().enumerate().rev().map(step).collect();
+    ExistenceProof { key, value, leaf: Some(leaf()), path }
+}
+
 struct Prover<'a, R: ?Sized> {
     reader: &'a R,
     root: Page,
@@ -97,15 +127,7 @@ impl<R: StateReader + ?Sized> Prover<'_, R> {
             return Err(StateError("a way to a leaf ends without one".to_owned()));
         };
         let (key, value) = read_leaf(self.reader, version, &hash)?;
-        let is_right = |depth: usize| hash.as_bytes()[depth / 8] >> (7 - depth % 8) & 1 == 1;
-        let step = |(depth, beside): (usize, &Hash)| {
-            let beside = beside.as_bytes();
-            let (prefix, suffix) =
-                if is_right(depth) { ([INNER, beside].concat(), vec![]) } else { (INNER.to_vec(), beside.to_vec()) };
-            InnerOp { hash: HashOp::Sha256.into(), prefix, suffix }
-        };
-        let path = beside.iter().enumerate().rev().map(step).collect();
-        Ok(ExistenceProof { key, value, leaf: Some(leaf()), path })
+        Ok(existence(key, value, &beside))
     }
 
     /// Finds the leaf on this side of `key` that is closest to it, or the leaf of `key` itself. Returns the hash of its
@@ -138,13 +160,10 @@ impl<R: StateReader + ?Sized> Prover<'_, R> {
 /// The largest possible key hash below child `at` for `Side::Before`, the smallest for `Side::After`. `key` gives the
 /// path to the page.
 fn outermost(key: &Hash, depth: usize, at: usize, side: Side) -> Hash {
-    let mut bytes = *key.as_bytes();
-    let (byte, at) = (depth / 2, at as u8);
-    let rest = match side {
-        Side::Before => 0xff,
-        Side::After => 0,
+    let mut bytes = match side {
+        Side::Before => [0xff; _],
+        Side::After => [0; _],
     };
-    bytes[byte] = if depth.is_multiple_of(2) { at << 4 | rest & 0x0f } else { bytes[byte] & 0xf0 | at };
-    bytes[byte + 1..].fill(rest);
-    Hash::from_bytes(bytes)
+    bytes[..depth.div_ceil(2)].copy_from_slice(&key.as_bytes()[..depth.div_ceil(2)]);
+    with_branch(&Hash::from_bytes(bytes), depth, at)
 }

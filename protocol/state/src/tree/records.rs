@@ -1,6 +1,6 @@
 //! The tree of records. Its root is one entry of the main tree.
 //!
-//! It is apart for three reasons. Receipts need old versions of the main tree, and nothing needs those of this one. Its
+//! It is apart for three reasons. Records keep their earlier revisions by themselves, so it needs no leaves on disk. Its
 //! proofs show hashes only, so a proof of absence gives no other record away. And keys that follow each other share
 //! their pages, so loading a sheet writes a few pages where the main tree would write a few for each row.
 
@@ -39,8 +39,8 @@ pub(super) fn path(key: &[u8]) -> Hash {
 
 /// The top page in a version of the state.
 pub(super) fn root_page(reader: &(impl StateReader + ?Sized), version: u64) -> Result<Page, StateError> {
-    match super::leaf_of(reader, version, RECORDS_ROOT.as_bytes())? {
-        Some(leaf) => read_page(reader, Tree::Records, leaf.version, 0, &Hash::ZERO),
+    match super::leaf_version(reader, version, &page::hash(RECORDS_ROOT.as_bytes()))? {
+        Some(written) => read_page(reader, Tree::Records, written, 0, &Hash::ZERO),
         None => Ok(Page::new(Tree::Records)),
     }
 }

@@ -2,7 +2,7 @@
 
 use minidlt_config::Lock;
 use minidlt_protocol::{genesis::Lineage, state::StateError, types::Identity};
-use rocksdb::{ColumnFamily, DB, DBPinnableSlice, WriteBatch};
+use rocksdb::{ColumnFamily, DB, DBPinnableSlice, WriteBatch, WriteOptions};
 use thiserror::Error;
 
 use super::{mark::Mark, recent::Recent, schema::Family};
@@ -34,6 +34,12 @@ impl Database {
             batch.put_log_data(mark);
         }
         batch
+    }
+
+    /// Writes a [`Self::batch`], while no other thread does.
+    pub fn write(&self, batch: WriteBatch, options: &WriteOptions) -> Result<(), rocksdb::Error> {
+        let _alone = self.mark.as_ref().map(Mark::lock);
+        self.db.write_opt(batch, options)
     }
 
     pub fn get(&self, family: Family, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {

@@ -4,7 +4,11 @@
 //! anybody can make bytes that look like a record. Nobody outside knows the mark, so it shows where a write really
 //! begins (`wal.rs`). It is on disk before the first write. RocksDB stores it only in the log.
 
-use std::{fs, io, path::Path};
+use std::{
+    fs, io,
+    path::Path,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
 
 use openssl::rand::rand_bytes;
 
@@ -25,7 +29,7 @@ pub enum Trouble {
 }
 
 /// The write mark of a ledger.
-pub struct Mark([u8; MARK_BYTES]);
+pub struct Mark([u8; MARK_BYTES], Mutex<()>);
 
 impl AsRef<[u8]> for Mark {
     fn as_ref(&self) -> &[u8] {
@@ -34,11 +38,17 @@ impl AsRef<[u8]> for Mark {
 }
 
 impl Mark {
+    /// Must be held for each write. RocksDB would join the batches of two threads into one write, and if that were
+    /// torn, its second mark would make it look like damage.
+    pub fn lock(&self) -> MutexGuard<'_, ()> {
+        self.1.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Reads the mark. `None` if there is none: nothing was written yet, or this is a backup.
     pub fn read(directory: &Path) -> Result<Option<Self>, Trouble> {
         match fs::read(directory.join(FILE)) {
             Ok(bytes) => match unseal(&bytes) {
-                Ok(mark) => Ok(Some(Self(mark))),
+                Ok(mark) => Ok(Some(Self(mark, Mutex::default()))),
                 Err(reason) => Err(Trouble::Damaged(format!("its file {FILE}: {reason}"))),
             },
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -51,6 +61,6 @@ impl Mark {
         let mut mark = [0; MARK_BYTES];
         rand_bytes(&mut mark)?;
         atomic_file::write(directory, FILE, MODE, &seal(&mark))?;
-        Ok(Self(mark))
+        Ok(Self(mark, Mutex::default()))
     }
 }

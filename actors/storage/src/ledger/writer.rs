@@ -114,7 +114,7 @@ impl Writer {
         }
         batch.put_cf(handle(&self.database.db, Family::Meta), meta::HEAD, seal(&head));
         self.written = batch.size_in_bytes();
-        self.database.db.write_opt(batch, &synced()).map_err(write_error)?;
+        self.database.write(batch, &synced()).map_err(write_error)?;
         self.state.written(&entries);
         stopwatch.lap("write");
         self.observer.failed(failed);

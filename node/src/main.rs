@@ -6,6 +6,7 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod change;
+mod check;
 mod commands;
 mod entries;
 mod failure;

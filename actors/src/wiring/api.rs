@@ -1,6 +1,6 @@
 //! What answers the users: the API, the index that its queries need, and the health server.
 
-use std::{net::TcpListener, sync::Arc};
+use std::{fs, net::TcpListener, num::NonZeroUsize, path::PathBuf, sync::Arc};
 
 use minidlt_api::{
     self as api, Api, BadBlock, MempoolRecipients, ProposalLinks, Verification,
@@ -11,7 +11,10 @@ use minidlt_config::{Administrators, Limits, PrivateReading};
 use minidlt_services::tls::Live;
 use minidlt_storage::{
     index::{Index, Indexer, IndexerHandle},
-    ledger::{reader::Reader, verify},
+    ledger::{
+        reader::{ReadError, Reader},
+        verify::{self, ScratchSpace, VerifyError},
+    },
 };
 use openssl::ssl::SslAcceptorBuilder;
 use tokio::sync::Notify;
@@ -73,7 +76,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         backups: node.data_dir.join("backups"),
         signer: network.signer.clone().recipient(),
         stop: stop.clone(),
-        verify: verify_all(node.reader.clone()),
+        verify: verify_all(node.reader.clone(), node.data_dir.join(".verify")),
         metrics: node.metrics.clone(),
         limits: api::Limits::chosen(limits.requests, limits.subscribers),
         origins,
@@ -92,11 +95,19 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
     Ok(Servers { server, health, index, readiness, stop })
 }
 
-fn verify_all(reader: Reader) -> api::VerifyChain {
+/// The check takes half of the cores, so that the node goes on working.
+fn verify_all(reader: Reader, scratch: PathBuf) -> api::VerifyChain {
+    // Left if the node ended during a check.
+    let _usually_none = fs::remove_dir_all(&scratch);
     Arc::new(move || {
-        let height = reader.head().height;
-        let first_bad = verify::verify(&reader).err();
-        let first_bad = first_bad.map(|bad| BadBlock { height: bad.height, reason: bad.what });
+        let (height, all) = (reader.head().height, verify::Options::default());
+        let threads = NonZeroUsize::new(all.threads.get() / 2).unwrap_or(NonZeroUsize::MIN);
+        let options = verify::Options { threads, scratch: ScratchSpace::Temporary(scratch.clone()), ..all };
+        let first_bad = match verify::verify_with(&reader, &options) {
+            Ok(_) => None,
+            Err(VerifyError::Bad(bad)) => Some(BadBlock { height: bad.height, reason: bad.what }),
+            Err(error) => return Err(ReadError(error.to_string())),
+        };
         Ok(Verification { ok: first_bad.is_none(), height, first_bad })
     })
 }

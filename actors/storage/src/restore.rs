@@ -1,5 +1,5 @@
-//! Makes a node's ledger from a backup, or from a copy of another node's ledger. For a node, or a whole network, that
-//! has lost its data.
+//! Makes a node's ledger from a backup, from a copy of another node's ledger, or from blocks. For a node, or a whole
+//! network, that has lost its data.
 //!
 //! ```text
 //! a copy ──files──▶ data/.ledger.unfinished ──adopted──▶ verified ──old vote log removed──▶ data/ledger
@@ -10,7 +10,7 @@
 //! are later blocks.
 //!
 //! **Crashes.** Each step is on disk before the next one begins, and the complete ledger gets its name last. If a run
-//! ends before that, the next one removes what is left and begins again.
+//! ends before that, the next one goes on with what is [left](unfinished).
 //!
 //! **The vote log.** No copy contains one, so the node does not know what it signed. A vote log that is still in the
 //! data directory is outdated, or says that the node is new. So it is removed before the ledger gets its name. As long
@@ -25,6 +25,8 @@
 //!
 //! **After a recovery**, [`crate::succession`] takes a ledger over. A restart, as earlier releases made it, has the same
 //! steps, but the ledger moves to `predecessors/`, and the node begins a new one.
+
+mod unfinished;
 
 use std::{
     fs::{self, DirBuilder, File, TryLockError},
@@ -41,11 +43,12 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
+pub(crate) use self::unfinished::Unfinished;
 use crate::{
     fork::{self, FORK_FILE, ForkError},
     ledger::{
-        CopyError, OpenError, copy_as, is_in_use, mend, network_of,
-        verify::{Summary, VerifyError, verify_directory},
+        CopyError, OpenError, is_in_use, mend, network_of,
+        verify::{Blocks, Options, Summary, VerifyError, verify_directory_with},
     },
     vote_log::{VoteLog, VoteLogError},
 };
@@ -55,7 +58,6 @@ pub const LEDGER: &str = "ledger";
 /// The directory for the chains of former networks. Each is named after the beginning of its network's id.
 pub const PREDECESSORS: &str = "predecessors";
 const ID_LETTERS: usize = 16;
-const UNFINISHED: &str = ".ledger.unfinished";
 /// Locked while a ledger is restored. It stays, and is empty.
 const LOCK_FILE: &str = ".restore.lock";
 const DIRECTORY_MODE: u32 = 0o700;
@@ -77,6 +79,8 @@ pub enum RestoreError {
     Copy(#[from] CopyError),
     #[error("the copy is not to be had: {0}. Take another")]
     Bad(VerifyError),
+    #[error("{error}. The same command goes on with what is in {}", path.display())]
+    Unfinished { error: VerifyError, path: PathBuf },
     #[error("the copy cannot be taken: {0}")]
     Open(#[from] OpenError),
     #[error(
@@ -136,19 +140,49 @@ pub(crate) fn lock(data_dir: &Path) -> Result<Lock, RestoreError> {
     Ok(lock)
 }
 
+/// [`restore_with`] the default options.
+pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restoration, RestoreError> {
+    restore_with(data_dir, genesis, node, from, &Options::default())
+}
+
 /// Makes the ledger of `node` in `data_dir` from the ledger or backup in `from`. If that is the chain before a restart, it
 /// is kept, and the node creates its own ledger when it starts.
-pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path) -> Result<Restoration, RestoreError> {
+pub fn restore_with(
+    data_dir: &Path,
+    genesis: &Genesis,
+    node: &Identity,
+    from: &Path,
+    options: &Options<'_>,
+) -> Result<Restoration, RestoreError> {
     let _lock = lock(data_dir)?;
     if let Some(predecessor) = genesis.restarted()
         && is_of(from, predecessor, data_dir)?
     {
-        return keep_predecessor(data_dir, predecessor, node, from);
+        return keep_predecessor(data_dir, predecessor, node, from, options);
     }
+    make_ledger(data_dir, || Unfinished::copy(data_dir, genesis, node, from, options))
+}
+
+/// Makes the ledger of `node` in `data_dir` from blocks. They are checked as by [`crate::ledger::verify::verify_blocks`].
+pub fn restore_blocks(
+    data_dir: &Path,
+    genesis: &Genesis,
+    node: &Identity,
+    blocks: &impl Blocks,
+    options: &Options<'_>,
+) -> Result<Restoration, RestoreError> {
+    let _lock = lock(data_dir)?;
+    make_ledger(data_dir, || Unfinished::of_blocks(data_dir, genesis, node, blocks, options))
+}
+
+fn make_ledger(
+    data_dir: &Path,
+    make: impl FnOnce() -> Result<(Unfinished, Summary), RestoreError>,
+) -> Result<Restoration, RestoreError> {
     let ledger = none_yet(data_dir)?;
-    let (unfinished, summary) = verified_copy(genesis, node, from, data_dir)?;
+    let (unfinished, summary) = make()?;
     let forgot_votes = VoteLog::forget(data_dir)?;
-    put(&unfinished.0, &ledger)?;
+    unfinished.put(&ledger)?;
     Ok(Restoration { summary, forgot_votes, kept: None })
 }
 
@@ -184,13 +218,14 @@ fn keep_predecessor(
     predecessor: &Predecessor,
     node: &Identity,
     from: &Path,
+    options: &Options<'_>,
 ) -> Result<Restoration, RestoreError> {
     predecessors(data_dir)?;
     let (ledger, chain) = (data_dir.join(LEDGER), kept_at(data_dir, predecessor));
     // A damaged file would keep the node from starting. So this error must come before anything is moved.
     let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
     let verify = |at: &Path| {
-        let summary = verify_directory(at, &predecessor.genesis).map_err(RestoreError::Bad)?;
+        let summary = verify_directory_with(at, &predecessor.genesis, options).map_err(RestoreError::Bad)?;
         check_end(summary, predecessor)
     };
     let moves = its_own(from, data_dir) && !chain.exists();
@@ -206,10 +241,10 @@ fn keep_predecessor(
             // An earlier run got this far, and the node may have run since.
             (verify(&chain)?, false)
         } else {
-            let (unfinished, summary) = verified_copy(&predecessor.genesis, node, from, data_dir)?;
+            let (unfinished, summary) = Unfinished::copy(data_dir, &predecessor.genesis, node, from, options)?;
             let summary = check_end(summary, predecessor)?;
             let forgot_votes = VoteLog::forget(data_dir)?;
-            put(&unfinished.0, &chain)?;
+            unfinished.put(&chain)?;
             (summary, forgot_votes)
         }
     };
@@ -241,33 +276,6 @@ fn check_end(summary: Summary, predecessor: &Predecessor) -> Result<Summary, Res
 pub(crate) fn none_yet(data_dir: &Path) -> Result<PathBuf, RestoreError> {
     let ledger = data_dir.join(LEDGER);
     if ledger.symlink_metadata().is_ok() { Err(RestoreError::Exists(ledger)) } else { Ok(ledger) }
-}
-
-/// The copy under its temporary name. If it has no other name when this is dropped, it is removed.
-pub(crate) struct PartialCopy(pub(crate) PathBuf);
-
-impl Drop for PartialCopy {
-    fn drop(&mut self) {
-        // If this fails, the next run removes the copy.
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
-
-/// Makes a verified copy under a temporary name.
-pub(crate) fn verified_copy(
-    genesis: &Genesis,
-    node: &Identity,
-    from: &Path,
-    data_dir: &Path,
-) -> Result<(PartialCopy, Summary), RestoreError> {
-    let path = data_dir.join(UNFINISHED);
-    if path.exists() {
-        fs::remove_dir_all(&path).map_err(failed(&path))?;
-    }
-    let unfinished = PartialCopy(path);
-    copy_as(from, &unfinished.0, node)?;
-    let summary = verify_directory(&unfinished.0, genesis).map_err(RestoreError::Bad)?;
-    Ok((unfinished, summary))
 }
 
 /// Renames a file or directory, and syncs the change.

@@ -27,10 +27,8 @@ use minidlt_protocol::{
 
 use crate::{
     fork,
-    ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader},
-    restore::{
-        LEDGER, RestoreError, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors, put, verified_copy,
-    },
+    ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader, verify::Options},
+    restore::{LEDGER, RestoreError, Unfinished, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors},
     vote_log::VoteLog,
 };
 
@@ -53,6 +51,7 @@ pub fn take_over(
     genesis: &Genesis,
     node: &Identity,
     from: &Path,
+    options: &Options<'_>,
 ) -> Result<Option<Succession>, RestoreError> {
     let Some(predecessor) = genesis.continued() else { return Ok(None) };
     let (_lock, lineage, is_own) = (lock(data_dir)?, Lineage::of(genesis), its_own(from, data_dir));
@@ -81,14 +80,15 @@ pub fn take_over(
         }
         (Some(last), false) => {
             none_yet(data_dir)?;
-            let (unfinished, summary) = verified_copy(its_genesis, node, from, data_dir)?;
-            let (writer, reader) = open_at(&unfinished.0)?;
+            let (unfinished, summary) = Unfinished::copy(data_dir, its_genesis, node, from, options)?;
+            let copy = unfinished.for_change()?;
+            let (writer, reader) = open_at(&copy)?;
             check_end(&reader, genesis, last, false)?;
             kept = keep(&reader, data_dir, &chain)?;
             drop(reader);
-            hand_over(writer, genesis, &unfinished.0)?;
+            hand_over(writer, genesis, &copy)?;
             VoteLog::forget(data_dir)?;
-            put(&unfinished.0, &ledger)?;
+            unfinished.put(&ledger)?;
             summary.head.height
         }
     };

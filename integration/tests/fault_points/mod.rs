@@ -12,6 +12,7 @@
 //! By default a few points are tested, selected by the seed. `TEST_FAULT_POINTS` sets their number, or `all`.
 
 mod disk;
+mod restore;
 
 use std::{collections::BTreeMap, process::Command};
 

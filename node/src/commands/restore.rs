@@ -7,19 +7,23 @@ use std::{
 
 use clap::Args;
 use minidlt_actors::{
-    restore::{FormerChain, LEDGER, PREDECESSORS, Restoration, RestoreError, restore},
-    store::{CopyError, OpenError, open_copy, verify::Summary},
+    restore::{FormerChain, LEDGER, PREDECESSORS, Restoration, RestoreError, restore_with},
+    store::{
+        CopyError, OpenError, open_copy,
+        verify::{Options, Summary},
+    },
     succession::{Succession, take_over},
 };
 use minidlt_config::{Flags, Settings, typed};
 use minidlt_protocol::types::Height;
 use thiserror::Error;
 
-use crate::{failure::Failure, say};
+use crate::{check, failure::Failure, say};
 
 /// Restore a node's ledger from a backup, or from another node's ledger
 ///
-/// The copy is checked completely, as by minidlt verify, before the ledger is there.
+/// The copy is checked completely, as by minidlt verify, before the ledger is there. After an interruption, the same
+/// command goes on.
 #[derive(Debug, Args)]
 pub struct Restore {
     /// Restore the node in this directory, which is not running and has its keys but no ledger
@@ -42,12 +46,13 @@ impl Restore {
     pub fn run(self) -> Result<(), Failure> {
         let settings = minidlt_config::load(&self.node, Flags { genesis: self.genesis, ..Flags::default() })?;
         settings.warnings.iter().for_each(say::warn);
-        let taken = take_over(&settings.data_dir, &settings.genesis, &settings.identity, &self.from);
-        if let Some(succession) = taken.map_err(failure)? {
+        let (Settings { data_dir, genesis, identity, .. }, scratch) = (&settings, || Options::default().scratch);
+        let take_over = |options: &Options<'_>| take_over(data_dir, genesis, identity, &self.from, options);
+        if let Some(succession) = check::run(scratch(), take_over, failure)? {
             return go_on(&settings, &self.node, &succession);
         }
-        let restored = restore(&settings.data_dir, &settings.genesis, &settings.identity, &self.from);
-        let Restoration { summary, forgot_votes, kept } = restored.map_err(failure)?;
+        let restore = |options: &Options<'_>| restore_with(data_dir, genesis, identity, &self.from, options);
+        let Restoration { summary, forgot_votes, kept } = check::run(scratch(), restore, failure)?;
         let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
         if kept.is_none()
             && settings.genesis.at(Height::GENESIS).restarted().is_some()

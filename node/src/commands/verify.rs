@@ -7,7 +7,7 @@ use std::{
 
 use minidlt_actors::store::{
     OpenError, network_of,
-    verify::{VerifyError, verify_directory},
+    verify::{Options, ScratchSpace, VerifyError, verify_directory_with},
 };
 use minidlt_client::{ClientError, files::read_text};
 use minidlt_config::{NODE_FILE, load_genesis, raw::Defaults};
@@ -16,11 +16,12 @@ use serde::Deserialize;
 use thiserror::Error;
 use yaml_serde::{Mapping, Value};
 
-use crate::{failure::Failure, say};
+use crate::{check, failure::Failure, say};
 
 /// Check the whole chain of a stopped node, or of a backup: hashes, links, roots, signatures, state
 ///
-/// Exits with 1 if something is bad, and with 2 if the ledger is in use.
+/// Exits with 1 if something is bad, and with 2 if the ledger is in use. A large state is recomputed on disk: in the
+/// checkpoint, or else in TMPDIR.
 #[derive(Debug, clap::Args)]
 pub struct Verify {
     /// Check the node in this directory, such as network/node0; its keys are not needed
@@ -32,6 +33,9 @@ pub struct Verify {
     /// Check this ledger, or a backup of it [default: ledger in the data_dir that the node's config.yaml names]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
+    /// Keep here how far the check has come, and go on from there: what an earlier run checked is trusted
+    #[arg(long, value_name = "DIR")]
+    checkpoint: Option<PathBuf>,
 }
 
 /// Where no ledger was found.
@@ -54,10 +58,11 @@ enum NoLedger {
 impl Verify {
     /// Prints one line. A bad chain is a failure that names the first bad height.
     pub fn run(self) -> Result<(), Failure> {
+        let scratch = self.checkpoint.clone().map_or_else(|| Options::default().scratch, ScratchSpace::Checkpoint);
         let (genesis, ledger) = self.places()?;
         let genesis = load_genesis(&genesis)?;
         let (own, last) = of_its_network(&genesis, &ledger);
-        let summary = verify_directory(&ledger, own).map_err(failure)?;
+        let summary = check::run(scratch, |options| verify_directory_with(&ledger, own, options), failure)?;
         let former = last.map_or_else(String::new, |CertifiedHeader { header, hash, .. }| {
             format!("; a former chain, which the network carried on after block {}, {hash}", header.height)
         });
@@ -94,6 +99,7 @@ struct InUse(OpenError);
 fn failure(error: VerifyError) -> Failure {
     match error {
         VerifyError::Open(error @ OpenError::Locked(_)) => Failure::usage(InUse(error)),
+        VerifyError::Checkpoint { .. } | VerifyError::Scratch { .. } => Failure::usage(error),
         error => Failure::failed(error),
     }
 }
@@ -160,7 +166,7 @@ mod tests {
     use super::*;
 
     fn verify(node: &Path) -> Verify {
-        Verify { node: Some(node.into()), genesis: None, data: None }
+        Verify { node: Some(node.into()), genesis: None, data: None, checkpoint: None }
     }
 
     #[test]
@@ -179,7 +185,7 @@ mod tests {
         let (genesis, data) = (Some(PathBuf::from("g.yaml")), Some(backup.clone()));
         let with_data = Verify { data: data.clone(), ..verify(&node) };
         assert_eq!(with_data.places().unwrap(), (node.join("../genesis.yaml"), backup.clone()));
-        let without_node = Verify { node: None, genesis, data };
+        let without_node = Verify { node: None, genesis, data, checkpoint: None };
         assert_eq!(without_node.places().unwrap(), (PathBuf::from("g.yaml"), backup));
     }
 

@@ -5,9 +5,11 @@
 //! knows it. So both are replaced.
 
 use std::{
-    fs::{self, DirBuilder, File},
+    collections::BTreeMap,
+    ffi::OsString,
+    fs::{self, DirBuilder, File, Metadata},
     io,
-    os::unix::fs::{DirBuilderExt, OpenOptionsExt},
+    os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
 };
 
@@ -20,6 +22,7 @@ use super::{
     mark::Mark,
     open::{LOCK_FILE, OpenError, check_begins, cut_torn_write, lock_to_read, open_to_write, refused},
     schema::{Family, meta, seal},
+    verify::{Options, Progress, Stage},
     writer::synced,
 };
 
@@ -38,6 +41,8 @@ pub enum CopyError {
     Open(#[from] OpenError),
     #[error("{}: {error}", path.display())]
     Io { path: PathBuf, error: io::Error },
+    #[error("interrupted before all its files were copied")]
+    Interrupted,
 }
 
 fn failed(path: &Path) -> impl Fn(io::Error) -> CopyError {
@@ -46,21 +51,40 @@ fn failed(path: &Path) -> impl Fn(io::Error) -> CopyError {
 
 /// Copies the files of a backup, or of a ledger that no node is using, into the new directory `to`, and makes them the
 /// ledger of `node`. When this returns, all of it is on disk, except for the name of `to`.
-pub fn copy_as(from: &Path, to: &Path, node: &Identity) -> Result<(), CopyError> {
+pub fn copy_as(from: &Path, to: &Path, node: &Identity, options: &Options<'_>) -> Result<(), CopyError> {
     let _until_copied = lock_to_read(from)?;
-    check_begins(from)?;
+    let files = files(from)?;
     DirBuilder::new().mode(DIRECTORY_MODE).create(to).map_err(failed(to))?;
+    let (mut done, total) = (0, files.values().map(Metadata::len).sum());
+    for (name, metadata) in files {
+        options.tell(Progress::of(Stage::Copy, done, total)).map_err(|_| CopyError::Interrupted)?;
+        copy_file(&from.join(&name), &to.join(&name)).map_err(failed(&from.join(&name)))?;
+        done += metadata.len();
+    }
+    adopt(to, node)?;
+    File::open(to).and_then(|directory| directory.sync_all()).map_err(failed(to))
+}
+
+/// The names, sizes and times of the files that [`copy_as`] would copy. They tell whether it is still the same ledger.
+pub fn describe_copy(from: &Path) -> Result<String, CopyError> {
+    let _until_listed = lock_to_read(from)?;
+    let line = |(name, file): (OsString, Metadata)| {
+        format!("{} {} {}.{:09}\n", name.display(), file.len(), file.mtime(), file.mtime_nsec())
+    };
+    Ok(files(from)?.into_iter().map(line).collect())
+}
+
+fn files(from: &Path) -> Result<BTreeMap<OsString, Metadata>, CopyError> {
+    check_begins(from)?;
+    let mut files = BTreeMap::new();
     for entry in fs::read_dir(from).map_err(failed(from))? {
         let entry = entry.map_err(failed(from))?;
         let name = entry.file_name();
         let beside = NOT_COPIED.iter().any(|other| name == *other) || name.to_string_lossy().starts_with(INFO_LOG);
         // A ledger contains no directories.
-        if !beside && entry.path().is_file() {
-            copy_file(&entry.path(), &to.join(&name)).map_err(failed(&entry.path()))?;
-        }
+        files.extend(entry.path().metadata().ok().filter(|file| !beside && file.is_file()).map(|file| (name, file)));
     }
-    adopt(to, node)?;
-    File::open(to).and_then(|directory| directory.sync_all()).map_err(failed(to))
+    Ok(files)
 }
 
 fn copy_file(from: &Path, to: &Path) -> io::Result<()> {

@@ -123,12 +123,16 @@ pub(crate) const CURRENT_FILE: &str = "CURRENT";
 
 /// Opens the ledger. Creates it at genesis if there is none. Only one process at a time can open it.
 pub fn open(settings: Settings) -> Result<(Writer, Reader), OpenError> {
+    open_with(settings, &schema::database_options())
+}
+
+pub(super) fn open_with(settings: Settings, options: &Options) -> Result<(Writer, Reader), OpenError> {
     let Settings { directory, genesis, node, contracts, observer } = settings;
     let lock = prepare(&directory)?;
     check_families(&directory)?;
     let mark = cut_torn_write(&directory)?;
     let mark = mark.map_or_else(|| make_mark(&directory), Ok)?;
-    let db = DB::open_cf_descriptors(&schema::database_options(), &directory, schema::families())
+    let db = DB::open_cf_descriptors(options, &directory, schema::families())
         .map_err(|error| refused(&directory, &error))?;
     let lineage = Lineage::shared(genesis);
     let cannot =

@@ -81,6 +81,11 @@ impl Writer {
     /// Executes and writes a block. When this returns, the block is on disk and readers see all of it. Before that, and
     /// after an error, they see nothing of it.
     pub fn commit(&mut self, block: &DecidedBlock) -> Result<Head, CommitError> {
+        self.commit_with(block, &synced())
+    }
+
+    /// The same, but whether the block is on disk depends on the options.
+    pub(super) fn commit_with(&mut self, block: &DecidedBlock, options: &WriteOptions) -> Result<Head, CommitError> {
         self.check_follows(block)?;
         self.check_new(block)?;
         let head = self.heads.borrow().clone();
@@ -114,7 +119,7 @@ impl Writer {
         }
         batch.put_cf(handle(&self.database.db, Family::Meta), meta::HEAD, seal(&head));
         self.written = batch.size_in_bytes();
-        self.database.write(batch, &synced()).map_err(write_error)?;
+        self.database.write(batch, options).map_err(write_error)?;
         self.state.written(&entries);
         stopwatch.lap("write");
         self.observer.failed(failed);

@@ -61,7 +61,7 @@ fn submitters() -> Policy {
     Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Submitter.into() }
 }
 
-fn deploy(network: &mut Network, head: &Head) -> Transaction {
+pub fn deploy(network: &mut Network, head: &Head) -> Transaction {
     deploy_module(network, head, KEEPER)
 }
 
@@ -88,7 +88,7 @@ fn call(function: &str, arguments: serde_json::Value) -> Invoke {
     }
 }
 
-fn invoke(network: &mut Network, head: &Head, function: &str, arguments: serde_json::Value) -> Transaction {
+pub fn invoke(network: &mut Network, head: &Head, function: &str, arguments: serde_json::Value) -> Transaction {
     network.signed(head, TRADER, Operation::Invoke(call(function, arguments).into()))
 }
 

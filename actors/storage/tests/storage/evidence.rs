@@ -108,7 +108,7 @@ fn evidence_with_a_forged_vote_is_detected_by_verify() {
     let decided = DecidedBlock::certified(certified, &network.id, &reader.head(), &network.registry).unwrap();
     writer.commit(&decided).unwrap();
     network.grow(&mut writer, &reader, 1, 1);
-    let bad = verify(&reader).expect_err("a forged vote");
+    let bad = crate::support::first_bad(verify(&reader));
     assert_eq!(bad.height, Height::new(3));
     assert!(bad.what.starts_with("transaction 1: the evidence proves nothing: the signature of the second"), "{bad}");
 }

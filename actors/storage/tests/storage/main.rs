@@ -10,6 +10,7 @@ mod ledger;
 #[path = "../../../tests/support/random.rs"]
 mod random;
 mod recovery;
+mod replay;
 mod restore;
 #[path = "../../../tests/support/seed.rs"]
 mod seed;

@@ -12,14 +12,21 @@ use minidlt_protocol::{
     types::{Hash, Height},
 };
 use minidlt_storage::{
-    ledger::{OpenError, Writer, open_copy, reader::Reader, verify::verify_directory},
+    ledger::{
+        OpenError, Writer, open_copy,
+        reader::Reader,
+        verify::{verify_blocks, verify_directory, verify_with},
+    },
     restore::RestoreError,
     succession::{Succession, take_over},
     vote_log::VoteLog,
 };
 use tempfile::{TempDir, tempdir};
 
-use crate::support::{self, ADMIN, BROKER, Network, identity};
+use crate::{
+    replay::{self, Listed},
+    support::{self, ADMIN, BROKER, Network, identity},
+};
 
 /// The last block before the recovery.
 const LAST: Height = Height::new(6);
@@ -93,7 +100,8 @@ fn signed(mut genesis: Genesis) -> Genesis {
 }
 
 fn take(data: &Path, genesis: &Genesis, from: &Path) -> Result<Succession, RestoreError> {
-    take_over(data, genesis, &identity(0), from).map(|taken| taken.expect("it is from before the recovery"))
+    take_over(data, genesis, &identity(0), from, &Default::default())
+        .map(|taken| taken.expect("it is from before the recovery"))
 }
 
 #[test]
@@ -126,6 +134,16 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
             assert_eq!(receipt.verify(&founding).is_ok(), header.height < LAST, "{}", header.height);
             receipt.next.certificate.signatures.pop();
             assert!(receipt.verify(&genesis).is_err());
+        }
+    }
+
+    // Both kinds of check go on from a checkpoint right at a recovery.
+    let (_directory, scratch) = replay::checkpoint();
+    for (stop, expected) in [(Some(LAST.get()), (None, None)), (None, (Some(head.clone()), Some(LAST.get())))] {
+        let of_ledger = replay::run(&scratch, stop, |options| verify_with(&reader, options));
+        let of_blocks = replay::run(&scratch, stop, |options| verify_blocks(&Listed::of(&reader), &genesis, options));
+        for (verified, resumed) in [of_ledger, of_blocks] {
+            assert_eq!((verified.ok().map(|summary| summary.head), resumed), expected);
         }
     }
 

@@ -21,7 +21,11 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Name, Round, Timestamp},
     vote::{Certificate, CommitSignature, ConsensusMode, Phase, SignedVote, Validator, Vote},
 };
-use minidlt_storage::ledger::{OpenError, Settings, Writer, open, reader::Reader};
+use minidlt_storage::ledger::{
+    OpenError, Settings, Writer, open,
+    reader::Reader,
+    verify::{FirstBad, Summary, VerifyError},
+};
 use tempfile::{TempDir, tempdir};
 
 pub const NODES: u8 = 4;
@@ -285,6 +289,14 @@ pub fn certified(block: &DecidedBlock) -> CertifiedBlock {
     let DecidedBlock { header, certificate, .. } = block;
     let transactions = block.transactions.iter().map(|transaction| transaction.bytes.clone()).collect();
     CertifiedBlock { block: Block { header: header.clone(), transactions }, certificate: certificate.clone() }
+}
+
+#[track_caller]
+pub fn first_bad(verified: Result<Summary, VerifyError>) -> FirstBad {
+    match verified {
+        Err(VerifyError::Bad(bad)) => bad,
+        other => panic!("nothing bad was found: {other:?}"),
+    }
 }
 
 /// What everything in this program has logged since [`keep_log`].

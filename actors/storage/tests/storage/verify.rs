@@ -117,13 +117,13 @@ impl Ledger {
             Ok(_) => panic!("{case}: not noticed"),
             Err(VerifyError::Open(OpenError::Damaged { reason, .. })) if family == "default" => reason,
             Err(VerifyError::Open(OpenError::NewerSchema { found, .. })) if family == "default" => found,
-            Err(VerifyError::Open(error)) => panic!("{case}: {error}"),
             Err(VerifyError::Bad(bad)) => {
                 let expected = self.heights.get(key).copied().unwrap_or_default();
                 assert_eq!(bad.height, expected, "{case}: {bad}");
                 assert!(!bad.what.is_empty());
                 bad.to_string()
             }
+            Err(error) => panic!("{case}: {error}"),
         }
     }
 }
@@ -262,7 +262,7 @@ fn verify_detects_a_bad_signature_that_a_quorum_accepted() {
     let decided = DecidedBlock::certified(certified, &network.id, &reader.head(), &network.registry).unwrap();
     writer.commit(&decided).unwrap();
     network.grow(&mut writer, &reader, 2, 3);
-    let bad = verify(&reader).expect_err("a forged signature");
+    let bad = support::first_bad(verify(&reader));
     assert_eq!(bad.height, Height::new(3));
     assert!(bad.what.starts_with("transaction 1: the author's signature"), "{bad}");
 }

@@ -1,167 +1,228 @@
-//! Verifies the blocks from genesis to the head.
+//! Executes the blocks of a ledger in scratch space, and compares what each leads to with what is stored.
 
 use std::sync::Arc;
 
 use minidlt_protocol::{
-    block::{Block, Head},
-    codec,
+    block::{DecidedBlock, Head},
     contract::Engine,
+    genesis::{Lineage, carry_on},
     registry::Registry,
-    state::{self, Execution, StateUpdate, genesis_head},
-    transaction::Transaction,
+    state::{self, StateError, StateUpdate, genesis_head},
     types::{Hash, Height},
-    vote::Certificate,
 };
+use serde::{Deserialize, Serialize};
 
 use super::{
     super::{
+        blocks,
         database::Database,
         history,
-        schema::{Family, Place, decode_certificate, height_key},
+        schema::{Family, seal, unseal},
     },
-    FirstBad, Summary, bad,
+    FirstBad, Options, Progress, ScratchSpace, Stage, Summary, VerifyError, bad,
+    indexes::{self, Digests},
+    meta::Meta,
+    replay::{Replica, replay},
     rows::Rows,
-    signatures::Signatures,
-    state::{RecomputedState, StoredState, WrittenRow},
+    scratch::Scratch,
+    state::{StoredState, WrittenRow, compare_current},
 };
+
+/// A block without transactions takes as long as so many transactions, about.
+const BLOCK_WEIGHT: u64 = 4;
+
+/// How far the check has come. With the state, this is all that a later run needs.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Position {
+    network: Hash,
+    head: Head,
+    digests: Digests,
+}
 
 pub struct Chain<'a> {
     rows: &'a Rows<'a>,
-    network: Hash,
+    meta: &'a Meta,
+    lineage: Lineage,
+    options: &'a Options<'a>,
+    /// In [`Stage::Search`], each row of the indexes is looked up.
+    stage: Stage,
+    at: Position,
     registry: Arc<Registry>,
-    head: Head,
-    state: Arc<RecomputedState>,
+    state: Arc<Scratch>,
     stored: StoredState<'a>,
     engine: Engine,
+    /// All transactions of the ledger, about.
     transactions: u64,
 }
 
 impl<'a> Chain<'a> {
-    pub fn at_genesis(rows: &'a Rows<'a>, database: &Arc<Database>) -> Result<Self, FirstBad> {
-        let (head, update) = genesis_head(database.lineage.founding()).map_err(|error| bad(Height::GENESIS, error))?;
-        let (mut state, mut stored) = (RecomputedState::new(database.clone()), StoredState::new(rows));
-        state.advance(head.height, head.state_version, &update);
-        stored.compare(head.height, written(update))?;
-        let (network, registry) = (database.lineage.network(), Arc::new(database.lineage.founding().registry()));
-        let (state, engine) = (Arc::new(state), Engine::default());
-        Ok(Self { rows, network, registry, head, state, stored, engine, transactions: 0 })
-    }
-
-    /// Verifies all blocks up to `last`, which must be the last one.
-    pub fn walk(mut self, last: Height) -> Result<Summary, FirstBad> {
-        let mut signatures = Signatures::new(self.network);
-        let walked = self.blocks(last, &mut signatures);
-        // Signatures that still wait are of lower heights than the error, so one of them may be the first error.
-        signatures.finish()?;
-        walked?;
-        let records = self.stored.end(last)?;
-        self.state.compare(self.rows, last, records)?;
-        Ok(Summary { head: self.head, transactions: self.transactions, rules: self.registry.rules })
-    }
-
-    fn blocks(&mut self, last: Height, signatures: &mut Signatures) -> Result<(), FirstBad> {
-        let mut blocks = self.rows.blocks();
-        let mut certificates = self.rows.by_height(Family::Certificates);
-        while self.head.height < last {
-            let height = self.head.height.next();
-            let (block, certificate) = (blocks.at(height)?, certificates.at(height)?);
-            self.block(height, block, &certificate, signatures)?;
-        }
-        blocks.end(last)?;
-        certificates.end(last)
-    }
-
-    fn block(
-        &mut self,
-        height: Height,
-        block: Block,
-        certificate: &[u8],
-        signatures: &mut Signatures,
-    ) -> Result<(), FirstBad> {
-        let wrong_block = |error: &dyn std::fmt::Display| bad(height, format_args!("block: {error}"));
-        let hash = block.header.hash(&self.network);
-        let certificate =
-            decode_certificate(certificate).map_err(|error| bad(height, format_args!("certificate: {error}")))?;
-        check_certifies(&certificate, height, hash)?;
-        block
-            .header
-            .check_follows(&self.head, self.registry.validators_at(height))
-            .map_err(|error| wrong_block(&error))?;
-        let transactions = block.parse(&self.network).map_err(|error| wrong_block(&error))?;
-        let checked = block.header.check_transactions(transactions.iter(), &self.registry);
-        checked.map_err(|error| wrong_block(&error))?;
-
-        let header = &block.header;
-        let execution =
-            state::execute(&self.state, &self.registry, &self.head, header, transactions.iter(), &self.engine);
-        let execution = execution.map_err(|error| bad(height, error))?;
-        self.check_indexed(height, hash, &transactions, &execution)?;
-        self.transactions += transactions.len() as u64;
-        self.head = Head {
-            height,
-            hash,
-            created: block.header.created,
-            results_root: execution.results_root,
-            certified_version: self.head.state_version,
-            transactions: transactions.len(),
-            ..self.head.clone()
-        };
-        self.advance_state(&execution)?;
-        let before = std::mem::replace(&mut self.registry, execution.registry);
-        signatures.add(&before, height, certificate, transactions)
-    }
-
-    fn check_indexed(
-        &self,
-        height: Height,
-        hash: Hash,
-        transactions: &[Transaction],
-        execution: &Execution,
-    ) -> Result<(), FirstBad> {
-        let check = |family: Family, key: &[u8], right: &[u8]| match self.rows.get(family, key, height)? {
-            Some(found) if found == right => Ok(()),
-            found => {
-                let what = if found.is_some() { "does not lead to it" } else { "is missing" };
-                let (name, key) = (family.name(), hex::encode(key));
-                Err(bad(height, format_args!("{name}: the entry under {key} {what}")))
+    /// At the checkpoint, if the scratch space has one. Otherwise at genesis.
+    pub fn open(
+        rows: &'a Rows<'a>,
+        database: &Arc<Database>,
+        meta: &'a Meta,
+        options: &'a Options<'a>,
+        stage: Stage,
+    ) -> Result<Self, VerifyError> {
+        let (lineage, mut state) = (database.lineage.clone(), Scratch::open(database.clone(), options)?);
+        let (at, registry, stored) = match checkpoint(&state, database, meta)? {
+            Some(at) => {
+                options.tell(Progress::Resumed(at.head.height))?;
+                let registry = state::registry(&state, at.head.state_version, lineage.genesis().consensus);
+                let registry = registry.map_err(|error| failed(&state, at.head.height, error))?;
+                let stored = StoredState::new(rows, Some(&at.head));
+                (at, registry, stored)
+            }
+            None => {
+                let (head, update) = genesis_head(lineage.founding()).map_err(|error| bad(Height::GENESIS, error))?;
+                let mut stored = StoredState::new(rows, None);
+                stored.compare(head.height, &update, &[])?;
+                state.apply(update);
+                let at = Position { network: lineage.network(), head, digests: Digests::new() };
+                (at, lineage.founding().registry(), stored)
             }
         };
-        check(Family::Hashes, hash.as_bytes(), &height_key(height))?;
-        for ((transaction, outcome), position) in transactions.iter().zip(&execution.outcomes).zip(0..) {
-            let place: Place = (height, position, outcome.clone());
-            check(Family::Transactions, transaction.id.as_bytes(), &codec::encode(&place))?;
+        let (registry, state, engine) =
+            (going_on(&lineage, &at.head, registry.into())?, Arc::new(state), Engine::default());
+        let transactions = rows.about(Family::Transactions);
+        Ok(Self { rows, meta, lineage, options, stage, at, registry, state, stored, engine, transactions })
+    }
+
+    /// Verifies all blocks up to the head of the ledger, which must be the last one.
+    pub fn walk(&mut self) -> Result<(), VerifyError> {
+        let (rows, options) = (self.rows, self.options);
+        let blocks = rows.blocks(self.at.head.height, self.meta.head.height);
+        replay(self, blocks.map(|block| Ok((block?, None))), options)?;
+        Ok(self.stored.end(self.at.head.height)?)
+    }
+
+    /// Whether the indexes have exactly the rows of the blocks so far. Unless these are `all`, later rows do not count.
+    pub fn indexes_agree(&self, all: bool) -> Result<bool, VerifyError> {
+        self.at.digests.agree(self.rows, self.at.head.height, all, self.options)
+    }
+
+    /// Compares what only the end of the chain tells.
+    pub fn finish(mut self) -> Result<Summary, VerifyError> {
+        let (head, rules) = (self.head(), self.registry.rules);
+        let current = self.state.current().map(|row| row.map_err(|error| failed(&self.state, head.height, error)));
+        compare_current(self.rows, current, head.height, self.options)?;
+        if self.stage == Stage::Search {
+            let network_at = |height| self.network_at(height);
+            indexes::check_nothing_more(self.rows, &self.at.digests, head.height, network_at, self.options)?;
         }
+        if head != self.meta.head {
+            return Err(bad(head.height, "the entry 'head' is not what the blocks lead to").into());
+        }
+        if rules != self.meta.rules {
+            return Err(bad(head.height, "the entry 'schema' does not go with the rules of the last block").into());
+        }
+        self.save()?;
+        Ok(Summary { head, transactions: self.at.digests.rows(Family::Transactions), rules })
+    }
+
+    fn state_mut(&mut self) -> Result<&mut Scratch, VerifyError> {
+        let height = self.at.head.height;
+        Ok(Arc::get_mut(&mut self.state).ok_or_else(|| bad(height, "a contract holds on to the state"))?)
+    }
+
+    fn spill(&mut self) -> Result<(), VerifyError> {
+        let position = seal(&self.at);
+        self.state_mut()?.save(position)
+    }
+}
+
+impl Replica for Chain<'_> {
+    fn head(&self) -> Head {
+        self.at.head.clone()
+    }
+
+    fn registry(&self) -> Arc<Registry> {
+        self.registry.clone()
+    }
+
+    fn network_at(&self, height: Height) -> Hash {
+        self.lineage.network_at(height)
+    }
+
+    fn progress(&self) -> Progress {
+        let (done, total) = (self.at.head.height.get(), self.meta.head.height.get());
+        let work = |blocks: u64, transactions: u64| blocks as f64 * BLOCK_WEIGHT as f64 + transactions as f64;
+        let share = work(done, self.at.digests.rows(Family::Transactions)) / work(total, self.transactions);
+        Progress::At { stage: self.stage, done, total, share: share.min(1.0) }
+    }
+
+    fn save(&mut self) -> Result<(), VerifyError> {
+        if matches!(self.options.scratch, ScratchSpace::Checkpoint(_)) { self.spill() } else { Ok(()) }
+    }
+
+    /// The step from one block to the next.
+    fn commit(&mut self, block: &DecidedBlock) -> Result<(), VerifyError> {
+        if self.state.bytes() > self.options.memory_bytes {
+            self.spill()?;
+        }
+        let (before, header, height) = (&self.at.head, &block.header, block.header.height);
+        let failed = |error| failed(&self.state, height, error);
+        let transactions = block.transactions.iter().map(|transaction| &***transaction);
+        let execution = state::execute(&self.state, &self.registry, before, header, transactions, &self.engine);
+        let execution = execution.map_err(failed)?;
+        let version = (!execution.writes.is_empty()).then_some(before.state_version + 1);
+        let update = match version {
+            Some(version) => state::update(&self.state, version, &execution.writes).map_err(failed)?,
+            None => StateUpdate { root: before.state_root, entries: vec![] },
+        };
+        let head = Head {
+            height,
+            hash: block.hash,
+            created: header.created,
+            results_root: execution.results_root,
+            state_root: update.root,
+            state_version: version.unwrap_or(before.state_version),
+            certified_version: before.state_version,
+            transactions: block.transactions.len(),
+        };
+
+        let (history, versions): (Vec<WrittenRow>, Vec<WrittenRow>) =
+            history::entries(height, &execution, version).into_iter().partition(|row| row.0 == Family::History);
+        self.stored.compare(height, &update, &versions)?;
+        for row in indexes::rows_of(block, &execution.outcomes, history) {
+            if self.stage == Stage::Search {
+                indexes::look_up(self.rows, height, &row)?;
+            }
+            self.at.digests.add(&row);
+        }
+        self.state_mut()?.apply(update);
+        self.at.head = head;
+        self.registry = going_on(&self.lineage, &self.at.head, execution.registry)?;
         Ok(())
     }
+}
 
-    fn advance_state(&mut self, execution: &Execution) -> Result<(), FirstBad> {
-        let height = self.head.height;
-        let version = (!execution.writes.is_empty()).then_some(self.head.state_version + 1);
-        let update = version.map(|version| state::update(&self.state, version, &execution.writes)).transpose();
-        let update = update.map_err(|error| bad(height, error))?;
-        let mut rows = history::entries(height, execution, version);
-        if let Some((version, update)) = version.zip(update) {
-            (self.head.state_version, self.head.state_root) = (version, update.root);
-            let state = Arc::get_mut(&mut self.state).ok_or_else(|| bad(height, "a contract holds on to the state"))?;
-            state.advance(height, version, &update);
-            rows.extend(written(update));
-        }
-        self.stored.compare(height, rows)
+/// The registry for the block after `head`, also if the network was recovered there.
+fn going_on(lineage: &Lineage, head: &Head, registry: Arc<Registry>) -> Result<Arc<Registry>, FirstBad> {
+    carry_on(lineage.genesis(), head, registry)
+        .map_err(|reason| bad(head.height, format_args!("the genesis file does not fit the chain: {reason}")))
+}
+
+/// Where an earlier run ended, if that was after a block of this chain.
+fn checkpoint(state: &Scratch, database: &Database, meta: &Meta) -> Result<Option<Position>, VerifyError> {
+    let Some((path, position)) = state.position()? else { return Ok(None) };
+    let at: Position = unseal(&position).map_err(|_| VerifyError::checkpoint(path, "it is of another release"))?;
+    if at.network != database.lineage.network() {
+        return Err(VerifyError::checkpoint(path, format_args!("it is of network {}", at.network)));
+    }
+    let height = at.head.height;
+    if height == Height::GENESIS {
+        return Ok(None);
+    }
+    let outline = blocks::outline(&database.db, height).map_err(|error| bad(height, error))?;
+    let network = database.lineage.network_at(height);
+    match outline.filter(|_| height <= meta.head.height).map(|outline| outline.header.hash(&network)) {
+        Some(hash) if hash == at.head.hash => Ok(Some(at)),
+        _ => Err(VerifyError::other_chain(path, height)),
     }
 }
 
-fn written(update: StateUpdate) -> Vec<WrittenRow> {
-    update.entries.into_iter().map(|(table, key, value)| (Family::State(table), key, value)).collect()
-}
-
-/// Checks that the certificate is for this block. Its signatures are checked together with the others.
-fn check_certifies(certificate: &Certificate, height: Height, hash: Hash) -> Result<(), FirstBad> {
-    if certificate.block != hash {
-        let theirs = certificate.block;
-        return Err(bad(height, format_args!("the block's hash is {hash}, its certificate is for {theirs}")));
-    }
-    if certificate.height != height {
-        return Err(bad(height, format_args!("its certificate is for height {}", certificate.height)));
-    }
-    Ok(())
+fn failed(state: &Scratch, height: Height, error: StateError) -> VerifyError {
+    state.failure().unwrap_or_else(|| bad(height, error).into())
 }

@@ -1,24 +1,39 @@
-//! Verifies the whole ledger. It trusts only the genesis file.
+//! Verifies a whole chain: a ledger, or [`Blocks`] from elsewhere. It trusts only the genesis file.
 //!
-//! | stored | is compared with |
+//! ```text
+//!                    ┌─ batch: signatures, rules ─┐                         ┌─ chain: in scratch space, and compared
+//! blocks ─▶ replay ──┼─ batch ────────────────────┼─▶ links, roots, execute ┤
+//!                    └─ … one on each core ───────┘                         └─ rebuild: into a new ledger
+//! ```
+//!
+//! | in a ledger | is compared with |
 //! |---|---|
 //! | meta | its checksums; the genesis; the head that the blocks lead to |
 //! | blocks and their pieces | canonical encoding; links, roots, proposers, times; rights and signatures of authors |
 //! | certificates | the hash of the block; every signature; the quorum of the validators |
-//! | indexes of transactions and hashes | the entries of each block; their number, so that there are no others |
-//! | state | the state recomputed from genesis, contracts included, entry by entry in both directions |
+//! | transactions, hashes, history | a digest of the rows that the blocks lead to ([`indexes`]) |
+//! | state | the state recomputed from genesis, contracts included, entry by entry in both directions ([`state`]) |
 //!
-//! It reads a snapshot, so a node can commit blocks meanwhile. If the node is not running, no file is changed. The memory
-//! that it needs depends on the number of keys in the state, and not on the length of the chain.
+//! It reads a snapshot, so a node can commit blocks meanwhile. No file of the ledger is changed. Its memory depends on
+//! the number of threads, and neither on the length of the chain nor on the size of the state.
 
+mod batch;
 mod chain;
 mod indexes;
 mod meta;
+mod options;
+mod rebuild;
+mod replay;
 mod rows;
-mod signatures;
+mod scratch;
 mod state;
+mod workers;
 
-use std::{fmt, path::Path, sync::Arc};
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use minidlt_protocol::{
     block::Head,
@@ -27,7 +42,12 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
+pub(crate) use self::rebuild::rebuild;
 use self::{chain::Chain, meta::Meta, rows::Rows};
+pub use self::{
+    options::{Options, Progress, ScratchSpace, Stage},
+    rebuild::{Blocks, SourceError, verify_blocks},
+};
 use super::{
     database::Database,
     open::{OpenError, open_read_only},
@@ -35,7 +55,7 @@ use super::{
     recent::Recent,
 };
 
-/// The contents of a valid ledger.
+/// The contents of a valid chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
     pub head: Head,
@@ -65,41 +85,87 @@ fn bad(height: Height, what: impl fmt::Display) -> FirstBad {
     FirstBad { height, what: what.to_string() }
 }
 
-/// Why a ledger could not be verified.
+/// Why a chain could not be verified. The last three say nothing about the chain.
 #[derive(Debug, Error)]
 pub enum VerifyError {
     #[error(transparent)]
     Open(#[from] OpenError),
     #[error(transparent)]
     Bad(#[from] FirstBad),
+    /// That of [`Blocks::from`], after all blocks before it were found to be right.
+    #[error(transparent)]
+    Source(SourceError),
+    #[error("{}: no checkpoint to go on from: {reason}. Remove it, or give another directory", path.display())]
+    Checkpoint { path: PathBuf, reason: String },
+    #[error("{}: the check needs space there, and cannot use it: {reason}", path.display())]
+    Scratch { path: PathBuf, reason: String },
+    #[error("interrupted before the check was complete")]
+    Interrupted,
+}
+
+impl VerifyError {
+    fn checkpoint(path: &Path, reason: impl fmt::Display) -> Self {
+        Self::Checkpoint { path: path.to_owned(), reason: reason.to_string() }
+    }
+
+    fn other_chain(path: &Path, last: Height) -> Self {
+        Self::checkpoint(path, format_args!("it ends with a block {last} that this chain does not have"))
+    }
+
+    fn scratch(path: &Path, reason: impl fmt::Display) -> Self {
+        Self::Scratch { path: path.to_owned(), reason: reason.to_string() }
+    }
+}
+
+/// [`verify_directory_with`] the default options.
+pub fn verify_directory(directory: &Path, genesis: &Genesis) -> Result<Summary, VerifyError> {
+    verify_directory_with(directory, genesis, &Options::default())
 }
 
 /// Verifies a backup, or the ledger of a node that is not running.
-pub fn verify_directory(directory: &Path, genesis: &Genesis) -> Result<Summary, VerifyError> {
+pub fn verify_directory_with(
+    directory: &Path,
+    genesis: &Genesis,
+    options: &Options<'_>,
+) -> Result<Summary, VerifyError> {
     let (db, _lock) = open_read_only(directory)?;
     let meta = meta::check(&Rows::new(&db), genesis)?;
     let (lineage, node) = (Lineage::of(genesis), meta.node.clone());
     let database = Database { db, mark: None, lineage, node, recent: Recent::default(), _lock };
     let database = Arc::new(database);
-    Ok(verify_rows(&Rows::new(&database.db), &database, meta)?)
+    verify_rows(&Rows::new(&database.db), &database, &meta, options)
+}
+
+/// [`verify_with`] the default options.
+pub fn verify(reader: &Reader) -> Result<Summary, VerifyError> {
+    verify_with(reader, &Options::default())
 }
 
 /// Verifies the ledger of the running node up to the current head. This takes long, so it must not run on an actor's
 /// thread.
-pub fn verify(reader: &Reader) -> Result<Summary, FirstBad> {
+pub fn verify_with(reader: &Reader, options: &Options<'_>) -> Result<Summary, VerifyError> {
     let rows = Rows::new(&reader.database.db);
     let meta = meta::check(&rows, reader.lineage().genesis())?;
-    verify_rows(&rows, &reader.database, meta)
+    verify_rows(&rows, &reader.database, &meta, options)
 }
 
-fn verify_rows(rows: &Rows<'_>, database: &Arc<Database>, meta: Meta) -> Result<Summary, FirstBad> {
-    let summary = Chain::at_genesis(rows, database)?.walk(meta.head.height)?;
-    if summary.head != meta.head {
-        return Err(bad(meta.head.height, "the entry 'head' is not what the blocks lead to"));
+fn verify_rows(
+    rows: &Rows<'_>,
+    database: &Arc<Database>,
+    meta: &Meta,
+    options: &Options<'_>,
+) -> Result<Summary, VerifyError> {
+    let mut chain = Chain::open(rows, database, meta, options, Stage::Blocks)?;
+    let walked = chain.walk();
+    // Also after a bad block: a wrong row of an earlier one is the first error, and may be the cause.
+    if !matches!(walked, Ok(()) | Err(VerifyError::Bad(_))) || chain.indexes_agree(walked.is_ok())? {
+        walked?;
+        return chain.finish();
     }
-    if summary.rules != meta.rules {
-        return Err(bad(meta.head.height, "the entry 'schema' does not go with the rules of the last block"));
-    }
-    indexes::check_nothing_more(rows, &summary, &database.lineage.network())?;
-    Ok(summary)
+    drop(chain);
+    let (ScratchSpace::Temporary(within) | ScratchSpace::Checkpoint(within)) = &options.scratch;
+    let options = Options { scratch: ScratchSpace::Temporary(within.clone()), ..*options };
+    let mut chain = Chain::open(rows, database, meta, &options, Stage::Search)?;
+    chain.walk()?;
+    chain.finish()
 }

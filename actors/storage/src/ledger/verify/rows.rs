@@ -1,28 +1,33 @@
 //! Reads all that is stored, from one snapshot.
 
-use std::iter::Peekable;
+use std::iter::{self, Peekable};
 
-use minidlt_protocol::{block::Block, codec, transaction::TransactionBytes, types::Height};
-use rocksdb::{DB, IteratorMode, ReadOptions, SnapshotWithThreadMode};
+use minidlt_protocol::{
+    block::{Block, CertifiedBlock},
+    codec,
+    transaction::TransactionBytes,
+    types::Height,
+};
+use rocksdb::{DB, DBIterator, Direction, IteratorMode, ReadOptions, SnapshotWithThreadMode, properties};
 
 use super::{
     super::{
         blocks::{Outline, cut, piece_key},
         database::handle,
-        schema::{Family, decode_height, height_key},
+        schema::{Family, decode_certificate, decode_height, height_key},
     },
-    FirstBad, bad,
+    FirstBad, Options, Progress, Stage, VerifyError, bad,
 };
 
 /// Bytes to read ahead when a whole column family is read.
 const READ_AHEAD_BYTES: usize = 1 << 20;
+/// A scan tells its progress after so many rows.
+const TELL_EVERY: u64 = 4_096;
 
 pub struct Rows<'a> {
     pub db: &'a DB,
     snapshot: SnapshotWithThreadMode<'a, DB>,
 }
-
-pub type Row = (Box<[u8]>, Box<[u8]>);
 
 impl<'a> Rows<'a> {
     pub fn new(db: &'a DB) -> Self {
@@ -34,26 +39,66 @@ impl<'a> Rows<'a> {
         self.snapshot.get_cf(handle(self.db, family), key).map_err(|error| unreadable(height, family, &error))
     }
 
-    pub fn all(&self, family: Family) -> impl Iterator<Item = Result<Row, rocksdb::Error>> {
+    pub fn all(&self, family: Family) -> DBIterator<'_> {
+        self.after(family, None)
+    }
+
+    /// The rows whose keys begin with a higher height or version than this one.
+    pub fn after(&self, family: Family, number: Option<u64>) -> DBIterator<'_> {
         let mut options = ReadOptions::default();
         // So the cache keeps what the node itself uses.
         options.fill_cache(false);
         options.set_verify_checksums(true);
         options.set_readahead_size(READ_AHEAD_BYTES);
-        self.snapshot.iterator_cf_opt(handle(self.db, family), options, IteratorMode::Start)
+        let from = number.map(|number| number.saturating_add(1).to_be_bytes());
+        let mode = from.as_ref().map_or(IteratorMode::Start, |from| IteratorMode::From(from, Direction::Forward));
+        self.snapshot.iterator_cf_opt(handle(self.db, family), options, mode)
     }
 
-    /// The number of entries. `height` is for the error if they cannot be read.
-    pub fn count(&self, family: Family, height: Height) -> Result<u64, FirstBad> {
-        self.all(family).try_fold(0, |count, row| match row {
-            Ok(_) => Ok(count + 1),
-            Err(error) => Err(unreadable(height, family, &error)),
+    /// RocksDB's estimate of the number of rows.
+    pub fn about(&self, family: Family) -> u64 {
+        let estimate = self.db.property_int_value_cf(handle(self.db, family), properties::ESTIMATE_NUM_KEYS);
+        estimate.ok().flatten().unwrap_or_default()
+    }
+
+    /// Calls `take` with each row, and returns their number. `height` is for the error if they cannot be read.
+    pub fn scan(
+        &self,
+        family: Family,
+        height: Height,
+        options: &Options<'_>,
+        mut take: impl FnMut(&[u8], &[u8]) -> Result<(), VerifyError>,
+    ) -> Result<u64, VerifyError> {
+        let (mut count, total) = (0, self.about(family));
+        for row in self.all(family) {
+            let (key, value) = row.map_err(|error| unreadable(height, family, &error))?;
+            take(&key, &value)?;
+            count += 1;
+            if count % TELL_EVERY == 0 {
+                options.tell(Progress::of(Stage::Table(family.name()), count, total))?;
+            }
+        }
+        Ok(count)
+    }
+
+    /// The blocks after one, up to the last. If something follows that, they end with an error.
+    pub fn blocks(&self, after: Height, last: Height) -> impl Iterator<Item = Result<CertifiedBlock, FirstBad>> {
+        let number = (after != Height::GENESIS).then_some(after.get());
+        let [mut outlines, mut pieces, mut certificates] = [Family::Blocks, Family::Bodies, Family::Certificates]
+            .map(|family| Column { family, rows: self.after(family, number).peekable() });
+        let mut height = after;
+        iter::from_fn(move || {
+            if height >= last {
+                let ends = [&mut outlines, &mut pieces, &mut certificates];
+                return ends.into_iter().try_for_each(|column| column.end(last)).err().map(Err);
+            }
+            height = height.next();
+            Some(block(&mut outlines, &mut pieces, height).and_then(|block| {
+                let certificate = decode_certificate(&certificates.at(height)?);
+                let certificate = certificate.map_err(|error| bad(height, format_args!("certificate: {error}")))?;
+                Ok(CertifiedBlock { block, certificate })
+            }))
         })
-    }
-
-    /// The values of a column family, ordered by height.
-    pub fn by_height(&self, family: Family) -> Column<impl Iterator<Item = Result<Row, rocksdb::Error>>> {
-        Column { family, rows: self.all(family) }
     }
 }
 
@@ -61,15 +106,15 @@ pub fn unreadable(height: Height, family: Family, error: &rocksdb::Error) -> Fir
     bad(height, format_args!("{}: cannot be read: {error}", family.name()))
 }
 
-/// A column family with one entry for each height from 1 on.
-pub struct Column<I> {
+/// A column family whose keys begin with heights.
+struct Column<'a> {
     family: Family,
-    rows: I,
+    rows: Peekable<DBIterator<'a>>,
 }
 
-impl<I: Iterator<Item = Result<Row, rocksdb::Error>>> Column<I> {
-    /// The next value. Its height must be `height`.
-    pub fn at(&mut self, height: Height) -> Result<Box<[u8]>, FirstBad> {
+impl Column<'_> {
+    /// The next value. Its key must be `height`.
+    fn at(&mut self, height: Height) -> Result<Box<[u8]>, FirstBad> {
         let name = self.family.name();
         let row = self.rows.next().transpose().map_err(|error| unreadable(height, self.family, &error))?;
         let (key, value) = row.ok_or_else(|| bad(height, format_args!("{name}: its entry is missing")))?;
@@ -81,7 +126,7 @@ impl<I: Iterator<Item = Result<Row, rocksdb::Error>>> Column<I> {
     }
 
     /// Checks that nothing follows the last height.
-    pub fn end(mut self, last: Height) -> Result<(), FirstBad> {
+    fn end(&mut self, last: Height) -> Result<(), FirstBad> {
         match self.rows.next() {
             None => Ok(()),
             Some(Err(error)) => Err(unreadable(last, self.family, &error)),
@@ -93,52 +138,25 @@ impl<I: Iterator<Item = Result<Row, rocksdb::Error>>> Column<I> {
     }
 }
 
-/// Reads blocks from their headers and the pieces of their transactions.
-pub struct Blocks<O, B: Iterator> {
-    outlines: Column<O>,
-    pieces: Peekable<B>,
-}
-
-impl Rows<'_> {
-    pub fn blocks(
-        &self,
-    ) -> Blocks<impl Iterator<Item = Result<Row, rocksdb::Error>>, impl Iterator<Item = Result<Row, rocksdb::Error>>>
-    {
-        Blocks { outlines: self.by_height(Family::Blocks), pieces: self.all(Family::Bodies).peekable() }
+/// The next block. Its height must be `height`, and its pieces must be divided as the writer divides them.
+fn block(outlines: &mut Column<'_>, pieces: &mut Column<'_>, height: Height) -> Result<Block, FirstBad> {
+    let outline = Outline::decode(&outlines.at(height)?);
+    let Outline { header, transactions: count } =
+        outline.map_err(|error| bad(height, format_args!("block: {error}")))?;
+    let name = Family::Bodies.name();
+    let (mut transactions, mut keys) = (Vec::<TransactionBytes>::new(), Vec::new());
+    let prefix = height_key(height);
+    while let Some(row) = pieces.rows.next_if(|row| !matches!(row, Ok((key, _)) if !key.starts_with(&prefix))) {
+        let (key, value) = row.map_err(|error| unreadable(height, Family::Bodies, &error))?;
+        let more: Vec<TransactionBytes> = codec::decode(&value, value.len())
+            .map_err(|error| bad(height, format_args!("{name}: the entry under {}: {error}", hex::encode(&key))))?;
+        transactions.extend(more);
+        keys.push(key);
     }
-}
-
-impl<O, B> Blocks<O, B>
-where
-    O: Iterator<Item = Result<Row, rocksdb::Error>>,
-    B: Iterator<Item = Result<Row, rocksdb::Error>>,
-{
-    /// The next block. Its height must be `height`, and its pieces must be divided as the writer divides them.
-    pub fn at(&mut self, height: Height) -> Result<Block, FirstBad> {
-        let outline = Outline::decode(&self.outlines.at(height)?);
-        let Outline { header, transactions: count } =
-            outline.map_err(|error| bad(height, format_args!("block: {error}")))?;
-        let name = Family::Bodies.name();
-        let (mut transactions, mut keys) = (Vec::<TransactionBytes>::new(), Vec::new());
-        let is_its = |row: &Result<Row, _>| !matches!(row, Ok((key, _)) if !key.starts_with(&height_key(height)));
-        while let Some(row) = self.pieces.next_if(is_its) {
-            let (key, value) = row.map_err(|error| unreadable(height, Family::Bodies, &error))?;
-            let more: Vec<TransactionBytes> = codec::decode(&value, value.len())
-                .map_err(|error| bad(height, format_args!("{name}: the entry under {}: {error}", hex::encode(&key))))?;
-            transactions.extend(more);
-            keys.push(key);
-        }
-        let pieces = cut(&transactions);
-        let written = pieces.iter().map(|piece| piece_key(height, piece.last));
-        if transactions.len() != count as usize || !written.eq(keys.iter().map(|key| &**key)) {
-            return Err(bad(height, format_args!("{name}: what is there is not the block's {count} transactions")));
-        }
-        Ok(Block { header, transactions })
+    let pieces = cut(&transactions);
+    let written = pieces.iter().map(|piece| piece_key(height, piece.last));
+    if transactions.len() != count as usize || !written.eq(keys.iter().map(|key| &**key)) {
+        return Err(bad(height, format_args!("{name}: what is there is not the block's {count} transactions")));
     }
-
-    /// Checks that nothing follows the last height.
-    pub fn end(self, last: Height) -> Result<(), FirstBad> {
-        self.outlines.end(last)?;
-        Column { family: Family::Bodies, rows: self.pieces }.end(last)
-    }
+    Ok(Block { header, transactions })
 }

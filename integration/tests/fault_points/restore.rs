@@ -1,0 +1,62 @@
+//! Faults while `minidlt restore` copies and checks a ledger. It makes all of it or none, and the same command completes it.
+
+use std::{fs, process::Command};
+
+use minidlt_integration::{Cluster, Mode, Random, binary, not_run, program, run};
+
+use super::{
+    Client,
+    disk::{Disk, Fault},
+    most, verified,
+};
+
+/// Points in an everyday run.
+const POINTS: usize = 8;
+
+#[test]
+fn restore_can_be_repeated_after_any_disk_fault() {
+    let mut cluster = Cluster::start(1, Mode::Bft);
+    let (node, copy) = (cluster.node(0), cluster.directory.path().join("copy"));
+    let (data, ledger) = (node.join("data"), node.join("data/ledger"));
+    let disk = match Disk::under(&data) {
+        Ok(disk) => disk,
+        Err(why) => return not_run("faults while a ledger is restored", &why),
+    };
+    assert!(Client::of(&cluster).submit(&cluster, 0));
+    assert_eq!(cluster.stop_node(0), 0);
+    fs::rename(&ledger, &copy).expect("it is moved away");
+    let restore = |fault| {
+        fs::remove_dir_all(&data).expect("the disk is emptied");
+        let words = disk.words(fault);
+        let mut restore = Command::new(&words[0]);
+        restore.args(&words[1..]).arg(binary()).arg("restore").arg(&node).arg("--from").arg(&copy);
+        restore.output().expect("it runs")
+    };
+    let again = || program(&[]).arg("restore").arg(&node).arg("--from").arg(&copy).output().expect("it runs");
+    assert!(restore(None).status.success());
+    let changes = disk.changes();
+    let faults = changes.iter().zip(1..).flat_map(|(change, at)| {
+        Fault::ALL.into_iter().filter(move |fault| fault.suits(change)).map(move |fault| (at, fault))
+    });
+    let (mut points, mut random) = (Vec::from_iter(faults), Random::seeded());
+    while points.len() > most(POINTS) {
+        points.swap_remove(random.below(points.len()));
+    }
+    for (at, fault) in points {
+        let output = restore(Some((at, fault)));
+        let place = format!("{fault:?} at change {at}, {:?}: {output:?}", disk.changes().get(at - 1));
+        assert!(matches!(output.status.code(), None | Some(0 | 1)), "{place}");
+        if !ledger.exists() {
+            let repeated = again();
+            assert!(!output.status.success() && repeated.status.success(), "{place}, then {repeated:?}");
+        }
+        assert_eq!(verified(&cluster, 0), 1, "{place}");
+    }
+
+    // The check is complete, and the power fails before the ledger has its name.
+    let named = changes.iter().rposition(|change| change.call == "rename").expect("the ledger gets its name");
+    assert_eq!(restore(Some((named + 1, Fault::Power))).status.code(), None);
+    let said = String::from_utf8(again().stderr).expect("text");
+    assert!(said.contains("going on after block "), "{said}");
+    run(program(&[]).arg("verify").arg(&node));
+}

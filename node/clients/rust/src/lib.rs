@@ -21,6 +21,7 @@ pub mod export;
 pub mod files;
 #[cfg(test)]
 mod fixture;
+pub mod follower;
 pub mod keyed;
 pub mod lock;
 #[cfg(test)]

@@ -185,6 +185,16 @@ impl NodeClient {
         }
     }
 
+    /// Limits the time of a whole request. Otherwise only the beginning of its answer has a limit.
+    pub(crate) async fn within<T>(
+        &self,
+        time: Duration,
+        request: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let late = |_| self.unreachable(format_args!("no whole answer within {} s", time.as_secs()));
+        timeout(time, request).await.map_err(late)?
+    }
+
     pub(crate) fn address(&self, path: &str) -> String {
         format!("{}{path}", self.url)
     }

@@ -1,0 +1,260 @@
+//! Follows the chain without trusting a node: for archives, mirrors and other copies.
+//!
+//! A [`Follower`] hands out each block once and in order, when it has checked the certificate against the validators of
+//! that height, the link to the block before, the transactions against their root, and the results. It does not verify
+//! the signatures of transactions, or execute them: a quorum has.
+//!
+//! **The last block.** Results are certified by the next header. So a block is held back until that comes, which takes
+//! at most 500 ms in a running network. One with nothing but plain records is not, because these cannot fail.
+//!
+//! **Nodes.** It reads from one node, which announces new blocks by an event. Every ten seconds it asks all nodes for
+//! their heights. A node that fails, lies or lags is left until then. It holds at most two pages of blocks: the next one
+//! arrives while the last one is checked.
+
+mod chain;
+mod error;
+mod survey;
+mod task;
+
+use std::{collections::VecDeque, mem::take, time::Duration};
+
+use minidlt_protocol::{
+    genesis::Recovery,
+    membership::MembershipProof,
+    types::{Height, Timestamp},
+};
+use minidlt_wire::{CertifiedBlock, CertifiedBlocksQuery, limits::PAGE_BLOCKS};
+use tokio::{task::yield_now, time::Instant};
+
+use self::{chain::Chain, survey::Survey, task::Task};
+pub use self::{
+    chain::{CheckedBlock, Position},
+    error::{Flaw, FollowError},
+};
+use crate::{
+    api::events::{Events, View},
+    error::ClientError,
+    proofs::membership,
+    session::Session,
+    transport::node::NodeClient,
+};
+
+/// Limit: the time between two questions for the heights of all nodes. No node can hold back a block for longer.
+const SURVEY_EVERY: Duration = Duration::from_secs(10);
+/// Limit: the time for a page of blocks, or a proof of the validators. Then the node has failed.
+const ANSWER_TIME: Duration = Duration::from_secs(120);
+/// Limit: after waiting so long for a page, the next one is asked of another node.
+const SLOW_PAGE: Duration = Duration::from_secs(10);
+
+/// What a follower hands out.
+#[derive(Debug)]
+pub enum Step {
+    Block(Box<CheckedBlock>),
+    /// Comes before the first block of the recovered network.
+    Recovery(Recovery),
+    /// All blocks were handed out that the nodes had at this time of this machine's clock.
+    Current(Timestamp),
+}
+
+pub struct Follower {
+    session: Session,
+    chain: Chain,
+    ready: VecDeque<Step>,
+    survey: Survey,
+    /// Whether the caller was told that it has all that the survey found.
+    is_current: bool,
+    next_survey: Task<Survey>,
+    source: Source,
+    /// The node that gave the last block that was checked.
+    giver: usize,
+    /// The last warning about each node, which is not repeated.
+    warnings: Vec<String>,
+}
+
+/// The node that is read from, and what is under way from there.
+#[derive(Default)]
+struct Source {
+    node: usize,
+    page: VecDeque<CertifiedBlock>,
+    next_page: Option<Task<Result<Vec<CertifiedBlock>, ClientError>>>,
+    is_slow: bool,
+    events: Option<Events>,
+    announced: Height,
+}
+
+impl Follower {
+    /// Follows the network of the user's genesis at the session's nodes: after a block that it handed out earlier, or
+    /// from the first one. Must be called within a runtime.
+    pub fn new(session: Session, after: Option<Position>) -> Result<Self, FollowError> {
+        if session.nodes.is_empty() {
+            return Err(ClientError::no_node().into());
+        }
+        let chain = Chain::new(&session.user.genesis, after)?;
+        Ok(Self {
+            next_survey: Survey::start(&session, chain.position(), Duration::ZERO),
+            warnings: vec![String::new(); session.nodes.len()],
+            session,
+            chain,
+            ready: VecDeque::new(),
+            survey: Survey::default(),
+            is_current: false,
+            source: Source::default(),
+            giver: 0,
+        })
+    }
+
+    /// The height of the last block, as far as nodes have said. For showing progress.
+    pub fn head(&self) -> Height {
+        self.survey.highest().unwrap_or_default().max(self.chain.tip().height)
+    }
+
+    /// The next step; it waits for new blocks. Nothing is lost if the future is dropped. After an error that
+    /// [may pass](FollowError::may_pass), just call it again: it pauses by itself.
+    pub async fn next(&mut self) -> Result<Step, FollowError> {
+        loop {
+            if let Some(step) = self.ready.pop_front() {
+                return Ok(step);
+            }
+            match self.survey.highest() {
+                Some(goal) if !self.is_current && self.chain.position().height >= goal => {
+                    self.is_current = true;
+                    return self.survey.certain_at().map(Step::Current);
+                }
+                Some(goal) if !(self.is_current && self.next_survey.is_finished()) => self.advance(goal).await?,
+                _ => {
+                    let survey = self.next_survey.output().await;
+                    self.adopt(survey)?;
+                }
+            }
+        }
+    }
+
+    fn adopt(&mut self, survey: Survey) -> Result<(), FollowError> {
+        let (position, tip) = (self.chain.position(), self.chain.tip().height);
+        let has_waited = !take(&mut self.is_current) && self.survey.highest().is_some();
+        self.next_survey = Survey::start(&self.session, position, SURVEY_EVERY);
+        self.survey = survey;
+        if let Some(outdated) = self.survey.outdated() {
+            return Err(outdated);
+        }
+        for (node, error) in self.survey.suspects() {
+            warn(&self.session, &mut self.warnings[node], error);
+        }
+        match self.survey.height_of(self.source.node) {
+            None => self.leave()?,
+            // Its events may have stopped without a word.
+            Some(height) if height > tip => self.source.events = None,
+            Some(_) => {}
+        }
+        match has_waited && tip > position.height && self.survey.highest() == Some(tip) {
+            true => Err(FollowError::Uncertified(tip)),
+            false => Ok(()),
+        }
+    }
+
+    /// Does the next thing on the way to `goal`, or waits for a block after it.
+    async fn advance(&mut self, goal: Height) -> Result<(), FollowError> {
+        let (at, tip) = (self.source.node, self.chain.tip().height);
+        let node = self.session.nodes[at].clone();
+        let has = self.survey.height_of(at).unwrap_or_default().max(self.source.announced);
+        let done = if !self.source.page.is_empty() {
+            self.check(&node).await
+        } else if let Some(other) = self.better_node(has, goal) {
+            self.turn_to(other);
+            Ok(())
+        } else if tip < has {
+            self.fetch(&node, has).await
+        } else {
+            let events = || Events::new(vec![node], View::Ids, Some(tip.next())).with_patience(Duration::ZERO);
+            let events = self.source.events.get_or_insert_with(events);
+            tokio::select! {
+                event = events.next() => event.map(|event| self.source.announced = event.height).map_err(Into::into),
+                survey = self.next_survey.output() => return self.adopt(survey),
+            }
+        };
+        done.or_else(|error| self.blame(error))
+    }
+
+    /// Another node, if this one is slow, or lacks blocks that others have.
+    fn better_node(&mut self, has: Height, goal: Height) -> Option<usize> {
+        let tip = self.chain.tip().height;
+        let is_needed = take(&mut self.source.is_slow) || (has <= tip && tip < goal);
+        self.survey.next_with(self.source.node, tip.next()).filter(|_| is_needed)
+    }
+
+    /// Takes the next page, and asks for the one after it.
+    async fn fetch(&mut self, node: &NodeClient, has: Height) -> Result<(), FollowError> {
+        let (from, began, source) = (self.chain.tip().height.next(), Instant::now(), &mut self.source);
+        let page = source.next_page.get_or_insert_with(|| page_from(node, from)).output().await;
+        source.next_page = None;
+        source.page = page?.into();
+        let withheld = || FollowError::Withheld { url: node.url().to_string(), height: from };
+        let last = source.page.back().ok_or_else(withheld)?.block.header.height;
+        source.is_slow = began.elapsed() > SLOW_PAGE;
+        source.next_page = (last < has).then(|| page_from(node, last.next()));
+        Ok(())
+    }
+
+    /// Checks the first block of the page.
+    async fn check(&mut self, node: &NodeClient) -> Result<(), FollowError> {
+        // Lets the next page arrive.
+        yield_now().await;
+        let (url, height) = (|| node.url().to_string(), self.chain.tip().height.next());
+        if self.chain.lacks_validators() {
+            let text = node.within(ANSWER_TIME, membership::text(node)).await?;
+            let learnt = MembershipProof::from_text(&text).and_then(|proof| self.chain.learn_validators(&proof));
+            learnt.map_err(|reason| ClientError::BadIntroduction { url: url(), reason: reason.into() })?;
+        }
+        let Some(block) = self.source.page.pop_front() else { return Ok(()) };
+        self.chain.check(block, &mut self.ready).map_err(|flaw| match flaw {
+            Flaw::Link => FollowError::OtherChain(self.chain.tip().height),
+            Flaw::EarlierResults => {
+                self.source.node = self.giver;
+                let url = self.session.nodes[self.giver].url().to_string();
+                FollowError::BadBlock { url, height: self.chain.tip().height, flaw }
+            }
+            flaw => FollowError::BadBlock { url: url(), height, flaw },
+        })?;
+        self.giver = self.source.node;
+        Ok(())
+    }
+
+    /// Goes on without the node that was read from. An error if none is left, or no other could help.
+    fn blame(&mut self, error: FollowError) -> Result<(), FollowError> {
+        if matches!(error, FollowError::OtherChain(_)) {
+            self.turn_to(self.source.node);
+            return Err(error);
+        }
+        let (at, said) = (self.source.node, error.to_string());
+        self.survey.strike(at, error);
+        self.leave()?;
+        warn(&self.session, &mut self.warnings[at], &said);
+        Ok(())
+    }
+
+    /// Leaves a node that has failed, and forgets the block that is held back.
+    fn leave(&mut self) -> Result<(), FollowError> {
+        self.chain.forget_held();
+        let next = self.survey.next_with(self.source.node, Height::GENESIS);
+        self.turn_to(next.unwrap_or_default());
+        next.map(drop).ok_or_else(|| self.survey.failure())
+    }
+
+    fn turn_to(&mut self, node: usize) {
+        self.source = Source { node, ..Source::default() };
+        self.chain.doubt_validators();
+    }
+}
+
+fn page_from(node: &NodeClient, from: Height) -> Task<Result<Vec<CertifiedBlock>, ClientError>> {
+    let (node, query) = (node.clone(), CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) });
+    Task::spawn(async move { node.within(ANSWER_TIME, node.certified_blocks(&query)).await })
+}
+
+fn warn(session: &Session, last: &mut String, error: impl ToString) {
+    let said = error.to_string();
+    if *last != said {
+        session.notices.warn(format_args!("{said}; other nodes are asked"));
+        *last = said;
+    }
+}

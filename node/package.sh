@@ -40,6 +40,7 @@ lay_out() {
     put "$manual/minidlt.fish" usr/share/fish/vendor_completions.d/minidlt.fish
     rm -r "$manual"
     put "$here/package/minidlt@.service" usr/lib/systemd/system/minidlt@.service
+    put "$here/package/minidlt-archive@.service" usr/lib/systemd/system/minidlt-archive@.service
     put "$here/package/needrestart.conf" etc/needrestart/conf.d/minidlt.conf
     put integration/data/trades.csv usr/share/minidlt/trades.csv
     put integration/data/README.md usr/share/minidlt/README.md

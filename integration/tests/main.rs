@@ -2,6 +2,7 @@
 //! nodes. Tests that measure time, or that take long and rarely find anything, are in `long/`.
 
 mod addresses;
+mod archive;
 mod bench;
 mod byzantine;
 mod client_files;

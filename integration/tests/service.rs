@@ -121,10 +121,10 @@ fn service_journal_lines_have_levels_and_no_times() {
     assert!(elsewhere.lines().all(|line| line.starts_with("[20")), "{elsewhere}");
 }
 
-/// Writes the package's unit file for one node, with the path of the built program.
-fn unit(directory: &Path) -> PathBuf {
-    let unit = fs::read_to_string(root().join("node/package/minidlt@.service")).expect("the unit");
-    let path = directory.join("minidlt@node0.service");
+/// Writes a unit file of the package for one instance, with the path of the built program.
+fn unit(directory: &Path, name: &str) -> PathBuf {
+    let unit = fs::read_to_string(root().join(format!("node/package/{name}@.service"))).expect("the unit");
+    let path = directory.join(format!("{name}@node0.service"));
     let program = binary().display().to_string();
     fs::write(&path, unit.replace("/usr/bin/minidlt", &program)).expect("written");
     path
@@ -133,12 +133,12 @@ fn unit(directory: &Path) -> PathBuf {
 #[test]
 fn service_unit_is_valid_and_has_low_exposure() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let unit = unit(directory.path());
+    let units = ["minidlt", "minidlt-archive"].map(|name| unit(directory.path(), name));
     // The manual page exists only after the package is installed. The threshold is ten times the exposure level that
     // systemd prints. It leaves room for checks that later versions add.
     let checks = [&["verify", "--man=no"][..], &["security", "--offline=true", "--threshold=20", "--no-pager"]];
     for check in checks {
-        match Command::new("systemd-analyze").args(check).arg(&unit).output() {
+        match Command::new("systemd-analyze").args(check).args(&units).output() {
             Ok(output) => assert!(output.status.success() && output.stderr.is_empty(), "{output:?}"),
             Err(error) => not_run("systemd's check of the unit", &format!("systemd-analyze: {error}")),
         }

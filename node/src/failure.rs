@@ -7,7 +7,9 @@ use std::{error::Error, fmt, io};
 use minidlt_actors::wiring::StartError;
 use minidlt_client::{
     ClientError, HidingError,
+    archive::ArchiveError,
     export::{ExportError, FileError},
+    follower::FollowError,
 };
 use minidlt_config::{ConfigError, Problem};
 use minidlt_networks::{bench::BenchError, interrupt::Signal, layout::LayoutError};
@@ -210,6 +212,18 @@ impl From<ExportError> for Failure {
             | ExportError::NotIndexed { .. }
             | ExportError::Hidden { .. }
             | ExportError::Workbook(_) => Self::failed(error),
+        }
+    }
+}
+
+impl From<ArchiveError> for Failure {
+    fn from(error: ArchiveError) -> Self {
+        match error {
+            ArchiveError::Follow(FollowError::Client(error)) => error.into(),
+            ArchiveError::Occupied(_)
+            | ArchiveError::OtherNetwork { .. }
+            | ArchiveError::Follow(FollowError::Outdated { .. } | FollowError::OtherChain(_)) => Self::usage(error),
+            _ => Self::failed(error),
         }
     }
 }

@@ -11,6 +11,7 @@
 //!
 //! By default a few points are tested, selected by the seed. `TEST_FAULT_POINTS` sets their number, or `all`.
 
+mod archive;
 mod disk;
 mod restore;
 

@@ -1,6 +1,7 @@
 //! The commands, one file or folder each: the arguments as a `clap::Args`, with a `run` that returns how it ended. To add a
 //! command, add its file, its `mod` line, and its line in [`commands!`].
 
+mod archive;
 mod bench;
 mod blocks;
 mod check_config;
@@ -65,6 +66,7 @@ commands! {
     Keygen(keygen::Keygen),
     CheckConfig(check_config::CheckConfig),
     Renew(renew::Renew),
+    Archive(archive::ArchiveCommand),
     Restore(restore::Restore),
     Revive(revive::Revive),
     Submit(submit::flags::Submit),

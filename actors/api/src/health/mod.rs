@@ -3,7 +3,7 @@
 pub mod readiness;
 
 use std::{
-    io,
+    future, io,
     net::{SocketAddr, TcpListener},
     sync::Arc,
     time::Duration,
@@ -41,20 +41,40 @@ const TIME: Duration = Duration::from_secs(2);
 
 /// Serves on a listener that is already bound. Refuses an address that is not a loopback address.
 pub fn start(health: Health, listener: TcpListener) -> io::Result<HealthServer> {
+    let health = web::Data::new(health);
+    serve(listener, move |routes| {
+        routes.app_data(health.clone()).route("/readyz", web::get().to(ready));
+        routes.route("/metrics", web::get().to(metrics));
+    })
+}
+
+/// The same for a program that is no node. `text` gives its metrics in the text format of Prometheus.
+pub fn start_metrics(
+    text: impl Fn() -> String + Clone + Send + 'static,
+    listener: TcpListener,
+) -> io::Result<HealthServer> {
+    serve(listener, move |routes| {
+        let text = text.clone();
+        let answer = move || future::ready(HttpResponse::Ok().content_type("text/plain; version=0.0.4").body(text()));
+        routes.route("/metrics", web::get().to(answer));
+    })
+}
+
+fn serve(
+    listener: TcpListener,
+    routes: impl Fn(&mut web::ServiceConfig) + Clone + Send + 'static,
+) -> io::Result<HealthServer> {
     let address = listener.local_addr()?;
     if !address.ip().is_loopback() {
         let reason = format!("health and metrics are served on the loopback alone, not on {address}");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, reason));
     }
-    let health = web::Data::new(health);
     let server = HttpServer::new(move || {
         panics::contain_thread();
         App::new()
-            .app_data(health.clone())
             .wrap(middleware::from_fn(head_as_get))
             .route("/healthz", web::get().to(async || "ok"))
-            .route("/readyz", web::get().to(ready))
-            .route("/metrics", web::get().to(metrics))
+            .configure(&routes)
     })
     .workers(1)
     .max_connections(CONNECTIONS)

@@ -14,6 +14,7 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 pub mod api;
+pub mod archive;
 pub mod changes;
 mod client;
 mod error;

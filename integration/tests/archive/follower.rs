@@ -1,0 +1,146 @@
+//! The follower of the client for Rust, at nodes that lie and lag.
+
+use std::{
+    io::{BufRead as _, BufReader, Write as _},
+    net::TcpListener,
+    process::Command,
+    sync::{Arc, Mutex, mpsc},
+    thread,
+};
+
+use minidlt_client::{
+    Notices, Session, block_on,
+    follower::{FollowError, Follower, Position, Step},
+    wire::CertifiedBlock,
+};
+use minidlt_integration::{
+    Cluster, Mode,
+    commands::{done, keygen, refused},
+    free_base_port,
+};
+use minidlt_protocol::{
+    codec,
+    state::ExecutionResult,
+    types::{Hash, Timestamp},
+};
+use openssl::ssl::{SslAcceptor, SslFiletype, SslMethod};
+
+use super::{commit_one, place, read_all};
+
+type Lie = fn(&mut Vec<CertifiedBlock>);
+
+/// Answers as node 0 does, with its certificate, but changes the pages of blocks. Returns its URL.
+fn liar(cluster: &Cluster, lie: Arc<Mutex<Lie>>) -> String {
+    let mut tls = SslAcceptor::mozilla_modern_v5(SslMethod::tls_server()).unwrap();
+    tls.set_certificate_chain_file(cluster.node(0).join("tls.crt")).unwrap();
+    tls.set_private_key_file(cluster.node(0).join("tls.key"), SslFiletype::PEM).unwrap();
+    let (tls, port) = (tls.build(), free_base_port(1));
+    let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    let (user, node) = (cluster.user("trader"), cluster.api(0));
+    thread::spawn(move || {
+        for mut stream in listener.incoming().filter_map(|stream| tls.accept(stream.ok()?).ok()) {
+            let head = BufReader::new(&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+            let head: String = head.collect();
+            let Some(path) = head.split(' ').nth(1) else { continue };
+            let mut curl = Command::new("curl");
+            curl.args(["--silent", "--cacert", "../../ca.crt", "--cert", "tls.crt", "--key", "tls.key"]);
+            let mut body = curl.arg(format!("{node}{path}")).current_dir(&user).output().unwrap().stdout;
+            if path.starts_with("/v1/certified-blocks") {
+                let mut blocks = Vec::new();
+                while let Ok(length) = codec::first_item(&body) {
+                    blocks.push(codec::decode(body.drain(..length).as_slice(), length).unwrap());
+                }
+                lie.lock().unwrap()(&mut blocks);
+                body = blocks.iter().flat_map(codec::encode).collect();
+            }
+            let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", body.len());
+            let _may_be_gone = stream.write_all(&[head.into_bytes(), body].concat());
+        }
+    });
+    format!("https://localhost:{port}")
+}
+
+type Followed = Vec<(Position, Vec<ExecutionResult>)>;
+
+/// Follows these nodes until it has all. Also returns the warnings.
+fn follow(cluster: &Cluster, nodes: &[String], after: Option<Position>) -> (Result<Followed, FollowError>, String) {
+    let (warn, warnings) = mpsc::channel();
+    let followed = block_on(async {
+        let notices = Notices::to(move |notice| warn.send(notice.to_string()).unwrap());
+        let mut follower = Follower::new(Session::open(&cluster.user("trader"), None, nodes, notices)?, after)?;
+        let mut followed = Vec::new();
+        while let Step::Block(block) = follower.next().await? {
+            followed.push((block.position, block.results));
+        }
+        Ok(followed)
+    });
+    (followed, warnings.try_iter().collect())
+}
+
+#[test]
+fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    // Block 1 has a record, and block 3 a change.
+    commit_one(&cluster, 0, 1);
+    cluster.wait_agreed();
+    let key = place(&cluster, "network/node0/node.key.next");
+    let public = keygen(&cluster, key.as_ref());
+    done(&cluster, "admin", &["node", "rotate-key", "node0@Org01", "--key", &public]);
+    commit_one(&cluster, 0, 2);
+    commit_one(&cluster, 0, 3);
+    let height = cluster.wait_agreed();
+    let truth = follow(&cluster, &[cluster.api(0)], None).0.unwrap();
+    let (last, _) = truth.last().unwrap();
+    assert_eq!(
+        (truth.len() as u64, last.hash.to_string().into()),
+        (height, cluster.get(0, "/v1/status")["head"].take())
+    );
+    assert_eq!(follow(&cluster, &[cluster.api(0)], Some(truth[2].0)).0.unwrap(), truth[3..], "it resumes");
+    let astray = Position { hash: Hash::ZERO, ..truth[2].0 };
+    assert!(matches!(follow(&cluster, &[cluster.api(0)], Some(astray)).0, Err(FollowError::OtherChain(_))));
+
+    fn failed() -> Vec<ExecutionResult> {
+        vec![ExecutionResult::Failed { reason: "no".into() }]
+    }
+    let lies: [(Lie, &str); 7] = [
+        (|page| page[0].block.header.created = Timestamp::default(), "block 1: its certificate is for another block"),
+        (|page| page[1].certificate.signatures.clear(), "block 2: its certificate: 0 precommits"),
+        (
+            |page| page[5].certificate.signatures = page[0].certificate.signatures.clone(),
+            "block 6: its certificate: the",
+        ),
+        (|page| page[0].block.transactions = page[2].block.transactions.clone(), "block 1: its transactions are not"),
+        (|page| page[0].results = failed(), "block 1: its results do not fit"),
+        (|page| page[2].results = failed(), "block 3: its results are not those"),
+        (Vec::clear, "says that it has block 1, and does not give it"),
+    ];
+    let told = Arc::new(Mutex::new(lies[0].0));
+    let nodes = [liar(&cluster, told.clone()), cluster.api(0)];
+    for (lie, expected) in lies {
+        *told.lock().unwrap() = lie;
+        let (followed, warnings) = follow(&cluster, &nodes, None);
+        assert_eq!(followed.unwrap(), truth, "{expected}");
+        assert!(warnings.contains(&nodes[0]) && warnings.contains(expected), "{expected}: {warnings}");
+    }
+}
+
+#[test]
+fn follower_leaves_a_node_that_lags_and_does_not_call_it_complete() {
+    let mut cluster = Cluster::start(4, Mode::Bft);
+    assert_eq!(cluster.stop_node(3), 0);
+    commit_one(&cluster, 0, 1);
+    let height = cluster.wait_agreed();
+    // Nodes 0 and 3 come back where neither finds the other.
+    let peers = format!("127.0.0.1:{}", free_base_port(1));
+    (0..3).for_each(|node| assert_eq!(cluster.stop_node(node), 0));
+    cluster.start_node_with(3, &["--peers-listen", &peers]);
+    let peers = format!("127.0.0.1:{}", free_base_port(1));
+    cluster.start_node_with(0, &["--peers-listen", &peers]);
+    [0, 3].into_iter().for_each(|node| cluster.wait_answers(node));
+
+    let [archive, nodes @ ..] = [place(&cluster, "archive"), cluster.api(3), cluster.api(0)];
+    let words = ["archive", &archive, "--node", &nodes[0], "--node", &nodes[1]];
+    let said = refused(&cluster, "trader", &words);
+    assert!(said.contains("is connected with no other node"), "{said}");
+    assert_eq!((cluster.height(3), read_all(archive.as_ref())), (0, height));
+}

@@ -1,0 +1,89 @@
+//! `minidlt archive`, and the follower under it.
+
+mod follower;
+
+use std::{fs, path::Path, process::Command};
+
+use minidlt_client::archive::Archive;
+use minidlt_integration::{
+    Author, CBOR, Cluster, Foreground, Mode, PATIENCE, commands::done, free_base_port, program, run, until,
+};
+use minidlt_protocol::{
+    transaction::{Body, Content, Operation},
+    types::Height,
+};
+use serde_json::json;
+
+/// Commits one transaction with these records at a node.
+fn commit(cluster: &Cluster, node: usize, nonce: u64, records: Vec<Content>) {
+    let trader = Author::of(cluster, "trader");
+    let body = Body { operation: Operation::records(records), ..trader.body(nonce, &json!({})) };
+    let answer = cluster.post(node, "trader", "?wait=committed&timeout=60s", CBOR, &trader.sign(&body));
+    assert_eq!(answer.status, 200, "{answer:?}");
+}
+
+pub fn commit_one(cluster: &Cluster, node: usize, nonce: u64) {
+    commit(cluster, node, nonce, vec![Content::from_json(&json!({ "nonce": nonce }))]);
+}
+
+/// Commits a little more than a segment holds. Returns the height.
+pub fn fill_a_segment(cluster: &Cluster) -> u64 {
+    let record = Content::from_json(&json!({ "filling": "x".repeat(50_000) }));
+    (0..18).for_each(|nonce| commit(cluster, 0, nonce, vec![record.clone(); 20]));
+    cluster.wait_agreed()
+}
+
+/// Reads a whole archive. Returns its height.
+pub fn read_all(directory: &Path) -> u64 {
+    let blocks = Archive::open(directory).unwrap().blocks(Height::GENESIS);
+    blocks.map(|entry| entry.unwrap().0.block.header.height.get()).last().unwrap_or_default()
+}
+
+/// The names and contents of an archive's segments.
+pub fn segments(directory: &Path) -> Vec<(String, Vec<u8>)> {
+    let paths = fs::read_dir(directory.join("segments")).unwrap().map(|entry| entry.unwrap().path());
+    let paths = paths.filter(|path| path.extension().is_some_and(|ending| ending == "blocks"));
+    paths.map(|path| (path.file_name().unwrap().display().to_string(), fs::read(&path).unwrap())).collect()
+}
+
+fn place(cluster: &Cluster, name: &str) -> String {
+    cluster.directory.path().join(name).display().to_string()
+}
+
+fn gauge(metrics: &str, name: &str) -> Option<u64> {
+    metrics.lines().find_map(|line| line.strip_prefix(&format!("minidlt_archive_{name} "))?.parse().ok())
+}
+
+#[test]
+fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
+    let mut cluster = Cluster::start(4, Mode::Bft);
+    let [kept, other, metrics] = ["kept", "other", "archive.prom"].map(|name| place(&cluster, name));
+    let address = format!("127.0.0.1:{}", free_base_port(1));
+    let mut command = program(&[]);
+    command.args(["archive", &kept, "--follow", "--every", "50ms", "--health-listen", &address]);
+    command.args(["--node", &cluster.api(3), "--node", &cluster.api(2), "--as"]).arg(cluster.user("trader"));
+    let mut following = Foreground::start(command);
+    following.wait_for("has all blocks up to 0", PATIENCE);
+    let served = |name: &str| {
+        let mut curl = Command::new("curl");
+        gauge(&run(curl.args(["--silent", "--fail", &format!("http://{address}/metrics")])), name)
+    };
+    assert!(served("last_success_timestamp_seconds") > Some(1_700_000_000));
+
+    let height = fill_a_segment(&cluster);
+    let said = done(&cluster, "trader", &["archive", &other, "--node", &cluster.api(1), "--metrics-file", &metrics]);
+    assert!(said.contains(&format!("has all blocks up to {height}, {height} of them new")), "{said}");
+    assert_eq!(gauge(&fs::read_to_string(&metrics).unwrap(), "height"), Some(height));
+    until("the archive follows", || served("height") == Some(height));
+    let of_other = segments(other.as_ref());
+    assert!(of_other.len() == 1 && of_other == segments(kept.as_ref()));
+
+    cluster.kill_node(3);
+    commit_one(&cluster, 0, 100);
+    let height = cluster.wait_agreed();
+    until("the archive follows another node", || served("height") == Some(height));
+    assert_eq!(following.interrupt(), Some(130), "{:?}", following.seen);
+    assert_eq!(read_all(kept.as_ref()), height);
+    let said = done(&cluster, "trader", &["archive", &other]);
+    assert!(said.contains(&format!("up to {height}, 2 of them new")), "{said}");
+}

@@ -1,0 +1,57 @@
+//! Why an archive cannot be read or kept up.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
+
+use minidlt_config::ConfigError;
+use minidlt_protocol::types::{Hash, Height};
+use thiserror::Error;
+
+use crate::{error::ClientError, follower::FollowError};
+
+#[derive(Debug, Error)]
+pub enum ArchiveError {
+    #[error("{}: {reason}", path.display())]
+    Io { path: PathBuf, reason: io::Error },
+    #[error("{}: {what}; put back a sound copy of this file", path.display())]
+    Damaged { path: PathBuf, what: String },
+    #[error("{}: the file with blocks {first} to {last} is missing; put back a copy of it", directory.display())]
+    Missing { directory: PathBuf, first: Height, last: Height },
+    #[error("{}: it has version {version} of the format; use a later release of minidlt", path.display())]
+    Version { path: PathBuf, version: u32 },
+    #[error("{} is no archive, and not empty; give another directory", .0.display())]
+    Occupied(PathBuf),
+    #[error(
+        "{} is of network {network}, which this genesis does not carry on; use the archive's newest genesis file, or \
+         another directory",
+        directory.display()
+    )]
+    OtherNetwork { directory: PathBuf, network: Hash },
+    #[error(transparent)]
+    Genesis(#[from] ConfigError),
+    #[error(transparent)]
+    Follow(#[from] FollowError),
+}
+
+impl ArchiveError {
+    pub(super) fn io(path: &Path) -> impl Fn(io::Error) -> Self {
+        move |reason| Self::Io { path: path.into(), reason }
+    }
+
+    pub(super) fn damaged(path: &Path, what: impl ToString) -> Self {
+        Self::Damaged { path: path.into(), what: what.to_string() }
+    }
+
+    /// Whether it is a matter of the nodes, which may be over soon.
+    pub fn may_pass(&self) -> bool {
+        matches!(self, Self::Follow(error) if error.may_pass())
+    }
+}
+
+impl From<ClientError> for ArchiveError {
+    fn from(error: ClientError) -> Self {
+        Self::Follow(error.into())
+    }
+}

@@ -1,0 +1,20 @@
+//! Archives: a chain in a directory of files that never change. `actors/docs/archive.md` has the format.
+//!
+//! Nothing is locked. Each file gets its name when it is whole and on disk, and replaces none. Runs at the same time
+//! write the same segments, and recent blocks may be there twice.
+
+mod error;
+mod file;
+mod part;
+mod reader;
+mod run;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+pub use self::{
+    error::ArchiveError,
+    reader::{Archive, Blocks},
+    run::{Run, Saved},
+    writer::Writer,
+};

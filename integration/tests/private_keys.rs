@@ -5,7 +5,7 @@ use std::{fs, thread};
 use minidlt_integration::{Author, CBOR, Cluster, Mode, commands::minidlt, until};
 use minidlt_protocol::{
     codec,
-    private::{Keyed, PrivateContent, PrivateRecord, WithContent},
+    private::{PrivateContent, PrivateEdit, PrivateRecord, WithContent},
     registry::Role,
     transaction::{Body, Content, Operation},
     types::Hash,
@@ -81,7 +81,7 @@ impl Market {
     }
 
     /// What the trader would send for a deal: its transaction, and the content.
-    fn signed(&self, seed: u8, keyed: Keyed, record: &Value) -> (Vec<u8>, PrivateContent) {
+    fn signed(&self, seed: u8, keyed: PrivateEdit, record: &Value) -> (Vec<u8>, PrivateContent) {
         let author = Author::of(&self.0, SELLER.0);
         let content = PrivateContent::new(author.identity.clone(), [seed; 32], Content::from_json(record));
         let holders = ["Org01", "Org03"].map(|name| name.parse().expect("a name"));
@@ -94,7 +94,8 @@ impl Market {
     fn tag(&self, number: &str) -> Hash {
         let rows = json!({"holders": ["Org03"], "rows": [{"content": deal(number, "to be compared")}]}).to_string();
         let answer = self.0.ask(0, SELLER.0, "/v1/record-types/deal/compare", &["--json", &rows]).json();
-        let keyed: Keyed = serde_json::from_value(answer["rows"][0]["private"]["keyed"].clone()).expect("an edit");
+        let keyed: PrivateEdit =
+            serde_json::from_value(answer["rows"][0]["private"]["keyed"].clone()).expect("an edit");
         *keyed.tag().expect("a tag")
     }
 }
@@ -157,7 +158,7 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
 
 /// Both pass the gateway, because they come in one request.
 fn loser_of_a_race_is_no_record(market: &Market) {
-    let creation = Keyed::Create { tag: market.tag("D-4") };
+    let creation = PrivateEdit::Create { tag: market.tag("D-4") };
     let item = |seed| {
         let (transaction, content) = market.signed(seed, creation, &deal("D-4", &format!("bid {seed}")));
         codec::encode(&WithContent { transaction: transaction.into(), content })
@@ -242,9 +243,13 @@ fn holder_does_not_take_the_gateways_word(market: &mut Market) {
     let gateway = ByzantineNode::among(&market.0);
     let with_status = |status: &str| json!({"number": "D-2", "buyer": "Org03", "price": PRICE, "status": status});
     let lies = [
-        (Keyed::Create { tag: Hash::ZERO }, deal("D-2", "again"), "its tag is not that of its key"),
-        (Keyed::Amend { tag, replaces: 1 }, with_status("accepted"), "its `needs` are not"),
-        (Keyed::Amend { tag, replaces: 1 }, with_status("void"), "the rules of its type do not allow this content"),
+        (PrivateEdit::Create { tag: Hash::ZERO }, deal("D-2", "again"), "its tag is not that of its key"),
+        (PrivateEdit::Amend { tag, replaces: 1 }, with_status("accepted"), "its `needs` are not"),
+        (
+            PrivateEdit::Amend { tag, replaces: 1 },
+            with_status("void"),
+            "the rules of its type do not allow this content",
+        ),
     ];
     for ((keyed, record, expected), seed) in lies.into_iter().zip(10..) {
         let (transaction, content) = market.signed(seed, keyed, &record);

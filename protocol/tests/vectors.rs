@@ -31,7 +31,9 @@ use minidlt_protocol::{
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
     merkle,
     message::{Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient, SyncContent},
-    private::{Attachment, CustodyChange, Disclosure, Keyed, PrivateContent, PrivateRecord, Purge, Share, WithContent},
+    private::{
+        Attachment, CustodyChange, Disclosure, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share, WithContent,
+    },
     proposals::{ProposalDigest, ProposalMessage},
     receipt::CertifiedHeader,
     record_type::{RecordType, Schema},
@@ -280,15 +282,18 @@ fn private(vectors: &mut Vectors, network: &Network) {
     let needs = Policy::Leaf { organisation: name("Org03"), role: Role::Admin.into() };
     let amended = PrivateRecord {
         until: None,
-        keyed: Some(Keyed::Amend { tag, replaces: 2 }),
+        keyed: Some(PrivateEdit::Amend { tag, replaces: 2 }),
         needs: Some(needs),
         ..typed.clone()
     };
     vectors.encoded("private record, with a key", &amended);
-    vectors.encoded("private edits", &[Keyed::Secret, Keyed::Create { tag }, Keyed::Cancel { tag, replaces: 1 }]);
+    vectors.encoded(
+        "private edits",
+        &[PrivateEdit::Secret, PrivateEdit::Create { tag }, PrivateEdit::Cancel { tag, replaces: 1 }],
+    );
     let (head, block) = (Moment::LATEST, Moment { created: NOW, height: Height::new(7) });
     let origin = Origin { author: &content.author, transaction: Hash::ZERO, head, block, registry: &network.registry };
-    let created = PrivateRecord { keyed: Some(Keyed::Create { tag }), ..amended };
+    let created = PrivateRecord { keyed: Some(PrivateEdit::Create { tag }), ..amended };
     let written = TagTable::at(&state::Empty, head).execute(&created, &origin).expect("read");
     let (key, entry) = written.expect("it is free").expect("it has a key");
     vectors.text("state, private record, key", key.escape_ascii().to_string());

@@ -2,7 +2,7 @@
 
 use minidlt_protocol::{
     keyed::{FieldChange, RecordId, Revision},
-    private::{Keyed, is_false},
+    private::{PrivateEdit, is_false},
     record_proof::RecordProof,
     registry::{Policy, SignerRole},
     transaction::Content,
@@ -241,7 +241,7 @@ pub struct ComparedRow {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PrivateFields {
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keyed: Option<Keyed>,
+    pub keyed: Option<PrivateEdit>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needs: Option<Policy>,
 }

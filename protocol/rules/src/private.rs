@@ -35,8 +35,8 @@ pub struct PrivateRecord {
     pub until: Option<Timestamp>,
     /// What it does, if its type has a key.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
-    #[schemars(with = "Keyed")]
-    pub keyed: Option<Keyed>,
+    #[schemars(with = "PrivateEdit")]
+    pub keyed: Option<PrivateEdit>,
     /// The signatures that its type asks for because of its content. The holders check this before they endorse.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
     #[schemars(with = "Policy")]
@@ -52,15 +52,14 @@ fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> 
 /// `secret` is what the holders make the tags of this type with; nobody is shown its content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[schemars(rename = "PrivateEdit")]
-pub enum Keyed {
+pub enum PrivateEdit {
     Secret,
     Create { tag: Hash },
     Amend { tag: Hash, replaces: u64 },
     Cancel { tag: Hash, replaces: u64 },
 }
 
-impl Keyed {
+impl PrivateEdit {
     pub fn tag(&self) -> Option<&Hash> {
         match self {
             Self::Secret => None,
@@ -261,14 +260,14 @@ impl PrivateRecord {
     }
 
     pub fn is_secret(&self) -> bool {
-        self.keyed == Some(Keyed::Secret)
+        self.keyed == Some(PrivateEdit::Secret)
     }
 
     /// The policy of its type, if a rule of blocks can apply that as it is. Otherwise `needs` stands for it.
     pub fn type_policy<'a>(&self, registry: &'a Registry) -> Option<&'a Policy> {
         let policy = registry.record_types.get(self.record_type.as_ref()?)?.policy.as_ref()?;
         let holders_judge = match self.keyed {
-            None | Some(Keyed::Create { .. }) => registry.rules >= keyed::SINCE && policy.looks_into_records(),
+            None | Some(PrivateEdit::Create { .. }) => registry.rules >= keyed::SINCE && policy.looks_into_records(),
             Some(_) => true,
         };
         (!holders_judge).then_some(policy)
@@ -306,7 +305,7 @@ impl PrivateRecord {
     pub fn check_type(&self, content: &PrivateContent, registry: &Registry) -> Result<(), TypeRefused> {
         let Some(name) = &self.record_type else { return Ok(()) };
         let schema = &record_type::active(name, registry)?.schema;
-        if matches!(self.keyed, Some(Keyed::Secret | Keyed::Cancel { .. })) {
+        if matches!(self.keyed, Some(PrivateEdit::Secret | PrivateEdit::Cancel { .. })) {
             return Ok(());
         }
         let misfit = |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };

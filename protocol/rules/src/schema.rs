@@ -21,7 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 use thiserror::Error;
 
-use self::{basic::Basic, extended::Extended};
+use self::{basic::BasicSchema, extended::ExtendedSchema};
 pub use self::{
     basic::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS},
     cost::{MAX_CHECKS, MAX_CHECKS_PER_RECORD, MAX_PATTERN_READS, ValidationCost},
@@ -84,9 +84,9 @@ struct CompiledSchema {
 }
 
 enum Engine {
-    Basic(Box<Basic>),
+    Basic(Box<BasicSchema>),
     /// With the reason why it is not basic.
-    Extended(Extended, SchemaError),
+    Extended(ExtendedSchema, SchemaError),
 }
 
 impl PartialEq for Schema {
@@ -139,10 +139,10 @@ impl Schema {
 
     /// Compiles a schema as this version of the rules does, and refuses it in that version's words.
     pub fn compile_by(content: &Content, rules: RulesVersion) -> Result<Self, SchemaError> {
-        let engine = match decode(content, MAX_BASIC_SCHEMA_BYTES).and_then(Basic::compile) {
+        let engine = match decode(content, MAX_BASIC_SCHEMA_BYTES).and_then(BasicSchema::compile) {
             Ok(basic) => Engine::Basic(basic.into()),
             Err(reason) if rules < RulesVersion::THIRD => return Err(reason),
-            Err(reason) => Engine::Extended(Extended::compile(&decode(content, MAX_SCHEMA_BYTES)?)?, reason),
+            Err(reason) => Engine::Extended(ExtendedSchema::compile(&decode(content, MAX_SCHEMA_BYTES)?)?, reason),
         };
         Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine })))
     }

@@ -20,7 +20,7 @@ use minidlt_core::{codec::clip, content::Content};
 const LOCATION: &str = "urn:minidlt:schema";
 
 /// A compiled basic schema.
-pub struct Basic {
+pub struct BasicSchema {
     engine: Engine,
     pub cost: ValidationCost,
     pub inexact: Option<InexactBound>,
@@ -28,7 +28,7 @@ pub struct Basic {
     exact: Option<Exact>,
 }
 
-impl Basic {
+impl BasicSchema {
     pub fn compile(json: Value) -> Result<Self, SchemaError> {
         let (cost, inexact) = keywords::walk(&json)?;
         let large = inexact.is_some().then(|| json.clone());

@@ -31,7 +31,7 @@ use self::{datum::Datum, flaws::Flaws, part::Part};
 use super::{SchemaError, SchemaMismatch, cost::ValidationCost};
 
 /// A compiled extended schema.
-pub struct Extended {
+pub struct ExtendedSchema {
     /// The first is the whole schema.
     parts: Vec<Part>,
     pub cost: ValidationCost,
@@ -39,7 +39,7 @@ pub struct Extended {
     has_unevaluated: bool,
 }
 
-impl Extended {
+impl ExtendedSchema {
     pub fn compile(schema: &Value) -> Result<Self, SchemaError> {
         let mut flaws = Flaws::default();
         let (parts, places) = compile::parts(schema, &mut flaws);

@@ -13,7 +13,7 @@ use crate::{
         Demand, Edit, EditRefusal, Kept, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions,
         are_same, check_size, demands, keyed_type, references, resolve, split_name,
     },
-    private::{ContentId, Keyed, PrivateRecord, PrivateRefused},
+    private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused},
     registry::{KeyRules, Policy, RecordType, Registry},
 };
 use minidlt_core::{
@@ -137,7 +137,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     /// Checks a revision against its tag, the one before, and its type. Returns the policies that it must meet.
     fn check(
         &self,
-        (keyed, content): (Keyed, &Content),
+        (keyed, content): (PrivateEdit, &Content),
         (record_type, rules): (&RecordType, &KeyRules),
         author: &Name,
         registry: &Registry,
@@ -154,7 +154,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         check_size(content)?;
         if let Some(entry) = replaced {
             let before = self.revision(&id, entry)?;
-            let cancels = matches!(keyed, Keyed::Cancel { .. });
+            let cancels = matches!(keyed, PrivateEdit::Cancel { .. });
             if cancels && !are_same(&before.content, content) {
                 return Err(PrivateRefused::Claim("a cancellation repeats the content that it replaces").into());
             }
@@ -233,10 +233,10 @@ pub fn check_held(
         return Ok(());
     };
     let policies: Vec<Policy> = match (private.keyed, Scope::of(private).zip(record_type.keyed.as_ref())) {
-        (Some(Keyed::Secret), _) if !content.attachments.is_empty() => {
+        (Some(PrivateEdit::Secret), _) if !content.attachments.is_empty() => {
             return Err(PrivateRefused::Claim("a secret has no attachments").into());
         }
-        (Some(Keyed::Secret), _) => vec![],
+        (Some(PrivateEdit::Secret), _) => vec![],
         (Some(keyed), Some((scope, rules))) => {
             let holdings = Holdings::at(reader, contents, scope, Moment::LATEST)?;
             let demands = holdings.check((keyed, &content.record), (record_type, rules), author, registry)?;

@@ -6,7 +6,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{
     keyed::{EditRefusal, Moment, Origin, TAGS},
-    private::{ContentId, Keyed, PrivateRecord, PrivateRefused},
+    private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused},
 };
 use minidlt_core::{
     codec,
@@ -134,7 +134,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
         let last = self.last(&scope, keyed.tag())?;
         let conflict = match (&last, keyed.replaces()) {
-            (Some(_), _) if keyed == Keyed::Secret => return Ok(Err(PrivateRefused::SecretTaken)),
+            (Some(_), _) if keyed == PrivateEdit::Secret => return Ok(Err(PrivateRefused::SecretTaken)),
             (None, None) => None,
             (None, Some(_)) => Some(EditRefusal::Missing),
             (Some(last), _) if last.standing == Standing::Purged => Some(EditRefusal::Purged),
@@ -147,7 +147,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         if let Some(conflict) = conflict {
             return Ok(Err(conflict.into()));
         }
-        let standing = if matches!(keyed, Keyed::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
+        let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
         Ok(Ok(Some(write(&scope, keyed.tag(), &TagEntry::after(last, standing, private.root, origin)))))
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minidlt_protocol::{
     codec,
     keyed::{Moment, Revisions as _},
-    private::{ContentId, CustodyChange, Keyed, PrivateContent, PrivateRecord, Purge, Share},
+    private::{ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share},
     registry::{Policy, Role},
     state::{ExecutionResult, StateError},
     tagged::{Contents, Holdings, HoldingsError, Scope, TagTable, check_held},
@@ -43,12 +43,13 @@ impl Holders {
     /// With secrets for lots and shipments.
     fn new() -> Self {
         let mut holders = Self { food: stocked(), contents: BTreeMap::new() };
-        let secrets = ["lot", "shipment", "lot"].map(|of| holders.record(of, Keyed::Secret, &json!({"secret": true})));
+        let secrets =
+            ["lot", "shipment", "lot"].map(|of| holders.record(of, PrivateEdit::Secret, &json!({"secret": true})));
         assert_eq!(holders.commit(&secrets).1, ["ok", "ok", "these holders have a secret for this type already"]);
         holders
     }
 
-    fn record(&mut self, record_type: &str, keyed: Keyed, record: &Value) -> PrivateRecord {
+    fn record(&mut self, record_type: &str, keyed: PrivateEdit, record: &Value) -> PrivateRecord {
         let seed = [self.contents.len() as u8; 32];
         let content = PrivateContent::new(identity(TRADER.0), seed, Content::from_json(record));
         let (root, Scope { record_type, holders }) = (content.root().unwrap(), scope(record_type));
@@ -100,12 +101,13 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
     assert_ne!(tag, holders.tag("lot", "P-1@Org02"));
     let weighing =
         |holders: &mut Holders, keyed, kg: u64| holders.record("lot", keyed, &json!({"number": "P-1", "kg": kg}));
-    let race = [1, 2].map(|kg| weighing(&mut holders, Keyed::Create { tag }, kg));
+    let race = [1, 2].map(|kg| weighing(&mut holders, PrivateEdit::Create { tag }, kg));
     let (ids, said) = holders.commit(&race);
     assert!(said[0] == "ok" && said[1].starts_with("the private record: the key is taken"), "{said:?}");
     let mut moments = vec![holders.food.now()];
     for replaces in 1..12 {
-        let race = [0, 100].map(|more| weighing(&mut holders, Keyed::Amend { tag, replaces }, replaces + 1 + more));
+        let race =
+            [0, 100].map(|more| weighing(&mut holders, PrivateEdit::Amend { tag, replaces }, replaces + 1 + more));
         assert_eq!(race.each_ref().map(|one| holders.held(one)), ["ok", "ok"]);
         let said = holders.commit(&race).1;
         assert!(said[0] == "ok" && said[1].contains(&format!("it has revision {}", replaces + 1)), "{said:?}");
@@ -122,7 +124,8 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
     assert_eq!(holders.custody(purge(ids[0])), "ok");
     let revisions = TagTable::at(&holders.food.ledger.state, Moment::LATEST).revisions_of(&race[0]).unwrap();
     assert_eq!((revisions.len(), revisions[0]), (12, ids[0]));
-    let late = [Keyed::Create { tag }, Keyed::Amend { tag, replaces: 12 }].map(|it| weighing(&mut holders, it, 7));
+    let late =
+        [PrivateEdit::Create { tag }, PrivateEdit::Amend { tag, replaces: 12 }].map(|it| weighing(&mut holders, it, 7));
     assert_eq!(holders.commit(&late).1, ["the private record: its holders have destroyed it; its key stays taken"; 2]);
 
     let secret = TagTable::at(&holders.food.ledger.state, Moment::LATEST).get(&scope("lot"), None, 1).unwrap().unwrap();
@@ -141,16 +144,16 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
     let mut holders = Holders::new();
     let (tag, lot_tag) = (holders.tag("shipment", "2026/P-1@Org01"), holders.tag("lot", "P-9@Org01"));
     let packed = shipment("P-1", &["L-1", "P-9"]);
-    let creation = holders.record("shipment", Keyed::Create { tag }, &packed);
+    let creation = holders.record("shipment", PrivateEdit::Create { tag }, &packed);
     assert!(holders.held(&creation).ends_with("names lot P-9, which does not exist"));
-    let private_lot = holders.record("lot", Keyed::Create { tag: lot_tag }, &json!({"number": "P-9"}));
+    let private_lot = holders.record("lot", PrivateEdit::Create { tag: lot_tag }, &json!({"number": "P-9"}));
     holders.commit(&[private_lot]);
     assert_eq!(holders.held(&creation), "ok", "a public lot, and a private one of the same holders");
     holders.commit(std::slice::from_ref(&creation));
     holders.food.commit(FARM, vec![holders.food.cancel("lot", "L-1@Org01")]);
 
     let receiver = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };
-    let (amend, cancel) = (Keyed::Amend { tag, replaces: 1 }, Keyed::Cancel { tag, replaces: 1 });
+    let (amend, cancel) = (PrivateEdit::Amend { tag, replaces: 1 }, PrivateEdit::Cancel { tag, replaces: 1 });
     let mut revision = |keyed, fields: Value, needs: Option<&Policy>| {
         let mut content = packed.clone();
         content.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
@@ -165,8 +168,8 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
         (amend, json!({"number": "P-2"}), "its tag is not that of its key"),
         (amend, json!({"status": "received", "to": "Org03"}), "must be named by the record, and hold it"),
         (amend, json!({}), "it changes nothing"),
-        (Keyed::Amend { tag, replaces: 2 }, json!({"note": 1}), "this node lacks"),
-        (Keyed::Create { tag: Hash::ZERO }, json!({}), "its tag is not that of its key"),
+        (PrivateEdit::Amend { tag, replaces: 2 }, json!({"note": 1}), "this node lacks"),
+        (PrivateEdit::Create { tag: Hash::ZERO }, json!({}), "its tag is not that of its key"),
         (cancel, json!({}), "ok"),
         (cancel, json!({"note": 1}), "a cancellation repeats"),
     ] {
@@ -204,7 +207,7 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
 #[test]
 fn holders_cannot_waive_a_policy_that_blocks_can_apply() {
     let mut holders = Holders::new();
-    let keyed = Keyed::Create { tag: holders.tag("lot", "P-1@Org01") };
+    let keyed = PrivateEdit::Create { tag: holders.tag("lot", "P-1@Org01") };
     let creation = Operation::Private(holders.record("lot", keyed, &json!({"number": "P-1"})).into());
     let registry = std::sync::Arc::make_mut(&mut holders.food.ledger.registry);
     let buyer = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };

@@ -6,7 +6,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_import::exact;
 use minidlt_protocol::{
     keyed::{Comparison, Demand, RecordId, RecordTable, Row, Sheet, Verdict},
-    private::{Keyed, PrivateRecord, PrivateRefused},
+    private::{PrivateEdit, PrivateRecord, PrivateRefused},
     registry::{Policy, PolicyContext, RecordType, Registry},
     tagged::{HoldingsError, Scope, needs},
     transaction::Content,
@@ -91,9 +91,9 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
         comparison.current.iter().for_each(|current| holders.log(current));
         let replaces = comparison.current.as_ref().map(|current| current.revision);
         let keyed = comparison.id.as_ref().and_then(|id| sheet.table.tag(id)).map(|tag| match replaces {
-            None => Keyed::Create { tag },
-            Some(replaces) if cancel => Keyed::Cancel { tag, replaces },
-            Some(replaces) => Keyed::Amend { tag, replaces },
+            None => PrivateEdit::Create { tag },
+            Some(replaces) if cancel => PrivateEdit::Cancel { tag, replaces },
+            Some(replaces) => PrivateEdit::Amend { tag, replaces },
         });
         let signing = |demands: &[Demand]| {
             let policies = demands.iter().map(|demand| demand.policy.clone());
@@ -168,13 +168,18 @@ impl Judge<'_> {
         Ok((self.missing(demands.iter().map(|demand| &demand.policy)), None))
     }
 
-    fn private(&self, policies: impl IntoIterator<Item = Policy>, scope: &Scope, keyed: Option<Keyed>) -> Signing {
+    fn private(
+        &self,
+        policies: impl IntoIterator<Item = Policy>,
+        scope: &Scope,
+        keyed: Option<PrivateEdit>,
+    ) -> Signing {
         let refused = |refusal: PrivateRefused| objection(refusal.kind(), &refusal);
         let Scope { record_type, holders } = scope.clone();
         let needs = needs(&record_type, policies, &holders, &self.caller.organisation).map_err(refused)?;
         let is_keyed = self.registry.record_types.get(&record_type).is_some_and(|found| found.keyed.is_some());
         // Before the holders have a secret, there is no tag. What is checked here needs none.
-        let stand_in = keyed.or(is_keyed.then_some(Keyed::Secret));
+        let stand_in = keyed.or(is_keyed.then_some(PrivateEdit::Secret));
         let record_type = Some(record_type);
         let record = PrivateRecord { record_type, keyed: stand_in, needs, ..PrivateRecord::new(Hash::ZERO, holders) };
         record.permit(self.caller, self.registry).map_err(refused)?;

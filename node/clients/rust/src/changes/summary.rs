@@ -8,7 +8,7 @@ use minidlt_protocol::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
     },
     keyed::Edit,
-    private::{CustodyChange, Keyed},
+    private::{CustodyChange, PrivateEdit},
     registry::{Agreement, MemberStatus},
     transaction::Operation,
 };
@@ -60,10 +60,10 @@ impl From<&Operation> for Summary {
             }
             Operation::Private(private) => {
                 let what = match private.keyed {
-                    None | Some(Keyed::Secret) => "kept",
-                    Some(Keyed::Create { .. }) => "created",
-                    Some(Keyed::Amend { .. }) => "amended",
-                    Some(Keyed::Cancel { .. }) => "cancelled",
+                    None | Some(PrivateEdit::Secret) => "kept",
+                    Some(PrivateEdit::Create { .. }) => "created",
+                    Some(PrivateEdit::Amend { .. }) => "amended",
+                    Some(PrivateEdit::Cancel { .. }) => "cancelled",
                 };
                 Self { whom: "the private record".into(), what }
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use minidlt_protocol::{keyed::Edit, private::Keyed, transaction::Content, types::Name};
+use minidlt_protocol::{keyed::Edit, private::PrivateEdit, transaction::Content, types::Name};
 use minidlt_wire::{NeededSigner, PrivateFields, ProblemKind, Rows, SheetRow};
 use serde_json::json;
 use tokio::time::sleep;
@@ -47,7 +47,7 @@ impl Holders<'_> {
             return Ok(());
         }
         let private = Private { holders: self.names.clone(), keep_for: None, attachments: vec![] };
-        let fields = PrivateFields { keyed: Some(Keyed::Secret), needs: None };
+        let fields = PrivateFields { keyed: Some(PrivateEdit::Secret), needs: None };
         // The content's random seed is the secret.
         let record = Content::from_json(&json!({"secret": true}));
         let signed = signer()?.sign_private_with(Some(record_type.clone()), (private, fields), record, time::now())?;
@@ -85,9 +85,9 @@ impl Holders<'_> {
 
     /// Signs the revision that an edit makes. `fields` come from a node, and must say the same as the edit.
     pub fn sign(&self, signer: &mut Signer, edit: &Edit, fields: PrivateFields) -> Result<Envelope, ClientError> {
-        let is_same = |keyed: Keyed| {
-            let cancels = matches!(keyed, Keyed::Cancel { .. });
-            keyed != Keyed::Secret && keyed.replaces() == edit.replaces && cancels == edit.content.is_none()
+        let is_same = |keyed: PrivateEdit| {
+            let cancels = matches!(keyed, PrivateEdit::Cancel { .. });
+            keyed != PrivateEdit::Secret && keyed.replaces() == edit.replaces && cancels == edit.content.is_none()
         };
         if !fields.keyed.is_some_and(is_same) {
             return Err(ClientError::Edit("the node tells of another revision; try again".into()));

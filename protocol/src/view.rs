@@ -1,7 +1,7 @@
 //! Blocks and transactions as JSON, for people, the API and the event stream.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::{
     block::{Block, Header},
@@ -23,7 +23,7 @@ pub struct TransactionView {
     pub body: Body,
     /// The content of a private record, for those who may see it. Null if it must be asked for by itself: there is too
     /// much in the block, or this node is still getting it.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "minidlt_rules::optional::present")]
     #[schemars(schema_with = "object_or_null")]
     pub content: Option<Option<Content>>,
     /// The files that belong to it.
@@ -36,11 +36,6 @@ pub struct TransactionView {
     /// In blocks: what came of it. Records without a key cannot fail, so they have it only on request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub result: Option<ExecutionResult>,
-}
-
-/// Tells a null from a member that is left out.
-fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<Content>>, D::Error> {
-    Option::deserialize(deserializer).map(Some)
 }
 
 fn object_or_null(_: &mut schemars::SchemaGenerator) -> schemars::Schema {

@@ -112,11 +112,11 @@ impl Set {
             Some(ClientError::Content { path, what: error.to_string() })
         });
         author.make(async |node| {
-            let rules = node.status().await?.rules.version;
+            let (rules, listed) = (node.status().await?.rules.version, node.listed_type(&name).await?);
             let set = match schema.map(|schema| schema.under(rules)) {
                 Some(schema) if !keep => {
                     let set = SetRecordType { policy, keyed, indexes, ..SetRecordType::new(name.clone(), schema) };
-                    replacing(set, node.listed_type(&name).await?)?
+                    replacing(set, listed.as_ref())?
                 }
                 schema => {
                     let now = whole(node, &name).await?;
@@ -135,7 +135,7 @@ impl Set {
             {
                 return Err(error);
             }
-            warn_of_new_references(&set, node.listed_type(&name).await?);
+            warn_of_new_references(&set, listed);
             if let Some(path) = from {
                 let content = |error: ClientError| match error {
                     ClientError::Refused { problem, .. } if problem.status == UNPROCESSABLE => {
@@ -170,7 +170,7 @@ fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
 }
 
 /// A change that replaces the present type, if there is one. Warns of what that loses.
-fn replacing(set: SetRecordType, now: Option<ListedRecordType>) -> Result<SetRecordType, ClientError> {
+fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRecordType, ClientError> {
     let (Some(now), name) = (now, &set.name) else { return Ok(set) };
     if now.keyed.is_some() && set.keyed.is_none() {
         let what =

@@ -6,6 +6,7 @@ use minidlt_core::{
     limits::{MAX_BULK_TRANSACTION_BYTES, contracts},
     types::{Hash, MAX_NAME_CHARS},
 };
+use minidlt_state::{StateError, StateReader};
 use prost::Message as _;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
@@ -75,6 +76,14 @@ pub enum ProvenError {
 }
 
 impl ProvenEntry {
+    /// The value of a key in a version of the state, with its proof.
+    pub fn of(reader: &(impl StateReader + ?Sized), version: u64, key: &str) -> Result<Self, StateError> {
+        let (value, proof) = minidlt_state::prove(reader, version, key.as_bytes())?;
+        let proven = Self { key: key.into(), value: value.map(Base64), proof: Base64(proof) };
+        proven.check_bounds().map_err(|error| StateError(format!("the proof of {key}: {error}")))?;
+        Ok(proven)
+    }
+
     /// Checks that the state with this root has this value under this key, or that the key is absent if there is no
     /// value.
     pub fn verify(&self, root: &Hash) -> Result<(), ProvenError> {

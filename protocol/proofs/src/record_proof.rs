@@ -118,11 +118,8 @@ impl RecordProof {
             let RecordPath { beside, other } = RecordPath::of(reader, version, &id.state_key())?;
             Ok(OwnerPath { owner: id.owner.clone(), beside, other })
         };
-        let proven = |key: String| {
-            let (value, proof) = minidlt_state::prove(reader, version, key.as_bytes())?;
-            Ok::<_, StateError>(ProvenEntry { key, value: value.map(Base64), proof: Base64(proof) })
-        };
-        let definition = revision.is_none().then(|| proven(EntryKey::RecordType(record_type.clone()).to_string()));
+        let proven = |key: &str| ProvenEntry::of(reader, version, key);
+        let definition = revision.is_none().then(|| proven(&EntryKey::RecordType(record_type.clone()).to_string()));
         Ok(Some(Self {
             minidlt_record_proof: RECORD_PROOF_VERSION,
             network,
@@ -130,7 +127,7 @@ impl RecordProof {
             key: key.clone(),
             revision,
             paths: ids.iter().map(path).collect::<Result<_, StateError>>()?,
-            root: proven(RECORDS_ROOT.into())?,
+            root: proven(RECORDS_ROOT)?,
             definition: definition.transpose()?,
             voter_changes,
             header,

@@ -16,6 +16,7 @@ pub mod evidence;
 pub mod governance;
 pub mod keyed;
 pub mod load;
+pub mod optional;
 pub mod private;
 pub mod record_type;
 pub mod registry;

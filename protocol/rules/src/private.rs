@@ -5,7 +5,7 @@
 //! holders lack it.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::{
@@ -33,19 +33,15 @@ pub struct PrivateRecord {
     /// When the holders destroy the content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
+    // Programs that know only earlier rules refuse the next two even if they are null.
     /// What it does, if its type has a key.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "PrivateEdit")]
     pub keyed: Option<PrivateEdit>,
     /// The signatures that its type asks for because of its content. The holders check this before they endorse.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "Policy")]
     pub needs: Option<Policy>,
-}
-
-/// Programs that know only earlier rules refuse these fields even if they are null.
-fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
-    T::deserialize(deserializer).map(Some)
 }
 
 /// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A

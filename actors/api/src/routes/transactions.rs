@@ -19,7 +19,7 @@ use minidlt_wire::{
     ProblemKind, RejectedStatus, RejectedTag, SUPERSEDED_HEADER,
 };
 
-use super::records::history::made_by;
+use super::records::history::{made_by, superseded};
 use crate::{
     State,
     server::{
@@ -147,10 +147,7 @@ pub async fn receipt(
     let made = made_in_turn(&state.pages, &caller.identity, move || {
         let ledger = &reading.api.ledger;
         if let Some(receipt) = ledger.receipt(&id)? {
-            let made = ledger.transaction(&id)?.filter(|_| receipt.result.is_ok());
-            let made = made.map(|(_, bytes)| view(&reading.network, &bytes)).transpose()?;
-            let made = made.map(|transaction| made_by(&reading, &transaction.body)).transpose()?;
-            return Ok((receipt.to_text(), made.iter().flatten().filter(|one| one.current > one.revision).count()));
+            return Ok((receipt.to_text(), superseded(&reading, &receipt)?));
         }
         Err(match ledger.locate(&id)? {
             Some(Inclusion { height, .. }) => {

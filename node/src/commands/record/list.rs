@@ -13,7 +13,7 @@ use minidlt_client::{
     block_on, counted,
     export::{Format, TableFile},
 };
-use minidlt_import::{OWNER, REVISION};
+use minidlt_import::{Fields, OWNER, REVISION};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
 use minidlt_wire::{Record, RecordPage, RecordQuery, RecordsQuery, limits::PAGE_RECORDS};
@@ -112,13 +112,15 @@ impl List {
             let query =
                 RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };
             let (node, record_type) = (self.connect.node().await?, self.record_type.clone());
-            if !self.conditions.is_empty() {
-                let known = fields(&existing_type(&node, &record_type).await?).names();
-                self.conditions.iter().filter_map(|condition| doubt(condition, &known)).for_each(say::warn);
-            }
+            let format = self.format.or_else(|| self.out.as_deref().map(format_of));
+            let fields = match format.is_some() || !self.conditions.is_empty() {
+                true => fields(&existing_type(&node, &record_type).await?),
+                false => Fields::default(),
+            };
+            self.conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
             let pages = Pages { node, record_type, query: Some(query), left: self.limit.unwrap_or(usize::MAX) };
-            match self.format.or_else(|| self.out.as_deref().map(format_of)) {
-                Some(format) => self.export(pages, format).await,
+            match format {
+                Some(format) => self.export(pages, fields, format).await,
                 None => self.print(pages).await,
             }
         })
@@ -143,12 +145,12 @@ impl List {
         Ok(())
     }
 
-    async fn export(&self, pages: Pages, format: Format) -> Result<(), Failure> {
+    async fn export(&self, pages: Pages, fields: Fields, format: Format) -> Result<(), Failure> {
         let unfit = (format == Format::Xlsx && say::is_terminal()).then(|| format!("{}.xlsx", self.record_type).into());
         let mut interrupts = Interrupts::listen()?;
         // A file that is not complete is removed when the work is dropped.
         let write = async |out: &Path| {
-            let written = interrupts.unless_told(write(pages, format, out)).await;
+            let written = interrupts.unless_told(write(pages, fields, format, out)).await;
             written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
         };
         if let Some(out) = self.out.clone().or(unfit) {
@@ -176,8 +178,7 @@ fn format_of(out: &Path) -> Format {
 }
 
 /// The columns are the type's fields, and those that the first records have besides.
-async fn write(mut pages: Pages, format: Format, out: &Path) -> Result<u64, Failure> {
-    let fields = fields(&existing_type(&pages.node, &pages.record_type).await?);
+async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> Result<u64, Failure> {
     let (mut records, mut columns) = (pages.next().await?, fields.names());
     let content = |record: &Record| record.content.to_json().ok().and_then(|json| json.as_object().cloned());
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);

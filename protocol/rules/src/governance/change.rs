@@ -177,7 +177,7 @@ pub struct SetRecordType {
     pub standing: Option<MemberStatus>,
     // New fields come last, and may not be there without a value: older programs refuse that, so all must.
     /// Gives its records a key. From version 3 of the rules on.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "KeyRules")]
     pub keyed: Option<KeyRules>,
     /// Fields that every node indexes; leave it out if there are none. From version 3 of the rules on.
@@ -196,10 +196,6 @@ impl SetRecordType {
         let standing = Some(standing).filter(|standing| !standing.is_active());
         Self { name, revision: Some(revision), schema: schema.content().clone(), policy, standing, keyed, indexes }
     }
-}
-
-fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<KeyRules>, D::Error> {
-    KeyRules::deserialize(deserializer).map(Some)
 }
 
 fn not_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {

@@ -85,28 +85,19 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         let (mut referring, registry) = (Vec::new(), self.origin.registry);
         for (at, edit) in edits.iter().enumerate() {
             let name = &edit.record_type;
-            let (_, rules) = keyed_type(name, registry).ok_or(EditRefused::NoKey(name.clone()))??;
+            let (_, rules) = keyed_type(name, registry)?;
             let id = edit.id(rules, &self.origin.author.organisation).map_err(|error| error.of(at, name))?;
             let entry = self.table().entry(&id)?;
             check_standing(edit, entry.as_ref()).map_err(|error| error.of(at, &id))?;
-            let current = entry.map(|entry| self.table().whole(&id, entry)).transpose()?;
-            let next = self.next(edit, current.as_ref()).map_err(|error| error.of(at, &id))?;
-            let previous = current.map(|current| {
-                let encoded = codec::encode(&current);
-                let hash = digest(&encoded);
-                // A large one is there already.
-                if let Cow::Borrowed(_) = entry_of(&current, &encoded) {
-                    self.put(id.revision_key(current.revision), encoded);
-                }
-                hash
-            });
-            let next = Revision { previous, ..next };
+            let current = entry.map(|entry| self.retire(&id, entry)).transpose()?;
+            let next = self.next(edit, current).map_err(|error| error.of(at, &id))?;
             if next.cancelled || (rules.references.is_empty() && next.links.is_empty()) {
                 self.put_current(&id, &next);
             } else {
                 // Until its links are known, only its standing counts.
-                let standing = Revision { content: Content::from_json(&().into()), links: vec![], ..next.clone() };
-                self.put_current(&id, &standing);
+                let (owner, author, content) =
+                    (next.owner.clone(), next.author.clone(), Content::from_json(&().into()));
+                self.put_current(&id, &Revision { owner, author, content, links: vec![], ..next });
                 referring.push((at, id, rules, next));
             }
         }
@@ -120,28 +111,44 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         Ok(())
     }
 
+    /// Keeps the current revision under its number. Returns it with its digest.
+    fn retire(&mut self, id: &RecordId, entry: Entry) -> Result<(Revision, Hash), StateError> {
+        match entry {
+            // A large one is there already.
+            Entry::Stub(stub) => Ok((self.table().replaced(id, stub.revision)?, stub.sha256)),
+            Entry::Whole(current) => {
+                let encoded = codec::encode(&current);
+                let hash = digest(&encoded);
+                self.put(id.revision_key(current.revision), encoded);
+                Ok((current, hash))
+            }
+        }
+    }
+
     /// The revision that an edit makes, with the links of the one before.
-    fn next(&self, edit: &Edit, current: Option<&Revision>) -> Result<Revision, EditRefusal> {
+    fn next(&self, edit: &Edit, current: Option<(Revision, Hash)>) -> Result<Revision, EditRefusal> {
+        let (current, previous) = current.unzip();
         let Origin { author, transaction, block: Moment { created, height }, .. } = *self.origin;
         let owner = edit.owner(&author.organisation);
         // The signatures were judged by what the edit says of these.
-        if let Some((current, before)) = current.zip(edit.before.as_ref())
+        if let Some((current, before)) = current.as_ref().zip(edit.before.as_ref())
             && !(*owner == current.owner && are_same(before, &current.content))
         {
             return Err(EditRefusal::OtherContent(current.revision));
         }
-        let content = edit.content.as_ref().or(current.map(|current| &current.content));
+        let revision = current.as_ref().map_or(1, |current| current.revision + 1);
+        let (before, links) = current.map(|current| (current.content, current.links)).unzip();
         Ok(Revision {
-            revision: current.map_or(1, |current| current.revision + 1),
+            revision,
             owner: owner.clone(),
             cancelled: edit.content.is_none(),
-            content: content.ok_or(EditRefusal::Nothing)?.clone(),
-            links: current.map(|current| current.links.clone()).unwrap_or_default(),
+            content: edit.content.clone().or(before).ok_or(EditRefusal::Nothing)?,
+            links: links.unwrap_or_default(),
             author: author.clone(),
             transaction,
             height,
             created,
-            previous: None,
+            previous,
         })
     }
 

@@ -62,7 +62,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
         (owner, links): (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, StateError> {
-        let rules = keyed_type(&edit.record_type, registry).and_then(Result::ok);
+        let rules = keyed_type(&edit.record_type, registry);
         let kept = rules.map(|(_, rules)| Kept::of(rules, edit, links)).unwrap_or_default();
         Ok(resolve(self, named, owner, &kept, registry)?.map(drop))
     }

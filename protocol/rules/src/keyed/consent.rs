@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::{
     changes::{changes, is_same},
-    edit::{Edit, Edits, in_place, key},
+    edit::{Edit, Edits, in_place, key, keyed_type},
     refusal::{EditRefusal, EditRefused},
 };
 use crate::registry::{Explanation, KeyRules, Policy, PolicyContext, RecordType, Registry, Role, States, Step};
@@ -46,7 +46,7 @@ impl Demand {
     }
 
     pub fn explain(&self, signers: &[Identity], registry: &Registry) -> Explanation {
-        self.policy.explain(&context(signers, registry))
+        self.policy.explain(&PolicyContext::without_content(signers, registry))
     }
 
     /// Checks that it would be met if every member signed.
@@ -57,13 +57,8 @@ impl Demand {
     }
 
     pub fn is_met(&self, signers: &[Identity], registry: &Registry) -> bool {
-        self.policy.is_met(&context(signers, registry))
+        self.policy.is_met(&PolicyContext::without_content(signers, registry))
     }
-}
-
-/// What is still an `organisation_in` found no name. Against a content without fields, it is not met, and says so.
-fn context<'a>(signers: &'a [Identity], registry: &'a Registry) -> PolicyContext<'a> {
-    PolicyContext { registry, signers, contents: &[Value::Null] }
 }
 
 /// What the edits of a transaction need, by the types as they were when this was made.
@@ -80,8 +75,7 @@ impl Consent {
         let (mut all, mut ids) = (BTreeSet::new(), BTreeSet::new());
         for (at, edit) in edits.iter().enumerate() {
             let name = &edit.record_type;
-            let (record_type, rules) =
-                super::edit::keyed_type(name, registry).ok_or(EditRefused::NoKey(name.clone()))??;
+            let (record_type, rules) = keyed_type(name, registry)?;
             let id = edit.id(rules, author).map_err(|error| error.of(at, name))?;
             all.extend(demands(edit, record_type, rules, author).map_err(|error| error.of(at, &id))?);
             if all.len() > MAX_DEMANDS {

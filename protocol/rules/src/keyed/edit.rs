@@ -83,13 +83,10 @@ pub(super) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
     content.in_place().map_err(|error| EditRefusal::Misfit(error.to_string()))
 }
 
-/// A type that has a key, with its rules for that. `None` if there is no such type.
-pub fn keyed_type<'a>(
-    name: &Name,
-    registry: &'a Registry,
-) -> Option<Result<(&'a RecordType, &'a KeyRules), EditRefused>> {
-    let found = registry.record_types.get(name)?;
-    Some(found.keyed.as_ref().map(|rules| (found, rules)).ok_or_else(|| EditRefused::NoKey(name.clone())))
+/// A type that has a key, with its rules for that.
+pub fn keyed_type<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), EditRefused> {
+    let found = registry.record_types.get(name).and_then(|found| Some((found, found.keyed.as_ref()?)));
+    found.ok_or_else(|| EditRefused::NoKey(name.clone()))
 }
 
 /// The size of a transaction's edits, by type. The edits themselves are kept only as bytes.

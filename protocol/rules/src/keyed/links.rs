@@ -47,7 +47,7 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
     let mut links = BTreeSet::new();
     for (field, record_type, name) in named {
         let (field, target) = (|| field.clone(), || format!("{record_type} {name}"));
-        let Some(Ok((_, rules))) = keyed_type(record_type, registry) else {
+        let Ok((_, rules)) = keyed_type(record_type, registry) else {
             return Ok(Err(EditRefusal::NoTarget { field: field(), target: record_type.to_string() }));
         };
         let (key, named_owner) = split_name(&name, rules, registry);

@@ -51,7 +51,11 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         self.entry(id)?.map(|entry| self.whole(id, entry)).transpose()
     }
 
-    /// The same without reading a large revision.
+    /// The number of that revision, and whether it is a cancellation. A large one is not read.
+    pub fn standing(&self, id: &RecordId) -> Result<Option<(u64, bool)>, StateError> {
+        Ok(self.entry(id)?.map(|entry| (entry.revision(), entry.is_cancelled())))
+    }
+
     pub(super) fn entry(&self, id: &RecordId) -> Result<Option<Entry>, StateError> {
         let key = id.state_key();
         match self.written(&key) {
@@ -103,19 +107,8 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         Ok(found)
     }
 
-    /// The next records of a type that were ever made, ordered by key and owner: at most `limit`, each with its current
-    /// revision, or `None` if it was made later.
-    pub fn page(
-        &self,
-        record_type: &Name,
-        after: Option<&RecordId>,
-        limit: usize,
-    ) -> Result<Vec<(RecordId, Option<Revision>)>, StateError> {
-        let (from, to) = bounds(format!("{RECORDS}{record_type}/").as_bytes(), after);
-        self.between(&from, &to, limit)
-    }
-
-    /// Like [`Self::page`], for the records whose keys in the state are in `from..to`.
+    /// The first records that were ever made whose keys in the state are in `from..to`: at most `limit`, each with its
+    /// current revision, or `None` if it was made later.
     pub fn between(
         &self,
         from: &[u8],

@@ -355,7 +355,13 @@ pub struct PolicyContext<'a> {
     pub contents: &'a [Value],
 }
 
-impl PolicyContext<'_> {
+impl<'a> PolicyContext<'a> {
+    /// For a policy whose organisations are filled in. What is still an `organisation_in` found no name. Against a content
+    /// without fields, it is not met, and says so.
+    pub fn without_content(signers: &'a [Identity], registry: &'a Registry) -> Self {
+        Self { registry, signers, contents: &[Value::Null] }
+    }
+
     fn signers_in(&self, organisation: &Name, role: SignerRole) -> impl Iterator<Item = &Identity> {
         let of_it = move |who: &&Identity| who.organisation == *organisation && self.registry.has_role(who, role);
         self.signers.iter().filter(of_it)

@@ -175,7 +175,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         own: &Name,
         registry: &Registry,
     ) -> Result<bool, HoldingsError> {
-        let Some(Ok((_, rules))) = keyed_type(target, registry) else { return Ok(false) };
+        let Ok((_, rules)) = keyed_type(target, registry) else { return Ok(false) };
         let scope = Scope { record_type: (*target).clone(), holders: self.scope.holders.clone() };
         match Self::at(self.reader, self.contents, scope, self.moment)?.find(rules, name, own, registry) {
             Ok(found) => Ok(matches!(found, Lookup::Found(_, found) if !found.cancelled)),
@@ -206,7 +206,7 @@ impl<R: StateReader + ?Sized> Revisions for Holdings<'_, R> {
         (owner, _): (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
-        let rules = keyed_type(&edit.record_type, registry).and_then(Result::ok).map(|(_, rules)| rules);
+        let rules = keyed_type(&edit.record_type, registry).ok().map(|(_, rules)| rules);
         let kept = rules.zip(edit.before.as_ref()).and_then(|(rules, before)| references(rules, before).ok());
         let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, self.moment));
         for reference in named.iter().filter(|reference| !kept.contains(reference)) {

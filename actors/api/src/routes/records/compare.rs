@@ -18,7 +18,6 @@ use minidlt_wire::{
     Rows, SheetRow,
     limits::{COMPARED_ROWS, PAGE_BYTES, PREPARATION_BYTES},
 };
-use serde_json::Value;
 
 use super::{holders::Holders, moment, type_named};
 use crate::{
@@ -197,8 +196,7 @@ impl Judge<'_> {
     }
 
     fn missing<'a>(&self, policies: impl Iterator<Item = &'a Policy>) -> Vec<NeededSigner> {
-        let context =
-            PolicyContext { registry: self.registry, signers: slice::from_ref(self.caller), contents: &[Value::Null] };
+        let context = PolicyContext::without_content(slice::from_ref(self.caller), self.registry);
         let missing: BTreeSet<_> = policies.flat_map(|policy| policy.explain(&context).missing_signers()).collect();
         missing.into_iter().map(|(organisation, role)| NeededSigner { organisation, role }).collect()
     }

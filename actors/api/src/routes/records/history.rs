@@ -1,9 +1,11 @@
 //! The revisions of a record, and what has become of those that a transaction made.
 
 use actix_web::{HttpResponse, web};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
     private::PrivateRecord,
+    receipt::Receipt,
     tagged::{Scope, Standing, TagTable},
     transaction::{Body, Operation, open},
     types::Identity,
@@ -81,6 +83,16 @@ pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadEr
     made_by_edits(state, body, edits.iter())
 }
 
+/// How many of the revisions that a receipt's transaction made have been replaced.
+pub fn superseded(state: &State, receipt: &Receipt) -> Result<usize, ReadError> {
+    if !receipt.result.is_ok() {
+        return Ok(0);
+    }
+    let bytes = STANDARD.decode(&receipt.transaction).map_err(|error| ReadError(error.to_string()))?;
+    let (_, body) = open(&bytes).map_err(|error| ReadError(error.to_string()))?;
+    Ok(made_by(state, &body)?.iter().filter(|one| one.current > one.revision).count())
+}
+
 /// The revisions that some of its edits made.
 pub fn made_by_edits<'a>(
     state: &State,
@@ -90,18 +102,13 @@ pub fn made_by_edits<'a>(
     let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
     let status = |edit: &Edit| {
         // A type is never removed, and its key never changes.
-        let rules = keyed_type(&edit.record_type, &registry).and_then(Result::ok);
+        let rules = keyed_type(&edit.record_type, &registry).ok();
         let id = rules.and_then(|(_, rules)| edit.id(rules, &body.author.organisation).ok());
-        let found = id.as_ref().map(|id| RecordTable::at(&*reader, Moment::LATEST).get(id)).transpose()?.flatten();
-        let (id, now) = id.zip(found).ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
+        let found = id.as_ref().map(|id| RecordTable::at(&*reader, Moment::LATEST).standing(id)).transpose()?.flatten();
+        let (id, (current, cancelled)) =
+            id.zip(found).ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
         let (name, revision) = (id.name(), edit.replaces.unwrap_or_default() + 1);
-        Ok(RevisionStatus {
-            record_type: id.record_type,
-            name,
-            revision,
-            current: now.revision,
-            cancelled: now.cancelled,
-        })
+        Ok(RevisionStatus { record_type: id.record_type, name, revision, current, cancelled })
     };
     edits.map(status).collect()
 }

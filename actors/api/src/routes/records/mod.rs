@@ -32,9 +32,10 @@ use crate::{
 
 /// A type with a key.
 pub fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
-    let found =
-        keyed_type(name, registry).ok_or_else(|| Problem::not_found(format!("there is no record type '{name}'")));
-    found?.map_err(|refused| Problem::refused(&Refusal::from(refused)))
+    keyed_type(name, registry).map_err(|refused| match registry.record_types.contains_key(name) {
+        true => Problem::refused(&Refusal::from(refused)),
+        false => Problem::not_found(format!("there is no record type '{name}'")),
+    })
 }
 
 /// The moment that was asked for, or else that of the head; and the last block that can count.

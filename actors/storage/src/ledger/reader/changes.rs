@@ -7,7 +7,7 @@ use minidlt_protocol::{
     receipt::MAX_RECEIPT_BYTES,
     registry::{EntryKey, ValidatorEntry, ValidatorEpoch},
     state,
-    state_proof::{Base64, ProvenEntry},
+    state_proof::ProvenEntry,
     types::Height,
     validator_history::ValidatorSetChange,
     vote::ValidatorSet,
@@ -135,10 +135,7 @@ impl Reader {
 
     /// The value of a key in a version of the state, with its proof.
     pub(super) fn proven(&self, key: &str, version: u64) -> Result<ProvenEntry, ReadError> {
-        let (value, proof) = state::prove(&*self.database, version, key.as_bytes())?;
-        let proven = ProvenEntry { key: key.to_owned(), value: value.map(Base64), proof: Base64(proof) };
-        proven.check_bounds().map_err(|error| ReadError(format!("the proof of {key}: {error}")))?;
-        Ok(proven)
+        Ok(ProvenEntry::of(&*self.database, version, key)?)
     }
 }
 

@@ -19,12 +19,13 @@ use crate::{
 };
 use minidlt_core::{
     canonical_text, codec,
+    content::Content,
     limits::MAX_GENESIS_BYTES,
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    keyed::{KeyError, Moment, RecordId, RecordTable, Revision, check_key, entry_of},
-    registry::EntryKey,
+    keyed::{KeyError, Misspelling, Moment, RecordId, RecordTable, Revision, check_key, check_spelling, entry_of},
+    registry::{EntryKey, KeyRules},
 };
 use minidlt_state::{NOTHING, RECORDS_ROOT, RecordPath, StateError, StateReader};
 
@@ -98,6 +99,8 @@ pub enum RecordProofError {
     Version(u32),
     #[error("key: it {0}")]
     Key(#[from] KeyError),
+    #[error("key: {0}")]
+    Spelling(#[from] Misspelling),
     #[error("{0}")]
     Part(&'static str),
 }
@@ -185,7 +188,7 @@ impl RecordProof {
         let fits = match (&self.revision, &self.definition) {
             (Some(_), None) => self.paths.len() == 1,
             (None, Some(definition)) => {
-                let is_common = self.is_common(definition)?;
+                let is_common = self.key_rules(definition)?.common;
                 (1..=MAX_PROVEN_OWNERS).contains(&self.paths.len())
                     && self.paths.iter().all(|path| path.owner.is_none() == is_common)
                     && self.paths.is_sorted_by(|one, next| one.owner < next.owner)
@@ -199,14 +202,21 @@ impl RecordProof {
         }
     }
 
-    fn is_common(&self, definition: &ProvenEntry) -> Result<bool, RecordProofError> {
+    /// The key of the type. The proof's own must be one of its kind.
+    fn key_rules(&self, definition: &ProvenEntry) -> Result<KeyRules, RecordProofError> {
+        /// Not a `RecordType`, which takes the engine for schemas.
+        #[derive(Deserialize)]
+        struct Definition {
+            schema: Content,
+            keyed: KeyRules,
+        }
         definition.verify(&self.header.header.state_root).map_err(StateProofError::from)?;
         let is_of_type = definition.key == EntryKey::RecordType(self.record_type.clone()).to_string();
-        // Not as a `RecordType`, which takes the engine for schemas.
-        let entry =
-            definition.value.as_ref().and_then(|Base64(bytes)| codec::to_readable(bytes, MAX_GENESIS_BYTES).ok());
-        let rules = entry.as_ref().and_then(|entry| entry.get("keyed")).filter(|_| is_of_type);
-        let rules = rules.ok_or(RecordProofError::Part("definition: it is not that of this type, with a key"))?;
-        Ok(rules["common"] == true)
+        let entry = definition.value.as_ref().filter(|_| is_of_type);
+        let entry = entry.and_then(|Base64(bytes)| codec::decode(bytes, MAX_GENESIS_BYTES).ok());
+        let Definition { schema, keyed } =
+            entry.ok_or(RecordProofError::Part("definition: it is not that of this type, with a key"))?;
+        check_spelling(&self.key, &keyed, &schema)?;
+        Ok(keyed)
     }
 }

@@ -101,10 +101,15 @@ pub fn key_of<'a>(rules: &'a KeyRules, content: Json<'_>) -> Result<String, (&'a
             return Ok(part);
         }
         let between = if key.is_empty() { "" } else { "/" };
-        key = [&key, between, &part.replace('%', "%25").replace('/', "%2F")].concat();
+        key = [&key, between, &escaped(&part)].concat();
         check_key(&key).map_err(fault)?;
     }
     Ok(key)
+}
+
+/// One of several fields of a key.
+pub(super) fn escaped(part: &str) -> String {
+    part.replace('%', "%25").replace('/', "%2F")
 }
 
 /// A value as a key has it. The number 42 and the text `"42"` are the same: sheets do not keep them apart.

@@ -11,6 +11,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `id` | keys, and the names of records |
+//! | `spelling` | keys that no record of a type can have |
 //! | `changes` | what differs between two contents |
 //! | `edit` | the operation, and its form |
 //! | `consent` | what a type allows, and whose signatures it asks for |
@@ -30,6 +31,7 @@ mod id;
 mod links;
 mod refusal;
 mod revision;
+mod spelling;
 mod table;
 
 pub(crate) use self::{
@@ -49,5 +51,6 @@ pub use self::{
     links::{MAX_LINKS, Reference},
     refusal::{EditRefusal, EditRefused},
     revision::{Moment, Revision},
+    spelling::{Misspelling, check_spelling},
     table::{Lookup, RecordTable, split_name},
 };

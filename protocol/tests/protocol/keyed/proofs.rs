@@ -59,7 +59,8 @@ fn proof_of_absence_names_its_organisations_and_gives_no_record_away() {
         RecordProof { key: "L-1".into(), root: food.ledger.prove("nothing"), header: proof.header.clone(), ..before };
     let rootless = RecordProof { definition: proof.definition, ..rootless };
     let unkeyed = food.prove(&[id("note", "1@Org01")]);
-    for (at, forged) in [without_owner, with_owner, of_other_type, rootless, unkeyed].iter().enumerate() {
+    let misspelt = food.prove(&[id("shipment", "2026/S/1@Org01")]);
+    for (at, forged) in [without_owner, with_owner, of_other_type, rootless, unkeyed, misspelt].iter().enumerate() {
         assert!(forged.verify(&genesis).is_err(), "{at}");
     }
 }

@@ -8,7 +8,10 @@ pub mod lists;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
-    keyed::{Lookup, Moment, RecordId, RecordTable, Revision, Revisions as _, check_key, keyed_type, split_name},
+    keyed::{
+        Lookup, Moment, RecordId, RecordTable, Revision, Revisions as _, check_key, check_spelling, keyed_type,
+        split_name,
+    },
     record_proof::MAX_PROVEN_OWNERS,
     registry::{KeyRules, RecordType, Registry},
     transaction::Refusal,
@@ -85,8 +88,9 @@ impl Target {
     /// `None` if there is no such record at this moment.
     fn look_up(&self, state: &State, moment: Moment) -> Result<Option<(RecordId, Revision)>, Problem> {
         let (Self { record_type, name, own, holders }, registry) = (self, state.api.members.registry());
-        let (_, rules) = type_named(record_type, &registry)?;
-        check_key(split_name(name, rules, &registry).0).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
+        let (RecordType { schema, .. }, rules) = type_named(record_type, &registry)?;
+        let (key, _) = split_name(name, rules, &registry);
+        check_key(key).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
         let reader = state.api.ledger.state();
         let found = match holders {
             Some(holders) => holders.at(&reader, moment)?.find(rules, name, own, &registry)?,
@@ -99,7 +103,11 @@ impl Target {
                 holders.iter().for_each(|holders| holders.log(&revision));
                 Ok(Some((id, *revision)))
             }
-            Lookup::Missing => Ok(None),
+            // Only now: a record may be from an earlier schema.
+            Lookup::Missing => match check_spelling(key, rules, schema.content()) {
+                Ok(()) => Ok(None),
+                Err(why) => Err(wrong("key", name, why)),
+            },
             Lookup::Ambiguous(ids) => {
                 let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
                 let detail = format!("several organisations have a {record_type} {name}; ask for one of {names}");

@@ -173,8 +173,8 @@ pub struct RevisionStatus {
 pub struct Rows {
     #[schemars(length(max = COMPARED_ROWS))]
     pub rows: Vec<SheetRow>,
-    /// The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a
-    /// row is the whole content.
+    /// The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and
+    /// empty texts. If left out, a row is the whole content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fields: Option<Vec<String>>,
     /// Allow a row to bring an earlier revision back.

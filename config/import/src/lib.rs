@@ -392,7 +392,7 @@ impl Layout {
         matches!(self.plan, Plan::Table(_)).then_some(fields)
     }
 
-    /// A row, with what the `current` record has and the table has no column for.
+    /// A row, with what the `current` record has and the table has no column for, and with its empty texts.
     pub fn merge(&self, current: &Value, mut row: Value) -> Value {
         if let Plan::Table(plan) = &self.plan {
             let columns = plan.columns();
@@ -402,12 +402,12 @@ impl Layout {
     }
 }
 
-/// Adds the members of `current` that none of the paths leads to.
+/// Adds the members of `current` that none of the paths leads to, and the empty texts that the row lacks.
 fn complete(row: &mut Value, current: &Value, paths: &[&[String]]) {
     for (name, value) in current.as_object().into_iter().flatten() {
         let within: Vec<&[String]> =
             paths.iter().filter_map(|path| path.strip_prefix(std::slice::from_ref(name))).collect();
-        if within.is_empty() {
+        if within.is_empty() || (value == "" && row.get(name).is_none()) {
             row[name] = value.clone();
         } else if within.iter().all(|rest| !rest.is_empty()) {
             let mut object = row[name.as_str()].take();

@@ -152,6 +152,7 @@ fn objects_come_from_json_or_dotted_headings_and_keep_what_the_table_lacks() {
     let merged = json!({"no": "A", "to": {"zip": "01067", "city": "Dresden", "street": "s"}, "state": "packed"});
     assert_eq!(layout.merge(&current, rows[0].clone()), merged);
     assert_eq!(layout.merge(&json!({"to": {"zip": "1"}}), rows[1].clone()), rows[1]);
+    assert_eq!(layout.merge(&json!({"kg": ""}), rows[0].clone())["kg"], "");
 }
 
 #[test]

@@ -190,6 +190,8 @@ async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> 
     while !records.is_empty() {
         for record in &records {
             let mut row = content(record).unwrap_or_default();
+            // An empty cell leaves an empty text as it is, when the table is loaded back.
+            row.retain(|_, value| format == Format::Jsonl || *value != "");
             let room = NAMED_FIELDS - lacking.len();
             lacking.extend(row.keys().filter(|field| !columns.contains(field)).take(room).cloned());
             row.extend([(REVISION.into(), json!(record.revision)), (OWNER.into(), json!(record.owner))]);

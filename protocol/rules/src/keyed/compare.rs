@@ -34,6 +34,8 @@ pub trait Revisions {
     fn current(&self, id: &RecordId) -> Result<Option<Revision>, Self::Error>;
     /// A revision that a later one has replaced.
     fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, Self::Error>;
+    /// The other organisations that have a record with the key of this one, which need not exist.
+    fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, Self::Error>;
     /// Checks that an edit may name these records. `of` has the owner of its record, and the links so far.
     fn check_references(
         &self,
@@ -53,6 +55,12 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
 
     fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, StateError> {
         self.replaced(id, revision)
+    }
+
+    fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, StateError> {
+        let Some(own) = &id.owner else { return Ok(vec![]) };
+        let all = self.entries_of(&RecordId { owner: None, ..id.clone() })?;
+        Ok(all.into_keys().filter_map(|other| other.owner).filter(|owner| owner != own).collect())
     }
 
     fn check_references(
@@ -75,7 +83,8 @@ pub struct Sheet<'a, T> {
     pub record_type: (&'a Name, &'a RecordType, &'a KeyRules),
     /// The organisation of whoever loads it.
     pub author: &'a Name,
-    /// Its columns. A record keeps the fields that are neither among these nor in its row. `None`: rows are whole.
+    /// Its columns. Of the fields that a row lacks, its record keeps those that are not among these, and empty texts.
+    /// `None`: rows are whole.
     pub fields: Option<BTreeSet<String>>,
     /// Whether a row may bring an earlier revision back.
     pub insist: bool,
@@ -143,6 +152,12 @@ impl<T: Revisions> Sheet<'_, T> {
             Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
             Some(current) => self.against(row, &id, current, &read)?,
         };
+        let verdict = match verdict {
+            Verdict::Refused(reason) if current.is_none() && row.owner.is_none() => {
+                Verdict::Refused(reason.with_owners(&self.table.other_owners(&id)?))
+            }
+            verdict => verdict,
+        };
         let is_open = matches!(verdict, Verdict::New(_) | Verdict::Changed(_)) && !self.cancel;
         let awaits = if is_open { self.awaited(&creation, &row.content)? } else { vec![] };
         Ok(Comparison { id: Some(id), current, changes, verdict, awaits, read: read.get() })
@@ -204,13 +219,17 @@ impl<T: Revisions> Sheet<'_, T> {
             Some(named) if (1..current.revision).contains(&named) && is_as(named)? => Verdict::Outdated,
             _ if current.cancelled => Verdict::Refused(EditRefusal::Cancelled),
             Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
-            None => match undoing()? {
-                Some(refusal) => Verdict::Refused(refusal),
-                None => {
-                    let edit = current.edit(id.record_type.clone(), Some(Content::from_json(&content)));
-                    self.check(&edit, &current.links)?.map_or_else(Verdict::Refused, Verdict::Changed)
+            None => {
+                let edit = current.edit(id.record_type.clone(), Some(Content::from_json(&content)));
+                match (self.check(&edit, &current.links)?, undoing()?) {
+                    (Ok(demands), None) => Verdict::Changed(demands),
+                    // Insisting would not help.
+                    (Err(reason), Some(EditRefusal::Earlier { earlier })) => {
+                        Verdict::Refused(EditRefusal::Irreversible { earlier, reason: reason.into() })
+                    }
+                    (Err(refusal), _) | (Ok(_), Some(refusal)) => Verdict::Refused(refusal),
                 }
-            },
+            }
         };
         Ok((changes, verdict))
     }
@@ -220,7 +239,8 @@ impl<T: Revisions> Sheet<'_, T> {
         let (Some(fields), Value::Object(before), Value::Object(given)) = (&self.fields, before, given) else {
             return given.clone();
         };
-        let kept = before.iter().filter(|(field, _)| !fields.contains(*field));
+        // An empty cell may stand for an empty text.
+        let kept = before.iter().filter(|(field, value)| !fields.contains(*field) || *value == "");
         kept.chain(given).map(|(field, value)| (field.clone(), value.clone())).collect()
     }
 

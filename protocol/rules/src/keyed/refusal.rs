@@ -77,6 +77,13 @@ pub enum EditRefusal {
 
     #[error("it would bring back revision {earlier}, which revision {} replaced; insist if you mean that", earlier + 1)]
     Earlier { earlier: u64 },
+    #[error(
+        "it is as revision {earlier} was, which cannot come back: {reason}. Leave the row out, or give it the record's \
+         present values"
+    )]
+    Irreversible { earlier: u64, reason: Box<Self> },
+    #[error("{reason}. The row is about your own record; if it means that of {owners}, give it a column _owner")]
+    Namesake { owners: String, reason: Box<Self> },
     #[error("its record has too many revisions to tell whether it would bring one back; load an export, or insist")]
     LongHistory,
 }
@@ -110,11 +117,20 @@ impl EditRefusal {
             Self::Cancelled | Self::Purged => "record-cancelled",
             Self::Stale { .. } | Self::OtherContent(_) => "stale-revision",
             Self::Earlier { .. } | Self::LongHistory => "earlier-revision",
+            Self::Irreversible { reason, .. } | Self::Namesake { reason, .. } => reason.kind(),
             Self::ReferenceKey { .. }
             | Self::Links(_)
             | Self::NoTarget { .. }
             | Self::CancelledTarget { .. }
             | Self::AmbiguousTarget { .. } => "bad-reference",
+        }
+    }
+
+    /// Adds that the row of a sheet may mean the record of one of these organisations.
+    pub(super) fn with_owners(self, owners: &[Name]) -> Self {
+        match owners.iter().map(Name::as_str).collect::<Vec<_>>().join(" or ") {
+            none if none.is_empty() => self,
+            owners => Self::Namesake { owners, reason: self.into() },
         }
     }
 

@@ -179,7 +179,7 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         self.entries_of(bare)?.into_iter().map(|(id, entry)| Ok((id.clone(), self.whole(&id, entry)?))).collect()
     }
 
-    fn entries_of(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Entry>, StateError> {
+    pub(super) fn entries_of(&self, bare: &RecordId) -> Result<BTreeMap<RecordId, Entry>, StateError> {
         let (prefix, mut all, mut after) = (bare.state_key(), BTreeMap::new(), None);
         loop {
             let (from, to) = bounds(&prefix, after.as_ref());

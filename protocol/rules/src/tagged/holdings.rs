@@ -108,6 +108,11 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         })
     }
 
+    /// Whether there is such a record, or was until it was purged. No content is read.
+    pub fn has(&self, id: &RecordId) -> Result<bool, StateError> {
+        Ok(self.last(id)?.is_some())
+    }
+
     fn last(&self, id: &RecordId) -> Result<Option<TagEntry>, StateError> {
         self.tag(id).map_or(Ok(None), |tag| TagTable::at(self.reader, self.moment).last(&self.scope, Some(&tag)))
     }
@@ -196,6 +201,14 @@ impl<R: StateReader + ?Sized> Revisions for Holdings<'_, R> {
         let tag = self.tag(id).ok_or(EditRefusal::Missing)?;
         let entry = TagTable::at(self.reader, self.moment).get(&self.scope, Some(&tag), revision)?;
         self.revision(id, entry.ok_or(EditRefusal::Missing)?)
+    }
+
+    fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, HoldingsError> {
+        let mut others = Vec::new();
+        for owner in self.scope.holders.iter().filter(|owner| id.owner.as_ref().is_some_and(|own| own != *owner)) {
+            others.extend(self.has(&RecordId { owner: Some(owner.clone()), ..id.clone() })?.then(|| owner.clone()));
+        }
+        Ok(others)
     }
 
     /// No links are stored, so what the replaced content named is not looked up again.

@@ -6,7 +6,7 @@ use minidlt_protocol::{
 };
 use serde_json::{Value, json};
 
-use super::{FARM, lot, shipment, stocked};
+use super::{FARM, SHIPMENT, SHOP, lot, shipment, stocked};
 use crate::common::{
     food::{Food, create},
     name,
@@ -81,6 +81,14 @@ fn sheet_never_undoes_what_others_have_changed() {
     );
     let ship = |lots| judge(&food, ("shipment", None, false), shipment("S-2", lots), None);
     assert_eq!([ship(&["L-3"]), ship(&["L-2"]), ship(&["L-9"])], ["new", "bad-reference", "bad-reference"]);
+}
+
+#[test]
+fn row_is_not_told_to_insist_on_a_step_back() {
+    let mut food = stocked();
+    assert_eq!(food.commit(SHOP, vec![food.set("shipment", SHIPMENT, json!({"status": "received"}))]), "ok");
+    let old = |insist| judge(&food, ("shipment", None, insist), shipment("S/1", &["L-1"]), None);
+    assert_eq!([false, true].map(old), ["bad-step"; 2]);
 }
 
 #[test]

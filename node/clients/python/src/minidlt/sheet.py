@@ -132,7 +132,9 @@ def change_of(record_type: str, row: Row, verdict: api.ComparedRow, fields: Coll
     content, current = row.asked["content"], verdict.get("current")
     if not current:
         return Change(row, verdict, {"type": record_type, "content": content})
-    kept = {name: value for name, value in current["content"].items() if fields is not None and name not in fields}
+    # An empty cell may stand for an empty text.
+    before = current["content"].items()
+    kept = {name: value for name, value in before if fields is not None and (name not in fields or value == "")}
     return Change(row, verdict, {**edit_of(current, kept | content), "type": record_type})
 
 

@@ -85,7 +85,9 @@ export function peopleFor({ needs = [] }: api.ComparedRow): string[] {
 export function changeOf(type: string, one: Comparison, fields: readonly string[] | undefined): Change {
   const [row, current] = [one.asked.content as Fields, one.verdict.current];
   if (!current) return { ...one, edit: { type, content: row } };
-  const emptied = Object.fromEntries(fields?.map((field) => [field, undefined]) ?? []);
+  // An empty cell may stand for an empty text.
+  const filled = fields?.filter((field) => (current.content as Fields)[field] !== "");
+  const emptied = Object.fromEntries(filled?.map((field) => [field, undefined]) ?? []);
   return { ...one, edit: { ...editOf(current, fields ? merged(current, { ...emptied, ...row }) : row), type } };
 }
 

@@ -71,7 +71,8 @@ export function editOf(sheet: Sheet, { content, current }: Verdict): api.Edit {
   const { type } = sheet;
   if (!current) return { type, content };
   const { fields } = optionsOf(sheet);
-  const kept = Object.entries(current.content as Fields).filter(([name]) => fields?.includes(name) === false);
+  const stays = ([name, value]: [string, unknown]) => fields && (!fields.includes(name) || value === "");
+  const kept = Object.entries(current.content as Fields).filter(stays);
   const { owner, revision: replaces, content: before } = current;
   return { type, owner, replaces, before, content: { ...Object.fromEntries(kept), ...content } };
 }

@@ -140,6 +140,15 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
     assert_eq!(said.concat().matches("transaction ").count(), 3, "each key has one winner: {said:?}");
     market.private(BUYER, load, 0, "0 new, 3 unchanged");
 
+    let said = market.run(SELLER.0, load, 2, "3 records held privately (to keep that: --private-to;");
+    assert!(said.contains("deal D-2: it is private to Org01, Org03"), "{said}");
+    market.run(SELLER.0, &format!("{load} --insist --check"), 0, "3 new");
+    let rows = json!({"rows": [{"content": deal("D-2", "a guess")}]}).to_string();
+    for user in ["admin-Org04", BUYER.0] {
+        let answer = market.0.ask(0, user, "/v1/record-types/deal/compare", &["--json", &rows]).json();
+        assert_eq!(answer["rows"][0]["status"], "new", "{user} may read nothing at this node");
+    }
+
     market.write("deals.jsonl", deal(KEY, "40"));
     market.private(SELLER, load, 2, &format!("price \"{PRICE}\" → \"40\""));
     market.write("terms.txt", PRICE);

@@ -162,6 +162,8 @@ kinds! {
     RecordCancelled("record-cancelled", 409, REFUSED) => "Make a new one with another key.",
     /// A row would bring back an earlier revision of its record.
     EarlierRevision("earlier-revision", 409, REFUSED) => "Use a newer sheet, or insist.",
+    /// A row would be public, and its organisation holds a private record with its key.
+    HeldPrivately("held-privately", 409, REFUSED) => "Name the holders. To publish it for ever, insist.",
     /// An amendment changes a field that the type fixes.
     FixedField("fixed-field", 422, REFUSED) => "Leave it as it is, or cancel the record and make a new one.",
     /// The type's states do not allow this value, or this step.

@@ -6,7 +6,7 @@ use minidlt_config::Readers;
 use minidlt_protocol::{
     contract::SharedReader,
     keyed::Moment,
-    private::{ContentId, PrivateRecord},
+    private::{ContentId, PrivateRecord, PrivateRefused},
     tagged::{Holdings, HoldingsError, Scope},
     transaction::Operation,
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -125,6 +125,17 @@ impl Access {
         moment: Moment,
     ) -> Result<Holdings<'a, SharedReader>, HoldingsError> {
         Holdings::at(state, &*self.records.vault, scope, moment)
+    }
+
+    /// Those of each set of holders whose secret this node has.
+    pub fn all_holdings<'a>(
+        &'a self,
+        state: &'a SharedReader,
+        record_type: &Name,
+    ) -> Result<Vec<Holdings<'a, SharedReader>>, HoldingsError> {
+        let scopes = Scope::all(state, record_type, &self.who.organisation)?.into_iter();
+        let all = scopes.map(|scope| self.holdings(state, scope, Moment::LATEST));
+        all.filter(|found| !matches!(found, Err(HoldingsError::Refused(PrivateRefused::NotHere)))).collect()
     }
 
     /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.

@@ -55,8 +55,8 @@ pub struct Submit {
     /// Amend the records that differ from their rows, if the type has a key
     #[arg(long, requires = "record_type")]
     pub amend: bool,
-    /// Amend them also where that brings an earlier revision back
-    #[arg(long, requires = "amend")]
+    /// Take rows with a key also where they bring an earlier revision back, or publish a private record
+    #[arg(long, requires = "record_type")]
     pub insist: bool,
     /// Wait until all records are committed; exit with 0 only if they were
     #[arg(long)]

@@ -230,7 +230,7 @@ impl Submit {
 
 /// Lists the rows for whose sake nothing is submitted, and says what to do.
 fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), ClientError> {
-    let &Objections { ref listed, differing, earlier, count } = objections;
+    let &Objections { ref listed, differing, earlier, private, count } = objections;
     if count == 0 {
         return Ok(());
     }
@@ -241,7 +241,8 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
     let kinds = [
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to bring that back: --amend --insist)"),
-        (count - differing - earlier, "refused"),
+        (private, "held privately (to keep that: --private-to; to publish for ever: --insist)"),
+        (count - differing - earlier - private, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);
     let kinds: Vec<String> = kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();

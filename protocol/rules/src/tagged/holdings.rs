@@ -74,6 +74,10 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         Ok(Self { reader, contents, moment, scope, secret: secret.transpose()? })
     }
 
+    pub fn holders(&self) -> &[Name] {
+        &self.scope.holders
+    }
+
     pub fn has_secret(&self) -> bool {
         self.secret.is_some()
     }

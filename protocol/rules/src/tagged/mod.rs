@@ -22,5 +22,5 @@ mod table;
 pub use self::{
     holdings::{Contents, Holdings, HoldingsError, check_held},
     needs::needs,
-    table::{Scope, Standing, TagEntry, TagTable},
+    table::{MAX_SCOPES, Scope, Standing, TagEntry, TagTable},
 };

@@ -15,6 +15,10 @@ use minidlt_core::{
 };
 use minidlt_state::{self as state, Row, StateError, StateReader, Writes};
 
+/// Limit: most lists of holders of one type in which a node looks for the key of a row that is to be public. It does not
+/// look in further ones.
+pub const MAX_SCOPES: usize = 4_096;
+
 /// The records among which a key is unique, and which have one secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scope {
@@ -31,11 +35,39 @@ impl Scope {
     }
 
     /// The key of a revision in the state; without a tag, that of the secret. It covers the holders, so others cannot
-    /// take a tag that they see on its way.
+    /// take a tag that they see on its way. That of a secret names them, so the scopes of a type can be listed.
     fn state_key(&self, tag: Option<&Hash>, revision: u64) -> Vec<u8> {
-        let record = Hash::from_bytes(Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into());
-        format!("{TAGS}{record}/{revision}\0").into_bytes()
+        let Self { record_type, holders } = self;
+        let key = match tag {
+            Some(_) => {
+                let record = Hash::from_bytes(Sha256::digest(codec::encode(&(record_type, holders, tag))).into());
+                format!("{TAGS}{record}")
+            }
+            None => secrets_of(record_type) + &holders.iter().map(Name::as_str).collect::<Vec<_>>().join(","),
+        };
+        format!("{key}/{revision}\0").into_bytes()
     }
+
+    /// Those of a type that have a secret, and among whose holders an organisation is.
+    pub fn all(
+        reader: &(impl StateReader + ?Sized),
+        record_type: &Name,
+        holder: &Name,
+    ) -> Result<Vec<Self>, StateError> {
+        let from = secrets_of(record_type).into_bytes();
+        let rows = state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), MAX_SCOPES)?;
+        let scope = |(key, _): &Row| {
+            let (holders, _) = std::str::from_utf8(key.get(from.len()..)?).ok()?.split_once('/')?;
+            let holders: Vec<Name> = holders.split(',').map(|name| name.parse().ok()).collect::<Option<_>>()?;
+            holders.contains(holder).then(|| Self { record_type: record_type.clone(), holders })
+        };
+        Ok(rows.iter().filter_map(scope).collect())
+    }
+}
+
+/// What the keys of a type's secrets begin with.
+fn secrets_of(record_type: &Name) -> String {
+    format!("{TAGS}~{record_type}/")
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -99,6 +99,11 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
     // By Python's hashlib and hmac, as protocol/docs/records.md has it.
     assert_eq!(tag.to_string(), "b634c2c15711aa149045c4067eabd7108068cbc4530614c516bd979b6ec17f9b");
     assert_ne!(tag, holders.tag("lot", "P-1@Org02"));
+    let scopes = |of, holder| Scope::all(&holders.food.ledger.state, &name(of), &name(holder)).unwrap();
+    assert_eq!(
+        [scopes("lot", "Org02"), scopes("lot", "Org03"), scopes("lo", "Org02")],
+        [vec![scope("lot")], vec![], vec![]]
+    );
     let weighing =
         |holders: &mut Holders, keyed, kg: u64| holders.record("lot", keyed, &json!({"number": "P-1", "kg": kg}));
     let race = [1, 2].map(|kg| weighing(&mut holders, PrivateEdit::Create { tag }, kg));

@@ -5,10 +5,11 @@ use std::{collections::BTreeSet, slice};
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_import::exact;
 use minidlt_protocol::{
+    contract::SharedReader,
     keyed::{Comparison, Demand, RecordId, RecordTable, Row, Sheet, Verdict},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
     registry::{Policy, PolicyContext, RecordType, Registry},
-    tagged::{HoldingsError, Scope, needs},
+    tagged::{Holdings, HoldingsError, Scope, needs},
     transaction::Content,
     types::{Hash, Identity, Name},
 };
@@ -19,7 +20,10 @@ use minidlt_wire::{
     limits::{COMPARED_ROWS, PAGE_BYTES, PREPARATION_BYTES},
 };
 
-use super::{holders::Holders, moment, type_named};
+use super::{
+    holders::{Holders, listed, scope},
+    moment, type_named,
+};
 use crate::{
     State, blocking,
     routes::{prepare::Turn, submit::is_up_to_date},
@@ -31,6 +35,9 @@ use crate::{
         problem::Problem,
     },
 };
+
+/// Looking for a tag counts as reading so many bytes.
+const TAG_BYTES: usize = 64;
 
 pub async fn post(
     state: web::Data<State>,
@@ -60,22 +67,28 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     }
     let (registry, reader) = (&*state.api.members.registry(), state.api.ledger.state());
     let (moment, height) = moment(state, RecordQuery::default())?;
-    let holders = (!holders.is_empty()).then(|| Holders::new(state, caller, name, holders)).transpose()?;
     let judge = Judge { caller, registry };
     let unkeyed = registry.record_types.get(name).filter(|found| found.keyed.is_none() && !cancel);
-    if let Some((holders, record_type)) = holders.as_ref().zip(unkeyed) {
-        let rows = rows.iter().map(|row| judge.without_key(&row.content, record_type, &holders.scope)).collect();
+    // This tells nothing of what is held, so whoever submits may ask.
+    if let Some(record_type) = unkeyed.filter(|_| !holders.is_empty()) {
+        let scope = scope(caller, name, holders)?;
+        let rows = rows.iter().map(|row| judge.without_key(&row.content, record_type, &scope)).collect();
         return Ok(ComparedRows { height, rows, secret_missing: false });
     }
+    let holders = (!holders.is_empty()).then(|| Holders::new(state, caller, name, holders)).transpose()?;
     let (record_type, rules) = type_named(name, registry)?;
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
     let Some(holders) = holders else {
         let table = RecordTable::at(&*reader, moment);
         let sheet = Sheet { table, registry, record_type, author, fields, insist, cancel };
+        // Others must not learn which keys are held.
+        let access = state.private.access(caller).ok().filter(|_| !insist && !cancel);
+        let private = access.as_ref().map(|access| access.all_holdings(&reader, name)).transpose()?.unwrap_or_default();
         let rows = each(rows, |row| {
             let comparison = sheet.compare(row).map_err(ReadError::from)?;
-            Ok((comparison.read, shown(comparison, |demands| judge.public(demands))))
+            let (read, held) = (comparison.read + private.len() * TAG_BYTES, held_privately(&comparison, &private)?);
+            Ok((read, shown(comparison, |demands| held.clone().map_or_else(|| judge.public(demands), Err))))
         });
         return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
     };
@@ -102,6 +115,19 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
         Ok((comparison.read, shown(comparison, signing)))
     });
     Ok(ComparedRows { height, rows: rows?, secret_missing: !sheet.table.has_secret() })
+}
+
+/// Objects to a row whose record is a private one, too. Most likely its holders were forgotten.
+fn held_privately(row: &Comparison, private: &[Holdings<'_, SharedReader>]) -> Result<Option<Objection>, ReadError> {
+    let (Some(id), Verdict::New(_) | Verdict::Changed(_)) = (&row.id, &row.verdict) else { return Ok(None) };
+    for holdings in private {
+        if holdings.has(id)? {
+            let holders = listed(holdings.holders());
+            let detail = format!("it is private to {holders}; name these holders, or insist to publish it for ever");
+            return Ok(Some(objection(ProblemKind::HeldPrivately.name(), &detail)));
+        }
+    }
+    Ok(None)
 }
 
 /// Compares rows until enough was read for one answer. `compare` also returns how much it has read.

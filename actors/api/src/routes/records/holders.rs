@@ -18,15 +18,19 @@ pub struct Holders {
     pub scope: Scope,
 }
 
+/// Adds the caller's organisation.
+pub fn scope(caller: &Identity, record_type: &Name, named: Vec<Name>) -> Result<Scope, Problem> {
+    let holders: BTreeSet<Name> = named.into_iter().chain([caller.organisation.clone()]).collect();
+    if holders.len() > MAX_HOLDERS {
+        return Err(Problem::bad_request(format!("{} holders; a record has at most {MAX_HOLDERS}", holders.len())));
+    }
+    Ok(Scope { record_type: record_type.clone(), holders: Vec::from_iter(holders) })
+}
+
 impl Holders {
-    /// Adds the caller's organisation. Refuses a caller who may not read private records here.
+    /// Refuses a caller who may not read private records here.
     pub fn new(state: &State, caller: &Identity, record_type: &Name, named: Vec<Name>) -> Result<Self, Problem> {
-        let access = state.private.access(caller)?;
-        let holders: BTreeSet<Name> = named.into_iter().chain([caller.organisation.clone()]).collect();
-        if holders.len() > MAX_HOLDERS {
-            return Err(Problem::bad_request(format!("{} holders; a record has at most {MAX_HOLDERS}", holders.len())));
-        }
-        Ok(Self { access, scope: Scope { record_type: record_type.clone(), holders: Vec::from_iter(holders) } })
+        Ok(Self { access: state.private.access(caller)?, scope: scope(caller, record_type, named)? })
     }
 
     pub fn at<'a>(&'a self, state: &'a SharedReader, moment: Moment) -> Result<Holdings<'a, SharedReader>, Problem> {
@@ -41,6 +45,10 @@ impl Holders {
 
 impl fmt::Display for Holders {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.scope.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", "))
+        f.write_str(&listed(&self.scope.holders))
     }
+}
+
+pub fn listed(holders: &[Name]) -> String {
+    holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }

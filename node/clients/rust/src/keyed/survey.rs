@@ -64,6 +64,8 @@ pub struct Objections {
     pub differing: u64,
     /// Those that would bring an earlier revision back.
     pub earlier: u64,
+    /// Those that would be public, and whose records are private.
+    pub private: u64,
     /// All, with these.
     pub count: u64,
 }
@@ -145,9 +147,9 @@ impl Sheet<'_> {
 
     fn note(&self, survey: &mut Survey, place: Place, verdict: ComparedRow) {
         if let Some(what) = self.objection(&verdict) {
-            let is_earlier =
-                verdict.refusal.as_ref().is_some_and(|why| why.kind == ProblemKind::EarlierRevision.name());
-            survey.objections.earlier += u64::from(is_earlier);
+            let is = |kind: ProblemKind| verdict.refusal.as_ref().is_some_and(|why| why.kind == kind.name());
+            survey.objections.earlier += u64::from(is(ProblemKind::EarlierRevision));
+            survey.objections.private += u64::from(is(ProblemKind::HeldPrivately));
             survey.objections.differing += u64::from(verdict.status == RowStatus::Changed);
             return survey.objections.add(place, what);
         }

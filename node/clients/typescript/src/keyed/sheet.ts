@@ -16,7 +16,7 @@ export type Rows<Content> = Iterable<Content> | AsyncIterable<Content>;
 export interface CompareOptions {
   /** A table's columns: a record keeps the fields that are neither these nor in its row. Default: rows are whole. */
   readonly fields?: readonly string[];
-  /** Allow a row to bring an earlier revision back. */
+  /** Allow a row to bring an earlier revision back, or to publish a private record. */
   readonly insist?: boolean;
 }
 

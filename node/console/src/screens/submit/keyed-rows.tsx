@@ -46,6 +46,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const [created, changed, refused] = [having("new"), having("changed"), having("refused")];
   const agreed = [...created, ...changed];
   const bad = batch.bad + refused.length;
+  const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
   const isBusy = batch.isReading || waiting > 0;
   const submit = async () => {
     const edits = agreed.map((verdict) => editOf(sheet, verdict));
@@ -91,10 +92,10 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
             Amend {counted(changed.length, "record")}
           </label>
         )}
-        {(insist || refused.some(({ refusal }) => refusal?.kind === "earlier-revision")) && (
+        {(insist || isAny("earlier-revision") || isAny("held-privately")) && (
           <label class="check">
             <input type="checkbox" checked={insist} onChange={() => setInsist(!insist)} />
-            Rows may bring earlier revisions back
+            Rows may bring earlier revisions back{!privateTo && ", or publish private records"}
           </label>
         )}
         {!isBusy && problem && <span class="quiet small">{problem}</span>}

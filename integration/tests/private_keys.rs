@@ -183,6 +183,13 @@ fn loser_of_a_race_is_no_record(market: &Market) {
     until("its content is destroyed", || market.0.request(0, SELLER.0, &content, &[]).0 == 404);
     let late = market.0.post(0, SELLER.0, "", CBOR, &item(3));
     assert_eq!((late.status, late.problem().as_str()), (409, "record-exists"));
+
+    // The refusal of this step names the present state. It is for whoever sends it.
+    let void = json!({"number": "D-2", "buyer": "Org03", "price": PRICE, "status": "void"});
+    let (transaction, content) = market.signed(4, PrivateEdit::Amend { tag: market.tag("D-2"), replaces: 1 }, &void);
+    let item = codec::encode(&WithContent { transaction: transaction.into(), content });
+    let refusals = [SELLER.0, "admin-Org04"].map(|user| market.0.post(0, user, "", CBOR, &item).problem());
+    assert_eq!(refusals, ["bad-step", "gateway-no-holder"]);
 }
 
 fn buyer_accepts_in_person(market: &Market) {

@@ -46,7 +46,7 @@ impl Gateway {
         }
         let (transactions, contents) = submissions.into_iter().map(|one| (one.transaction, one.content)).unzip();
         let admissions = self.mempool.send(Submit { caller: caller.clone(), transactions }).await;
-        let admissions = self.private.keep(admissions.map_err(ServiceError::Mempool)?, contents).await?;
+        let admissions = self.private.keep(&caller, admissions.map_err(ServiceError::Mempool)?, contents).await?;
         let transactions: Vec<_> = admissions.iter().flatten().filter_map(Admission::unendorsed).cloned().collect();
         let mut collected = match transactions.is_empty() {
             true => Vec::new(),

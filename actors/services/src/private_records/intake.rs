@@ -31,6 +31,7 @@ impl PrivateRecords {
     /// admission, if it came.
     pub async fn keep(
         self: &Arc<Self>,
+        caller: &Identity,
         admissions: Admissions,
         contents: Vec<Option<PrivateContent>>,
     ) -> Result<Admissions, ServiceError> {
@@ -39,12 +40,13 @@ impl PrivateRecords {
         if !has_private && contents.iter().all(Option::is_none) {
             return Ok(admissions);
         }
-        let records = self.clone();
-        blocking::run(move || records.keep_all(admissions, contents)).await?
+        let (records, caller) = (self.clone(), caller.clone());
+        blocking::run(move || records.keep_all(&caller, admissions, contents)).await?
     }
 
     fn keep_all(
         self: &Arc<Self>,
+        caller: &Identity,
         mut admissions: Admissions,
         contents: Vec<Option<PrivateContent>>,
     ) -> Result<Admissions, ServiceError> {
@@ -53,7 +55,7 @@ impl PrivateRecords {
         for (admission, content) in admissions.iter_mut().zip(contents) {
             let Ok(Admission::LacksEndorsements { transaction, .. }) = admission else { continue };
             let checked = match (&transaction.effect, content) {
-                (Effect::Private(_), content) => self.check(transaction, content, &registry)?,
+                (Effect::Private(_), content) => self.check(caller, transaction, content, &registry)?,
                 (_, Some(_)) => Err(Refusal::Malformed("it holds no private record, and came with a content".into())),
                 (Effect::Custody(change), None) => self.check_custody(transaction, change)?.map(|()| None),
                 (_, None) => continue,
@@ -104,6 +106,7 @@ impl PrivateRecords {
     /// Checks a new private record. Returns its content.
     fn check(
         self: &Arc<Self>,
+        caller: &Identity,
         transaction: &Transaction,
         content: Option<PrivateContent>,
         registry: &Registry,
@@ -113,10 +116,10 @@ impl PrivateRecords {
         // What is here already is checked, too: it may have come with a share, which says nothing about its type.
         let found = content.map_or_else(|| self.vault.get(&id), |content| Ok(Some(content)))?;
         let Some(content) = found else { return not_here() };
-        // Refusals tell whether a key has a tag, and what the revision before has.
+        // Refusals tell the caller, who need not be the author, whether a key has a tag, and what the revision before has.
         let is_keyed = matches!(&transaction.effect, Effect::Private(private) if private.keyed.is_some());
-        if is_keyed && self.access(&transaction.author).is_err() {
-            return Ok(Err(PrivateRefused::Reader(transaction.author.clone()).into()));
+        if is_keyed && self.access(caller).is_err() {
+            return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
         let fits = self.vault.check(transaction, (&id, &content), &self.ledger.state(), registry)?;
         Ok(fits.map(|()| Some(New::of(transaction, id, content))))

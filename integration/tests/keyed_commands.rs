@@ -69,6 +69,7 @@ fn keyed_records_are_loaded_amended_and_refused_by_commands() {
     sheets_are_loaded_whole_or_not_at_all(&chain);
     exports_cannot_undo_what_others_changed(&chain);
     people_are_asked_in_words(&chain);
+    records_of_other_owners_are_not_overlooked(&chain);
     types_are_replaced_with_care(&chain);
     two_at_once_load_each_row_once(&chain);
 }
@@ -165,6 +166,30 @@ fn people_are_asked_in_words(chain: &Chain) {
     assert!(!chain.run("miller", "record links lot L-1 --at 1", 0, &[]).contains("S-1"));
 }
 
+fn records_of_other_owners_are_not_overlooked(chain: &Chain) {
+    chain.write("came.csv", "number,status\nS-1,received\n");
+    chain.run("miller", "submit ./came.csv --type shipment --amend", 2, &["that of Farm, give it a column _owner"]);
+    chain.write("came.csv", "number,status,_owner\nS-1,received,Farm\n");
+    chain.run("miller", "submit ./came.csv --type shipment --amend", 0, &["1 amended"]);
+    chain.write("old.csv", "number,status\nS-1,packed\n");
+    let said = chain.run("farmer", "submit ./old.csv --type shipment", 2, &["cannot come back", "Leave the row out"]);
+    assert!(!said.contains("insist"), "{said}");
+
+    let lots = "number,product,kg,made,made_from\nL-1,rye,1,2026-08-05,\n\
+                G-1,flour,1,2026-08-05,L-1\nG-2,flour,1,2026-08-05,L-1@Farm\n";
+    chain.write("own.csv", lots);
+    chain.run("miller", "submit ./own.csv --type lot", 0, &["3 new"]);
+    for command in ["show", "history", "links"] {
+        chain.run("miller", &format!("record {command} lot L-1"), 0, &["only about lot L-1@Mill", "key has L-1@Farm"]);
+        assert!(!chain.run("miller", &format!("record {command} lot L-1@Mill"), 0, &[]).contains("only about"));
+    }
+    for (name, expected) in [("L-1", "F-1 G-1 G-2"), ("L-1@Farm", "F-1 G-2"), ("L-1@Mill", "G-1")] {
+        let said = chain.run("miller", &format!("record list lot --where made_from:eq:{name}"), 0, &[]);
+        let keys: Vec<&str> = said.lines().filter_map(|line| line.split('@').next()).collect();
+        assert_eq!(keys.join(" "), expected, "{name}");
+    }
+}
+
 fn types_are_replaced_with_care(chain: &Chain) {
     let place = json!({"type": "object", "properties": {"city": {"type": "string"}, "zip": {"type": "string"}}});
     let place = json!({"allOf": [place, {"required": ["city", "zip"]}]});
@@ -180,6 +205,12 @@ fn types_are_replaced_with_care(chain: &Chain) {
     chain.write("silo.csv", "id,note,place.zip\nA,,2\n");
     assert!(!chain.run("farmer", "submit ./silo.csv --type silo --amend", 0, &["1 amended"]).contains('\u{1b}'));
     assert_eq!(chain.record("silo A")["content"], json!({"id": "A", "place": {"city": "Ulm\u{1b}[2J", "zip": "2"}}));
+    // Nor is it one to an empty text, which is exported so.
+    chain.write("silo.json", json!({"id": "B", "note": ""}));
+    chain.run("farmer", "submit ./silo.json --type silo", 0, &["1 new"]);
+    chain.run("farmer", "record list silo --where id:eq:B --out ./silos.csv", 0, &[]);
+    assert!(!chain.read("silos.csv").contains('"'), "{}", chain.read("silos.csv"));
+    chain.run("farmer", "submit ./silos.csv --type silo", 0, &["0 new, 1 unchanged"]);
 
     chain.write("silo.yaml", json!({"schema": {"required": ["id"]}, "key": ["id"]}));
     let set = "record-type set silo --from ./silo.yaml --out ./type.json";

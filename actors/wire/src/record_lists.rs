@@ -45,7 +45,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordsQuery {
-    /// `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all.
+    /// `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. On a reference, `eq` with `KEY` finds
+    /// that key of any owner, and with `KEY@OWNER` that record, however it is written.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,

@@ -111,6 +111,9 @@ pub struct Record {
     pub height: Height,
     /// The time of its block.
     pub created: Timestamp,
+    /// If it was asked for by its key alone: the other organisations that have a record with that key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_owners: Vec<Name>,
 }
 
 impl Record {
@@ -131,6 +134,7 @@ impl Record {
             transaction,
             height,
             created,
+            other_owners: Vec::new(),
         }
     }
 }

@@ -52,6 +52,7 @@ async fn records_are_listed_recalled_searched_and_followed() {
     network.genesis.rules = RulesVersion::THIRD;
     network.genesis.record_types =
         [define("lot", json!({"key": ["id"]})), define("box", boxes), define("note", Value::Null)].into();
+    network.genesis.record_types.extend([define("bill", json!({"key": ["year", "number"]}))]);
     let mut ledger = Ledger::of(network);
     let [one, two, three] = [1, 2, 3].map(|kg| create("lot", json!({"id": format!("L-{kg}"), "kg": kg})));
     let small = create("box", json!({"id": "small", "lots": ["L-1", "L-2"]}));
@@ -98,6 +99,8 @@ async fn records_are_listed_recalled_searched_and_followed() {
         ("lot?limit=1001", 400, "from 1 to 1000"),
         ("lot?height=4", 404, "no block 4"),
         ("nothing", 404, "no record type 'nothing'"),
+        ("bill/2026%2F1", 404, "no bill 2026/1"),
+        ("bill/2026-1/proof", 400, "write year/number"),
         ("note", 422, "wrong-operation"),
         ("lot/L-1/links?depth=0", 400, "from 1 on"),
         ("box/large/links?height=1", 404, "no box large as of block 1"),

@@ -23,7 +23,7 @@ use minidlt_wire::{OneRecordQuery, ProblemKind, Record};
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{Privacy, Target};
+use super::{Privacy, Target, warn_of_other_owners};
 use crate::{
     change::{
         author::{Author, Delivery},
@@ -89,7 +89,7 @@ fn assignment(text: &str) -> Result<(String, String), String> {
 impl One {
     async fn current(&self, node: &NodeClient, holders: Option<&Holders<'_>>) -> Result<Record, ClientError> {
         let query = OneRecordQuery { holders: holders.map(Holders::joined), ..OneRecordQuery::default() };
-        node.held_record(&self.target.record_type, &self.target.key, &query).await
+        node.held_record(&self.target.record_type, &self.target.key, &query).await.inspect(warn_of_other_owners)
     }
 
     fn request(&self) -> Request {

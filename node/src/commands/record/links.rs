@@ -7,7 +7,7 @@ use minidlt_client::{block_on, keyed::walk};
 use minidlt_wire::{Direction, Directions, LinksQuery, RecordLink, RecordQuery};
 use serde_json::json;
 
-use super::{Target, read::View, state};
+use super::{Target, read::View, state, warn_of_other_owners};
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
 /// Show the records that a record names and those that name it, to any depth, as for a recall
@@ -43,7 +43,10 @@ impl Links {
             let line = if view.json { json!(link).to_string() } else { line_of(&link) };
             writeln!(say::out(), "{line}").map_err(Failure::from)
         };
-        block_on(async { walk(&connect.node().await?, (&record_type, &key), &query, print).await })?;
+        // The warning comes last, where a long list does not hide it.
+        warn_of_other_owners(&block_on(async {
+            walk(&connect.node().await?, (&record_type, &key), &query, print).await
+        })?);
         if !is_any {
             say::note(format_args!("no link of {record_type} {key} found"));
         }

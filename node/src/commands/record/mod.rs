@@ -12,7 +12,7 @@ use minidlt_protocol::{keyed::check_key, types::Name};
 use minidlt_wire::Record;
 use serde_json::json;
 
-use crate::failure::Failure;
+use crate::{failure::Failure, say};
 
 /// Show, list, amend, cancel and prove records that have a key
 ///
@@ -72,6 +72,14 @@ impl Privacy {
 fn key(text: &str) -> Result<String, String> {
     let key = text.rsplit_once('@').map_or(text, |(key, _)| key);
     check_key(text).or_else(|_| check_key(key)).map(|()| text.into()).map_err(|why| format!("the key {why}"))
+}
+
+/// Warns if a key alone could have meant other records than this one.
+fn warn_of_other_owners(Record { record_type, name, key, other_owners, .. }: &Record) {
+    if !other_owners.is_empty() {
+        let others = other_owners.iter().map(|owner| format!("{key}@{owner}")).collect::<Vec<_>>().join(", ");
+        say::warn(format_args!("this is only about {record_type} {name}; the same key has {others}"));
+    }
 }
 
 /// A record's revision and content, on a line.

@@ -11,7 +11,7 @@ use minidlt_client::{
 use minidlt_wire::{HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordQuery, RevisionsQuery};
 use serde_json::json;
 
-use super::{Privacy, Target};
+use super::{Privacy, Target, warn_of_other_owners};
 use crate::{
     failure::Failure,
     flags::{connect::ConnectNode, proof::ProofFlags, values::moment},
@@ -76,6 +76,7 @@ impl Show {
             let query = OneRecordQuery { height, time, holders };
             session.into_node().await?.held_record(&target.record_type, &target.key, &query).await
         })?;
+        warn_of_other_owners(&record);
         if view.json {
             return Ok(writeln!(say::out(), "{}", json!(record))?);
         }
@@ -96,6 +97,7 @@ impl History {
             let mut query = RevisionsQuery { holders, ..RevisionsQuery::default() };
             loop {
                 let RecordHistory { revisions, next } = node.record_history(&record_type, &key, &query).await?;
+                revisions.iter().take(1).for_each(|first| warn_of_other_owners(&first.record));
                 for revision in revisions {
                     let line = if self.json { json!(revision).to_string() } else { revision_line(&revision) };
                     writeln!(say::out(), "{line}")?;

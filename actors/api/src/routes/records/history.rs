@@ -16,7 +16,7 @@ use minidlt_wire::{
     limits::{PAGE_BYTES, PAGE_REVISIONS},
 };
 
-use super::Target;
+use super::{Found, Target};
 use crate::{
     State,
     server::{
@@ -41,7 +41,7 @@ pub async fn get(
 }
 
 fn page(state: &State, target: &Target, after: u64, limit: usize) -> Result<RecordHistory, Problem> {
-    let (id, current) = target.find(state, RecordQuery::default())?;
+    let Found { id, revision: current, other_owners } = target.find(state, RecordQuery::default())?;
     let revision = |number: u64| match number == current.revision {
         true => Ok(current.clone()),
         false => target.earlier(state, &id, number),
@@ -59,7 +59,8 @@ fn page(state: &State, target: &Target, after: u64, limit: usize) -> Result<Reco
         let (endorsers, read) = endorsers(state, &revision)?.unzip();
         // This bounds the work, and the answer.
         bytes += read.unwrap_or_default().max(revision.content.as_bytes().len());
-        revisions.push(HistoricRecord { record: Record::new(id.clone(), revision), endorsers, changes });
+        let record = Record { other_owners: other_owners.clone(), ..Record::new(id.clone(), revision) };
+        revisions.push(HistoricRecord { record, endorsers, changes });
         before = Some(content);
     }
     let next = revisions.last().map(|last| last.record.revision).filter(|last| *last < current.revision);

@@ -12,7 +12,7 @@ use minidlt_wire::{
     limits::{DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS, WALKED_RECORDS},
 };
 
-use super::{Target, cursor::Pages, type_named};
+use super::{Target, cursor::Pages, references::Names, type_named};
 use crate::{
     State,
     routes::search::query::{check_count, condition},
@@ -32,11 +32,12 @@ pub async fn of_type(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
-    let (RecordsQuery { owner, cancelled, height, time, limit, after, .. }, conditions) =
+    let (RecordsQuery { owner, cancelled, height, time, limit, after, .. }, mut conditions) =
         parse(request.query_string())?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
-    type_named(&record_type, &state.api.members.registry())?;
+    let registry = state.api.members.registry();
+    let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
     let (as_of, reading) = (pages.as_of, state.clone());
     if !conditions.is_empty() {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
@@ -44,7 +45,8 @@ pub async fn of_type(
     let asked = records::RecordQuery { record_type, as_of, conditions, owner, with_cancelled: cancelled == Some(true) };
     in_turn(&state.questions, &caller.identity, move || {
         let page = reading.api.index.records(&asked, pages.begin.as_ref().map(|(id, _)| id), limit)?;
-        let records = page.records.into_iter().map(|(id, revision)| Record::new(id, revision)).collect();
+        let records = page.records.into_iter().filter(|(_, revision)| names.are_in(revision));
+        let records = records.map(|(id, revision)| Record::new(id, revision)).collect();
         encode(&RecordPage { height: as_of.height, records, next: page.next.map(|id| pages.cursor((id, false))) })
     })
     .await
@@ -82,15 +84,15 @@ pub async fn links(
         Directions::Both => [links::Direction::Out, links::Direction::In].into(),
     };
     in_turn(&state.questions, &caller.identity, move || {
-        let (id, revision) = target.find_at(&reading, (as_of.moment, as_of.height), time.is_some())?;
+        let found = target.find_at(&reading, (as_of.moment, as_of.height), time.is_some())?;
         let depth = depth.unwrap_or(u32::MAX);
-        let asked = LinkQuery { record: id.clone(), as_of, directions, depth, most_records: WALKED_RECORDS };
+        let asked = LinkQuery { record: found.id.clone(), as_of, directions, depth, most_records: WALKED_RECORDS };
         let begin = pages.begin.clone();
         let begin = begin.map(|(id, is_in)| (if is_in { links::Direction::In } else { links::Direction::Out }, id));
         let page = reading.api.index.links(&asked, begin.as_ref(), limit)?;
         let next = page.next.map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
         let links = page.links.into_iter().map(shown).collect();
-        encode(&RecordLinks { height: as_of.height, record: Record::new(id, revision), links, next })
+        encode(&RecordLinks { height: as_of.height, record: found.into(), links, next })
     })
     .await
 }

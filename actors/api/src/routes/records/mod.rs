@@ -5,6 +5,7 @@ mod cursor;
 pub mod history;
 mod holders;
 pub mod lists;
+mod references;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
@@ -62,6 +63,19 @@ struct Target {
     holders: Option<Holders>,
 }
 
+/// The record that a [`Target`] means.
+struct Found {
+    id: RecordId,
+    revision: Revision,
+    other_owners: Vec<Name>,
+}
+
+impl From<Found> for Record {
+    fn from(Found { id, revision, other_owners }: Found) -> Self {
+        Self { other_owners, ..Self::new(id, revision) }
+    }
+}
+
 impl Target {
     fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
         Ok(Self { record_type: part("type", &record_type)?, name, own: caller.organisation.clone(), holders: None })
@@ -83,6 +97,16 @@ impl Target {
         let found = holders.at(&reader, Moment::LATEST)?.earlier(id, revision)?;
         holders.log(&found);
         Ok(found)
+    }
+
+    /// The other organisations whose records a key alone might have meant.
+    fn other_owners(&self, state: &State, id: &RecordId, moment: Moment) -> Result<Vec<Name>, Problem> {
+        let reader = state.api.ledger.state();
+        Ok(match &self.holders {
+            _ if self.name != id.key => vec![],
+            Some(holders) => holders.at(&reader, moment)?.other_owners(id)?,
+            None => RecordTable::at(&*reader, moment).other_owners(id).map_err(ReadError::from)?,
+        })
     }
 
     /// `None` if there is no such record at this moment.
@@ -116,22 +140,18 @@ impl Target {
         }
     }
 
-    fn find(&self, state: &State, asked: RecordQuery) -> Result<(RecordId, Revision), Problem> {
+    fn find(&self, state: &State, asked: RecordQuery) -> Result<Found, Problem> {
         self.find_at(state, moment(state, asked)?, asked.time.is_some())
     }
 
-    fn find_at(
-        &self,
-        state: &State,
-        (moment, height): (Moment, Height),
-        is_time: bool,
-    ) -> Result<(RecordId, Revision), Problem> {
+    fn find_at(&self, state: &State, (moment, height): (Moment, Height), is_time: bool) -> Result<Found, Problem> {
         let absent = || {
             let when = if is_time { "at that time".into() } else { format!("as of block {height}") };
             let held = self.holders.as_ref().map(|holders| format!(" that exactly {holders} hold")).unwrap_or_default();
             Problem::not_found(format!("there is no {} {}{held} {when}", self.record_type, self.name)).at(height)
         };
-        self.look_up(state, moment)?.ok_or_else(absent)
+        let (id, revision) = self.look_up(state, moment)?.ok_or_else(absent)?;
+        Ok(Found { other_owners: self.other_owners(state, &id, moment)?, id, revision })
     }
 
     /// The records whose absence shows that there is none of this name.
@@ -158,8 +178,7 @@ pub async fn get(
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
     let target = target.held_by(&state, &caller.identity, holders.as_deref())?;
     in_turn(&state.shown, &caller.identity, move || {
-        let (id, revision) = target.find(&reading, RecordQuery { height, time })?;
-        encode(&Record::new(id, revision))
+        encode(&Record::from(target.find(&reading, RecordQuery { height, time })?))
     })
     .await
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::types::Name;
-use minidlt_wire::{Directions, LinksQuery, ProblemKind, RecordLink};
+use minidlt_wire::{Directions, LinksQuery, ProblemKind, Record, RecordLink};
 
 use crate::{error::ClientError, transport::node::NodeClient};
 
@@ -13,16 +13,18 @@ const MAX_WALKED: usize = 5_000_000;
 /// A record's type and whole name.
 type Id = (Name, String);
 
-/// Gives `each` the records that the links of one lead to, the nearest first. All are of one moment.
+/// Gives `each` the records that the links of one lead to, the nearest first. All are of one moment. Returns the
+/// record itself.
 pub async fn walk<E: From<ClientError>>(
     node: &NodeClient,
     (record_type, name): (&Name, &str),
     query: &LinksQuery,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
-) -> Result<(), E> {
+) -> Result<Record, E> {
     let probe = LinksQuery { direction: Some(Directions::Out), depth: Some(1), limit: Some(1), ..query.clone() };
     let first = node.record_links(record_type, name, &probe).await?;
-    let (start, height) = ((record_type.clone(), first.record.name), query.time.is_none().then_some(first.height));
+    let (start, height) =
+        ((record_type.clone(), first.record.name.clone()), query.time.is_none().then_some(first.height));
     let asked = query.direction.unwrap_or_default();
     for direction in
         [Directions::Out, Directions::In].into_iter().filter(|one| [*one, Directions::Both].contains(&asked))
@@ -40,7 +42,7 @@ pub async fn walk<E: From<ClientError>>(
             ended => ended?,
         }
     }
-    Ok(())
+    Ok(first.record)
 }
 
 async fn step_by_step<E: From<ClientError>>(

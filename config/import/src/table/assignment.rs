@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::{Cell, Column, Decimal, Kind, date::Calendar, matching::Target};
-use crate::schema::{Field, Fields};
+use super::{Cell, Column, Decimal, Kind, conversion::items, date::Dates, matching::Target};
+use crate::schema::{Field, Fields, Moment, Type};
 
 impl Fields {
     /// Gives a field of a record the value that a text means for it. The empty text removes the field. A field within an
@@ -17,7 +17,7 @@ impl Fields {
         let (within, last) = name.rsplit_once('.').filter(|_| !is_whole).unwrap_or(("", name));
         let within: Vec<String> = within.split_terminator('.').map(Into::into).collect();
         let field = self.within(&within).into_iter().find(|field| field.name == last).unwrap_or_default();
-        let value = if text.is_empty() { None } else { column(name, field).value(&Cell::Spelled(text.into()))? };
+        let value = if text.is_empty() { None } else { read(name, field, text)? };
         let no_object = || format!("{name:?} is not within an object; give the whole value as JSON");
         let mut object = record.as_object_mut().ok_or_else(no_object)?;
         for step in within {
@@ -35,8 +35,23 @@ impl Fields {
     }
 }
 
-fn column(name: &str, field: Field) -> Column {
-    Column {
+/// Reads a text as the only cell of its column.
+fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
+    let is_list = field.shape.types == [Type::List];
+    let shape = if is_list { &field.item } else { &field.shape };
+    let mut dates = Dates::default();
+    match is_list {
+        true => items(text, shape).for_each(|item| dates.see(item, 0)),
+        false => dates.see(text.trim(), 0),
+    }
+    // A table is told of flags for these, which an assignment has not.
+    let expected = match shape.moment {
+        Some(Moment::Date) => Some("a date that has one reading, such as 2024-01-31"),
+        Some(Moment::DateTime) => Some("a date and a time with its zone, such as 2024-01-31T09:30:00+01:00"),
+        Some(Moment::Time) => Some("a time with its zone, such as 09:30:00+01:00"),
+        None => (shape.types == [Type::Number]).then_some("a number that is kept exactly, such as 1234.5"),
+    };
+    let column = Column {
         heading: name.into(),
         kind: Kind::of(&field.shape, true).unwrap_or(Kind::Json),
         target: Target { path: vec![name.into()], field: Some(field) },
@@ -44,8 +59,13 @@ fn column(name: &str, field: Field) -> Column {
         is_said: false,
         is_exported: true,
         decimal: Some(Decimal::Point),
-        calendar: Calendar::default(),
-    }
+        calendar: dates.decide(None, None).unwrap_or_default(),
+    };
+    column.value(&Cell::Spelled(text.into())).map_err(|why| match expected {
+        Some(expected) if is_list => format!("{name}: {text:?} is not a list with ; between items, each {expected}"),
+        Some(expected) => format!("{name}: {text:?} is not {expected}"),
+        None => why,
+    })
 }
 
 #[cfg(test)]
@@ -68,17 +88,20 @@ mod tests {
             ("note", ""),
             ("lots", "1,2"),
             ("place.zip", "89073"),
-            ("day", "2024-01-31"),
+            ("day", "31.01.2024"),
         ] {
             fields.assign(&mut record, name, text).unwrap();
         }
         let place = json!({"city": "Ulm", "zip": "89073"});
         assert_eq!(record, json!({"code": "007", "kg": 5.5, "lots": ["1", "2"], "place": place, "day": "2024-01-31"}));
-        for (name, text, expected) in
-            [("kg", "1,234", "is not a number"), ("kilo", "1", "no field \"kilo\""), ("lots.a", "1", "not within")]
-        {
+        for (name, text, expected) in [
+            ("day", "1/2/2024", "one reading"),
+            ("kg", "1,234", "is not a number"),
+            ("kilo", "1", "no field \"kilo\""),
+            ("lots.a", "1", "not within"),
+        ] {
             let said = fields.assign(&mut record, name, text).unwrap_err();
-            assert!(said.contains(expected), "{said}");
+            assert!(said.contains(expected) && !said.contains("--"), "{said}");
         }
     }
 }

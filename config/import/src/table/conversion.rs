@@ -16,6 +16,10 @@ use crate::{
     schema::{Field, Moment, Shape, Type},
 };
 
+/// What spreadsheet programs write for booleans, in common languages.
+const TRUE: &str = "TRUE WAHR VRAI VERDADERO VERDADEIRO VERO WAAR SANT SAND SANN TOSI PRAWDA PRAVDA IGAZ DOĞRU ИСТИНА";
+const FALSE: &str = "FALSE FALSCH FAUX FALSO ONWAAR FALSKT FALSK USANN EPÄTOSI FAŁSZ NEPRAVDA HAMIS YANLIŞ ЛОЖЬ";
+
 /// The type of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -104,7 +108,7 @@ impl Column {
             (Kind::Text, ..) => return Ok(text.into()),
             (Kind::Number, Cell::Number(number), _) => Ok(number.clone().into()),
             (Kind::Number, ..) => self.number(&text),
-            (Kind::Boolean, ..) => text.trim().to_ascii_lowercase().parse().map(Value::Bool).or(Err("true or false")),
+            (Kind::Boolean, ..) => truth(&text).map(Value::Bool).ok_or("true or false"),
             (Kind::Json, ..) => match exact::parse(text.as_bytes()) {
                 Ok(value) => Ok(value),
                 Err(_) if shape.is_none_or(|shape| shape.types.contains(&Type::Text)) => return Ok(text.into()),
@@ -149,6 +153,12 @@ impl Column {
         };
         items.iter().map(|cell| self.single(cell, kind, Some(item))).collect()
     }
+}
+
+fn truth(text: &str) -> Option<bool> {
+    let text = text.trim().to_uppercase();
+    let is_among = |words: &str| words.split(' ').any(|word| word == text);
+    is_among(TRUE).then_some(true).or_else(|| is_among(FALSE).then_some(false))
 }
 
 fn is_number(text: &str) -> bool {

@@ -91,6 +91,13 @@ fn dates_are_read_if_their_column_allows_one_reading() {
 }
 
 #[test]
+fn booleans_are_read_as_spreadsheets_write_them() {
+    let truths = |cells| column(json!({"type": "boolean"}), cells, Options::default());
+    assert_eq!(truths(&["WAHR", "Falsch", "true", "ложь"]), Ok(json!([true, false, true, false])));
+    assert!(truths(&["WAHR", "WAR"]).unwrap_err().ends_with("is not true or false"));
+}
+
+#[test]
 fn times_need_their_offset() {
     let times = |format: &str, cells: &[&str], offset: Option<&str>| {
         let options = Options { offset: offset.map(|offset| offset.parse().unwrap()), ..Options::default() };

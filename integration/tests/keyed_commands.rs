@@ -2,28 +2,38 @@
 
 use std::{fs, thread};
 
+use minidlt_client::{
+    Notices, Session, block_on,
+    keyed::{Load, LoadError, Sheet},
+    signer::Signer,
+    submission::input,
+};
 use minidlt_integration::{
     Cluster, Mode,
     commands::{agree, minidlt},
-    root,
+    program, root, run,
 };
+use minidlt_protocol::genesis::Genesis;
 use serde_json::{Value, json};
 
 const LOTS: &str = "number,product,kg,made\n";
 
 /// A farm and a mill, with the types of the food chain. Both use one node, so each sees at once what the other did.
+fn network_file() -> String {
+    let types = root().join("integration/data/food").display().to_string();
+    let rest = "roles: [admin, policyinvoker, submitter], gateways: [node0]";
+    format!(
+        "organisations: [Farm, Mill]\nnodes: [{{organisation: Farm}}, {{organisation: Mill}}]\n\
+         users: [{{name: farmer, organisation: Farm, {rest}}}, {{name: miller, organisation: Mill, {rest}}}]\n\
+         record_types: {{lot: {types}/lot.yaml, shipment: {types}/shipment.yaml}}\n"
+    )
+}
+
 struct Chain(Cluster);
 
 impl Chain {
     fn start() -> Self {
-        let types = root().join("integration/data/food").display().to_string();
-        let rest = "roles: [admin, policyinvoker, submitter], gateways: [node0]";
-        let file = format!(
-            "organisations: [Farm, Mill]\nnodes: [{{organisation: Farm}}, {{organisation: Mill}}]\n\
-             users: [{{name: farmer, organisation: Farm, {rest}}}, {{name: miller, organisation: Mill, {rest}}}]\n\
-             record_types: {{lot: {types}/lot.yaml, shipment: {types}/shipment.yaml}}\n"
-        );
-        let mut cluster = Cluster::init_from(&file, 2, Mode::Bft);
+        let mut cluster = Cluster::init_from(&network_file(), 2, Mode::Bft);
         cluster.start_all();
         Self(cluster)
     }
@@ -71,7 +81,28 @@ fn keyed_records_are_loaded_amended_and_refused_by_commands() {
     people_are_asked_in_words(&chain);
     records_of_other_owners_are_not_overlooked(&chain);
     types_are_replaced_with_care(&chain);
+    large_amendments_take_several_transactions(&chain);
+    loser_of_a_race_leaves_the_winner_alone(&chain);
     two_at_once_load_each_row_once(&chain);
+}
+
+#[test]
+fn founders_come_to_one_genesis_with_the_types_of_their_network_file() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let minidlt = |line: &str| run(program(&[]).args(line.split(' ')).current_dir(directory.path()));
+    fs::write(directory.path().join("network.yaml"), network_file()).expect("written");
+    let founders = ["Farm", "Mill"];
+    for name in founders {
+        minidlt(&format!("init --network network.yaml --organisation {name} --dir {name}"));
+    }
+    let [one, other] = founders.map(|name| {
+        minidlt(&format!("genesis --network network.yaml --dir {name} Farm/Farm.yaml Mill/Mill.yaml"));
+        fs::read_to_string(directory.path().join(name).join("genesis.yaml")).expect("a genesis")
+    });
+    assert_eq!(one, other);
+    let types = yaml_serde::from_str::<Genesis>(&one).expect("a genesis").record_types;
+    let keyed: Vec<&str> = types.iter().filter(|(_, one)| one.keyed.is_some()).map(|(name, _)| name.as_str()).collect();
+    assert_eq!(keyed, ["lot", "shipment"]);
 }
 
 fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
@@ -221,6 +252,34 @@ fn types_are_replaced_with_care(chain: &Chain) {
     chain.run("farmer", set, 0, &["get its links only when they are amended"]);
     chain.write("silo.yaml", json!({"schema": schema, "key": ["note"]}));
     chain.run("farmer", set, 2, &["silo.yaml: ", "never change"]);
+}
+
+/// The rows are small, and each edit has its record twice.
+fn large_amendments_take_several_transactions(chain: &Chain) {
+    let silo = |n| format!("{}\n", json!({"id": format!("C-{n}"), "place": {"city": "x".repeat(60_000), "zip": "1"}}));
+    chain.write("silos.jsonl", (0..10).map(silo).collect::<String>());
+    chain.run("farmer", "submit ./silos.jsonl --type silo", 0, &["10 new"]);
+    chain.write("silos.csv", "id,note\n".to_owned() + &(0..10).map(|n| format!("C-{n},full\n")).collect::<String>());
+    let said = chain.run("farmer", "submit ./silos.csv --type silo --amend", 0, &["10 amended"]);
+    assert_eq!(said.matches("transaction ").count(), 2, "{said}");
+}
+
+/// With the library, so that the winner can come between the survey and the load.
+fn loser_of_a_race_leaves_the_winner_alone(chain: &Chain) {
+    chain.write("loser.csv", format!("{LOTS}R-1,rye,1,2026-08-03\n"));
+    let ended = block_on(async {
+        let session = Session::open(&chain.0.user("farmer"), None, &[], Notices::default()).unwrap();
+        let file = input::open(chain.path("loser.csv").as_ref(), None).unwrap().whole().unwrap();
+        let layout = file.look(&Default::default(), &Notices::default()).unwrap();
+        let (node, record_type) = (&session.nodes[0], &"lot".parse().unwrap());
+        let sheet =
+            Sheet { node, file: &file, layout: &layout, record_type, amend: true, insist: false, holders: None };
+        let mut load = Load::new(&sheet, sheet.survey(&mut ()).await.unwrap());
+        chain.load(&format!("{LOTS}R-1,rye,2,2026-08-03\n"), "", 0, &["1 new"]);
+        load.run(&session.nodes, Signer::new(&session.user, 60_000).unwrap(), (1, false), &mut ()).await
+    });
+    assert!(matches!(ended, Err(LoadError::Overtaken { .. })), "{ended:?}");
+    assert_eq!(chain.record("lot R-1")["content"]["kg"], 2);
 }
 
 fn two_at_once_load_each_row_once(chain: &Chain) {

@@ -14,10 +14,10 @@ from datetime import datetime, timedelta, timezone
 from itertools import islice
 from pathlib import Path
 
-from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, edits, refusals, verify_record
+from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, Refused, edits, refusals, verify_record
 
 USERS = Path(sys.argv.pop())
-LOT, SHIPMENT = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment"))
+LOT, SHIPMENT, MEMO = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo"))
 SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
 
 
@@ -40,6 +40,8 @@ class Keyed(unittest.TestCase):
         keyed = {"key": ["number"], "references": {"lots": LOT, "user": LOT, "after": SHIPMENT}}
         keyed["amend"] = {"organisation": "Org03", "role": "admin"}
         admin.records(SHIPMENT).define({"schema": SCHEMA, "keyed": keyed}, endorsers=endorsers)
+        policy = {"organisation_in": "/to", "role": "admin"}
+        admin.records(MEMO).define({"schema": {}, "policy": policy}, endorsers=endorsers)
 
     def refusal(self, records, rows, kinds: list[str], **options) -> str:
         with self.assertRaises(BadRows) as caught:
@@ -150,6 +152,11 @@ class Keyed(unittest.TestCase):
         # That another organisation has none does not answer the question for the user's own.
         other = self.lots.prove("E-1@Org02")
         self.assertRaisesRegex(BadProof, "E-1@Org02, not about", replace(proof, text=other.text).verify)
+
+    def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
+        how = {"record_type": MEMO, "private_to": ["Org03"]}
+        self.assertRaisesRegex(Refused, "admin of Org03", self.ledger.submit, {"to": "Org03"}, **how)
+        self.ledger.submit({"to": "Org03"}, endorsers=[self.third.user], **how).committed()
 
     def test_private_records_are_for_their_holders(self) -> None:
         ledger, endorsers = self.ledger, [self.third.user]

@@ -25,7 +25,7 @@ from minidlt import Ledger, LedgerError, Unreachable, Untrusted, User, refusals
 
 
 def well(method, _path, body):
-    return pending(body) if method == "POST" else (200, {"height": 1})
+    return pending(body) if method == "POST" else (200, {"height": 1, "record_types": []})
 
 
 class Private(unittest.TestCase):

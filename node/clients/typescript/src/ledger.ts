@@ -5,7 +5,7 @@ import { platform } from "#platform";
 import type * as api from "./api.js";
 import { fromHex, toHex } from "./encoding/bytes.js";
 import { compareNames, encode } from "./encoding/cbor.js";
-import { askedJson, memberAsWritten, parseJson } from "./encoding/json.js";
+import { askedJson, memberAsWritten, parseJson, writeJson } from "./encoding/json.js";
 import type { Operation } from "./encoding/operation.js";
 import { type Attachment, contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
 import { type Member, type Signer, sign } from "./encoding/transaction.js";
@@ -121,12 +121,12 @@ export class Ledger {
    * Throws `Unreachable` if no answer comes in time. Then wait for its `submissions`: a new one would be a second record.
    */
   async submit(record: unknown, options: SubmitOptions = {}): Promise<Submission> {
-    const { recordType, privateTo, attachments, keepForMs } = known(options, SUBMIT_OPTIONS);
+    const { recordType, privateTo, attachments, keepForMs, endorsers } = known(options, SUBMIT_OPTIONS);
     if (privateTo !== undefined) return this.#submitPrivate(record, { ...options, privateTo });
     if (attachments !== undefined || keepForMs !== undefined) {
       throw new TypeError("only private records have attachments and a term: give privateTo");
     }
-    return (await this.#sign(recordOf(record, recordType), record)).start(options);
+    return (await this.#sign(recordOf(record, recordType), record, endorsers)).start(options);
   }
 
   /**
@@ -237,17 +237,36 @@ export class Ledger {
     record: unknown,
     options: SubmitOptions & { privateTo: readonly string[] },
   ): Promise<Submission> {
-    const { recordType, privateTo, attachments: files = [], keepForMs } = options;
+    const { recordType, privateTo, attachments: files = [], keepForMs, endorsers = [] } = options;
     // Copied before anything is waited for: the caller may change it afterwards.
     const copy = copyOf(record);
     const attached = await Promise.all(files.map(async (file) => [await platform.attachmentOf(file), file] as const));
+    const holders = this.#holders(privateTo);
+    const needs = recordType === undefined ? undefined : await this.#needs(recordType, holders, copy);
     const terms = {
-      holders: this.#holders(privateTo),
+      holders,
+      ...(needs && { needs }),
       ...(recordType !== undefined && { type: recordType }),
       ...(keepForMs !== undefined && { until: Date.now() + Math.trunc(keepForMs) }),
     };
     const lifetimeMs = Math.min(this.#lifetimeMs, (keepForMs ?? Infinity) / 2);
-    return (await this.#signPrivate(terms, copy, { shown: record, attached, lifetimeMs })).start(options);
+    return (await this.#signPrivate(terms, copy, { shown: record, attached, lifetimeMs, endorsers })).start(options);
+  }
+
+  /** Asks a holder whose signatures a private record needs, if its type looks for them in the content. */
+  async #needs(type: string, holders: string[], content: object): Promise<api.PrivateFields["needs"]> {
+    const listed = await this.#connection.json<api.RecordTypes>("/v1/record-types");
+    const found = listed.record_types.find(({ name, keyed }) => name === type && !keyed);
+    if (!JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
+    const request = { type: "application/json", body: writeJson({ holders, rows: [{ content }] }), only: holders };
+    try {
+      const answer = await this.#connection.send("POST", route`/v1/record-types/${type}/compare`, request);
+      return (parseJson(textOf(answer)) as api.ComparedRows).rows[0]?.private?.needs;
+    } catch (error) {
+      // An earlier node lacks this route. It refuses the record, and says why.
+      if (error instanceof NotFound) return undefined;
+      throw error;
+    }
   }
 
   async #signPrivate(

@@ -15,7 +15,7 @@ export interface LedgerOptions {
 
 export const LEDGER_OPTIONS: Names<LedgerOptions> = { patienceMs: true, lifetimeMs: true };
 
-export interface SubmitOptions extends KeepOptions {
+export interface SubmitOptions extends EndorseOptions {
   /** The name of the record's type. */
   readonly recordType?: string;
   /**
@@ -35,6 +35,7 @@ export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
   privateTo: true,
   attachments: true,
   keepForMs: true,
+  endorsers: true,
   beforeSending: true,
 };
 

@@ -12,7 +12,7 @@ import { explain } from "../dist/proofs/explanation.js";
 const directory = process.env.TEST_USER;
 if (!directory) throw new Error("TEST_USER must name the directory of a user, such as network/users/trader");
 
-const [LOT, SHIPMENT] = ["lot", "shipment"].map((name) => `${name}-${Date.now()}`);
+const [LOT, SHIPMENT, MEMO] = ["lot", "shipment", "memo"].map((name) => `${name}-${Date.now()}`);
 const schema = { type: "object", properties: { kg: { type: "number", minimum: 0 } } };
 
 /** The counts of a report that are not 0. */
@@ -71,6 +71,25 @@ describe("records with a key", () => {
     await lots.load([{ number: "A-1", note: "wet" }], { amend: true, fields: ["number", "kg", "note"] });
     assert.deepEqual((await lots.get("A-1")).content, { number: "A-1", farm: "Hill", note: "wet" });
     assert.equal((await all(lots.list({ where: [["farm", "eq", "Hill"]] }))).length, 1100);
+  });
+
+  test("are not amended by a loader that has lost a race", async () => {
+    const rows = Array.from({ length: 6 }, (_, at) => ({ number: `R-${at}`, note: "x".repeat(60_000) }));
+    const winner = { number: "R-5", note: "first" };
+    // The winner comes after the rows were compared, and before the first of them is sent.
+    const other = await Ledger.open(directory);
+    const send = other.send.bind(other);
+    other.send = (...given) => lots.load([winner]).then(() => send(...given));
+    const { kinds } = await refusalOf(other.records(LOT).load(rows, { amend: true })).finally(() => other.close());
+    assert.deepEqual([kinds, (await lots.get("R-5")).content], [["5 stale-revision"], winner]);
+  });
+
+  test("or without one, are signed by those whom their private content names", async () => {
+    const policy = { organisation_in: "/to", role: "admin" };
+    await admin.records(MEMO).define({ schema: {}, policy }, { endorsers: [second.user, third.user] });
+    const how = { recordType: MEMO, privateTo: ["Org03"] };
+    await assert.rejects(ledger.submit({ to: "Org03" }, how), /admin of Org03/);
+    await (await ledger.submit({ to: "Org03" }, { ...how, endorsers: [third.user] })).committed();
   });
 
   test("keep their numbers, and tell their past", async () => {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import secrets
 import time
 from collections.abc import AsyncIterator, Awaitable, Mapping, Sequence
@@ -26,7 +27,7 @@ from ..model import Block, Event, Found, PrivateRecord, Transaction
 from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
-from ..refusals import ReceiptNotReady
+from ..refusals import NotFound, ReceiptNotReady
 from ..user import User
 from ..values import plain, text
 from .bulk import AsyncBulk, AsyncResults, RefusalHandler
@@ -103,12 +104,13 @@ class AsyncLedger:
         private_to: Sequence[str] | None = None,
         attachments: Sequence[str | Path] = (),
         keep_for: timedelta | None = None,
+        endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
     ) -> AsyncSubmission:
         """Sign a record and submit it.
 
         With `private_to`, only these organisations and the user's own get the record and its `attachments`, and destroy
-        them after `keep_for`. Everybody sees that there is one.
+        them after `keep_for`. Everybody sees that there is one. `endorsers` sign, too, if its type asks for that.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
@@ -117,11 +119,13 @@ class AsyncLedger:
         nothing is sent. Store the `kept` of the submission, and `resume` goes on with it after your program has ended.
         """
         if private_to is not None:
-            submission = await self._sign_private(record, record_type, private_to, attachments, keep_for)
+            submission = await self._sign_private(
+                record, record_type, private_to, attachments, keep_for, endorsers=endorsers
+            )
             return await self._submitted(submission, before_sending)
         if attachments or keep_for is not None:
             raise ValueError("only private records have attachments and a term: give private_to")
-        signed = sign(self.user, await self._network_id(), _record(record, record_type), self._lifetime)
+        signed = sign(self.user, await self._network_id(), _record(record, record_type), self._lifetime, endorsers)
         return await self._submitted(AsyncSubmission(self, signed, record), before_sending)
 
     def submit_all(
@@ -243,6 +247,8 @@ class AsyncLedger:
         private_to: Sequence[str],
         attachments: Sequence[str | Path],
         keep_for: timedelta | None,
+        *,
+        endorsers: Sequence[User],
     ) -> AsyncSubmission:
         if not isinstance(record, Mapping) or isinstance(private_to, str):
             raise TypeError("a private record is a map, and private_to a list of organisations")
@@ -251,11 +257,27 @@ class AsyncLedger:
         terms: dict[str, Any] = {"holders": self._holders(private_to)}
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
+            terms["needs"] = await self._needs(terms["type"], terms["holders"], record)
         lifetime = self._lifetime
         if keep_for is not None:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
-        return await self._sign_held(terms, record, lifetime, files=tuple(Path(path) for path in attachments))
+        files = tuple(Path(path) for path in attachments)
+        return await self._sign_held(terms, record, lifetime, files=files, endorsers=endorsers)
+
+    async def _needs(self, record_type: str, holders: list[str], record: Json) -> Json:
+        """Ask a holder whose signatures a private record needs, if its type looks for them in the content."""
+        listed: api.RecordTypes = await self.connection.json(route("record-types"))
+        found = [one for one in listed["record_types"] if one["name"] == record_type and not one.get("keyed")]
+        if not any('"organisation_in"' in json.dumps(one.get("policy")) for one in found):
+            return None
+        path, headers = route("record-types", record_type, "compare"), {"content-type": "application/json"}
+        body = json.dumps({"holders": holders, "rows": [{"content": plain(record)}]}).encode()
+        # An earlier node lacks this route. It refuses the record, and says why.
+        with suppress(NotFound):
+            answer: Any = await self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
+            return answer["rows"][0].get("private", {}).get("needs")
+        return None
 
     async def _send_private(self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]) -> AsyncSubmission:
         return await self._submitted(await self._sign_held(terms, record, self._lifetime, endorsers=endorsers), None)

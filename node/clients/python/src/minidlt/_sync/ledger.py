@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import secrets
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -27,7 +28,7 @@ from ..model import Block, Event, Found, PrivateRecord, Transaction
 from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
-from ..refusals import ReceiptNotReady
+from ..refusals import NotFound, ReceiptNotReady
 from ..user import User
 from ..values import plain, text
 from .bulk import Bulk, Results, RefusalHandler
@@ -104,12 +105,13 @@ class Ledger:
         private_to: Sequence[str] | None = None,
         attachments: Sequence[str | Path] = (),
         keep_for: timedelta | None = None,
+        endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
     ) -> Submission:
         """Sign a record and submit it.
 
         With `private_to`, only these organisations and the user's own get the record and its `attachments`, and destroy
-        them after `keep_for`. Everybody sees that there is one.
+        them after `keep_for`. Everybody sees that there is one. `endorsers` sign, too, if its type asks for that.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
@@ -118,11 +120,13 @@ class Ledger:
         nothing is sent. Store the `kept` of the submission, and `resume` goes on with it after your program has ended.
         """
         if private_to is not None:
-            submission = self._sign_private(record, record_type, private_to, attachments, keep_for)
+            submission = self._sign_private(
+                record, record_type, private_to, attachments, keep_for, endorsers=endorsers
+            )
             return self._submitted(submission, before_sending)
         if attachments or keep_for is not None:
             raise ValueError("only private records have attachments and a term: give private_to")
-        signed = sign(self.user, self._network_id(), _record(record, record_type), self._lifetime)
+        signed = sign(self.user, self._network_id(), _record(record, record_type), self._lifetime, endorsers)
         return self._submitted(Submission(self, signed, record), before_sending)
 
     def submit_all(
@@ -244,6 +248,8 @@ class Ledger:
         private_to: Sequence[str],
         attachments: Sequence[str | Path],
         keep_for: timedelta | None,
+        *,
+        endorsers: Sequence[User],
     ) -> Submission:
         if not isinstance(record, Mapping) or isinstance(private_to, str):
             raise TypeError("a private record is a map, and private_to a list of organisations")
@@ -252,11 +258,27 @@ class Ledger:
         terms: dict[str, Any] = {"holders": self._holders(private_to)}
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
+            terms["needs"] = self._needs(terms["type"], terms["holders"], record)
         lifetime = self._lifetime
         if keep_for is not None:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
-        return self._sign_held(terms, record, lifetime, files=tuple(Path(path) for path in attachments))
+        files = tuple(Path(path) for path in attachments)
+        return self._sign_held(terms, record, lifetime, files=files, endorsers=endorsers)
+
+    def _needs(self, record_type: str, holders: list[str], record: Json) -> Json:
+        """Ask a holder whose signatures a private record needs, if its type looks for them in the content."""
+        listed: api.RecordTypes = self.connection.json(route("record-types"))
+        found = [one for one in listed["record_types"] if one["name"] == record_type and not one.get("keyed")]
+        if not any('"organisation_in"' in json.dumps(one.get("policy")) for one in found):
+            return None
+        path, headers = route("record-types", record_type, "compare"), {"content-type": "application/json"}
+        body = json.dumps({"holders": holders, "rows": [{"content": plain(record)}]}).encode()
+        # An earlier node lacks this route. It refuses the record, and says why.
+        with suppress(NotFound):
+            answer: Any = self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
+            return answer["rows"][0].get("private", {}).get("needs")
+        return None
 
     def _send_private(self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]) -> Submission:
         return self._submitted(self._sign_held(terms, record, self._lifetime, endorsers=endorsers), None)

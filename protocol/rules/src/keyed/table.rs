@@ -12,7 +12,7 @@ use super::{
 };
 use crate::registry::{KeyRules, Registry};
 use minidlt_core::types::Name;
-use minidlt_state::{self as state, RECORDS, StateError, StateReader, Writes};
+use minidlt_state::{self as state, StateError, StateReader, Writes};
 
 /// Most owners that are named if a key is ambiguous.
 const OWNERS_NAMED: usize = 4;

@@ -18,7 +18,7 @@ const USERS: &str = r#"trader="--as network/users/trader"; admin="--as network/u
 
 /// Prints the id of a private record.
 const BEFORE: &str = r#"
-    echo '{"required": ["number"]}' > lot.json
+    echo '{"properties": {"number": {}, "kg": {}}, "required": ["number"]}' > lot.json
     printf 'schema: lot.json\nkey: [number]\nindexes: [kg]\n' > lot.yaml
     minidlt record-type set lot --from lot.yaml --out type.json $admin
     for user in admin-Org02 admin-Org03; do minidlt endorse type.json --as network/users/$user; done

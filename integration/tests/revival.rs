@@ -236,8 +236,8 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     revival.agree();
     let edited = cluster.directory.path().join("edited.yaml");
     let text = fs::read_to_string(&revival.successor).expect("the successor");
-    let (unsigned, _) = text.split_once("  signatures:").expect("signatures");
-    fs::write(&edited, unsigned.replacen("submitter", "node-invoker", 1)).expect("written");
+    let (unsigned, _) = text.split_once("\n  signatures:").expect("signatures");
+    fs::write(&edited, unsigned.replacen("  - submitter\n", "", 1)).expect("written");
     let said = sign(&edited, &revival.ledger(1));
     assert!(said.contains("not the members that the state leads to"), "{said}");
     let none = sign(&revival.successor, &cluster.node(1).join("data"));

@@ -63,9 +63,10 @@ fn says_the_same(cluster: &Cluster) {
     let status = || done(cluster, "admin", &["status"]);
     until("node 0 is connected with all", || status().matches(": connected").count() == NODES - 1);
     let (now, then) = (status(), expected(cluster, "status"));
-    // Later releases tell of rules that the members may agree on.
+    // Later releases tell of rules that the members may agree on, and of the disk.
+    let is_new = |line: &str| ["rules ", "disk ", "DISK "].iter().any(|word| line.starts_with(word));
     let lines = |text: &str| -> Vec<String> {
-        text.lines().filter(|line| !line.starts_with("rules ")).map(|line| lasting(line).to_owned()).collect()
+        text.lines().filter(|line| !is_new(line)).map(|line| lasting(line).to_owned()).collect()
     };
     assert_eq!(lines(&now), lines(&then));
 

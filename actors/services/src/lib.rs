@@ -10,6 +10,7 @@
 //! | [`tls`] | holds the certificate and the trusted CAs of this moment, and takes up renewed ones |
 //! | [`quota`] | keeps one user, node or source from using more than its quota |
 //! | [`metrics`] | counts, for `/metrics` |
+//! | [`disk`] | measures the disk, and warns before it is full |
 //! | [`throttle`] | spreads large transfers over time |
 //! | [`log_limit`] | bounds what others can make a node log |
 //! | [`clock`], [`clocks`] | read the clock, nowhere else; measure how far other nodes' clocks are off |
@@ -21,6 +22,7 @@
 pub mod blocking;
 pub mod clock;
 pub mod clocks;
+pub mod disk;
 mod error;
 pub mod gateway;
 pub mod ledger;

@@ -79,6 +79,8 @@ metrics! {
         pub height: Gauge,
         /// The round of the height that is being decided; above 0 if earlier rounds ended without a decision.
         pub round: Gauge,
+        /// How many other nodes are in good standing, and so should be connected.
+        pub peers: Gauge,
         /// How many other nodes are connected.
         pub peers_connected: Gauge,
         /// 1 if the node has seen two certified blocks of one height.
@@ -97,6 +99,14 @@ metrics! {
         pub mempool_transactions: Gauge,
         /// Bytes of transactions that wait for a block.
         pub mempool_bytes: Gauge,
+        /// Bytes that the node can still write to the disk of its data directory.
+        pub disk_free_bytes: Gauge,
+        /// The size of that disk.
+        pub disk_total_bytes: Gauge,
+        /// 1 while less than 10% of that disk, or less than 2 GiB, is free.
+        pub disk_short: Gauge,
+        /// What the data directory takes of the disk, with the backups in it.
+        pub data_bytes: Gauge,
         /// When a certificate ends, in seconds since 1970: `own`, `ca` (of this organisation), `former_ca` (while it is
         /// trusted), or `peer` (the first to end of those that the connected peers showed when they connected).
         pub certificate_expires_seconds: Family<Certificate, Gauge>,
@@ -162,16 +172,16 @@ impl Observer for Metrics {
     }
 
     fn indexed(&self, height: Height) {
-        set(&self.indexed_height, height);
+        set(&self.indexed_height, height.get());
     }
 
     fn field_indexed(&self, field: &str, height: Height) {
-        set(&self.index_height.get_or_create(&Field { field: field.to_owned() }), height);
+        set(&self.index_height.get_or_create(&Field { field: field.to_owned() }), height.get());
     }
 }
 
-fn set(gauge: &Gauge, height: Height) {
-    gauge.set(i64::try_from(height.get()).unwrap_or(i64::MAX));
+pub fn set(gauge: &Gauge, value: u64) {
+    gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
 }
 
 /// Shows when a certificate expires. If there is none, the value is removed.

@@ -228,6 +228,7 @@ impl Listener {
                 }
             }
         }
+        self.settings.metrics.peers.set(self.others.len() as i64);
         self.part_from_old_programs(registry.rules, ctx);
     }
 

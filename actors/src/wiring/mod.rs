@@ -23,6 +23,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity},
 };
 use minidlt_services::{
+    disk::DiskWatch,
     members::Members,
     messages::{
         network::{Begin, CloseAll, Routes},
@@ -102,6 +103,7 @@ pub struct RunningNode {
     pub renew: Arc<Notify>,
     pub api: SocketAddr,
     renewing: JoinHandle<()>,
+    measuring: JoinHandle<()>,
     readiness: Readiness,
     /// Notified when a connection with another node begins or ends.
     connections: Arc<Notify>,
@@ -171,6 +173,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
         private: limits.private,
         ports: Ports { api: settings.api_listen, peers: settings.peers_listen, health: settings.health_listen },
     })?;
+    let disk_watch = DiskWatch::new(node.data_dir.clone(), node.metrics.clone());
     let credentials = Credentials { chain: vec![certificate], key: tls_key };
     let tls = Live::new(node.me.clone(), credentials, authority, node.metrics.clone())?;
     let arbiters = Arbiters::start();
@@ -213,6 +216,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
         renew,
         api: server.address,
         renewing,
+        measuring: actix_rt::spawn(disk_watch.run()),
         readiness,
         connections,
         listener,
@@ -260,6 +264,7 @@ impl RunningNode {
     /// Store, after a flush. What the Signer had not synced was never sent.
     pub async fn end(self) {
         self.renewing.abort();
+        self.measuring.abort();
         self.server.stop().await;
         if let Err(error) = self.listener.send(CloseAll).await {
             log::warn!(error:%; "the connections with other nodes were not closed in order: {error}");

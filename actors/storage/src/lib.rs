@@ -12,11 +12,13 @@
 //! | [`fork`] | `fork.json`: the proof that the chain forked |
 //! | [`restore`] | makes a data directory from a copy of a ledger |
 //! | [`succession`] | hands a ledger over to the network that continues it after a recovery |
+//! | [`disk`] | measures all of it, and the room that is left |
 
 #![forbid(unsafe_code)]
 
 mod atomic_file;
 pub mod contracts;
+pub mod disk;
 pub mod fatal;
 pub mod fork;
 pub mod index;

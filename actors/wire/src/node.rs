@@ -1,6 +1,6 @@
 //! A node and its caller: `/v1/status`, `/v1/activity`, `/v1/me`, `/v1/genesis`.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt};
 
 use minidlt_protocol::{
     evidence::EvidenceRecord,
@@ -64,9 +64,37 @@ pub struct Status {
     /// Private records that the node should hold and has not got yet, counted up to 10,000.
     #[serde(default)]
     pub private_lacking: u64,
+    /// Left out if the node cannot measure it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk: Option<Disk>,
     pub uptime_s: u64,
     /// The version of its program.
     pub version: String,
+}
+
+/// The disk of a node's data directory.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
+pub struct Disk {
+    pub free_bytes: u64,
+    pub total_bytes: u64,
+    /// What the data directory takes of it.
+    pub data_bytes: u64,
+    /// Whether it is time to make room: the node stops when the disk is full.
+    pub short: bool,
+}
+
+impl fmt::Display for Disk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let size = |bytes: u64| match bytes >> 30 {
+            0..10 => format!("{} MiB", bytes >> 20),
+            gibibytes => format!("{gibibytes} GiB"),
+        };
+        let (free, total) = (size(self.free_bytes), size(self.total_bytes));
+        match self.short {
+            true => write!(f, "only {free} of {total} are free; make room, or the node stops when it is full"),
+            false => write!(f, "{free} of {total} are free, the node's data takes {}", size(self.data_bytes)),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]

@@ -1,10 +1,12 @@
 //! A full disk, or a failed write. The node stops and reports in one line what it could not write. It has not reported
 //! anything as committed that is not on its disk. The other nodes continue. Once there is space again, the node starts,
-//! catches up and takes part.
+//! catches up and takes part. Long before, it says that it is short of room.
 
 mod small_disk;
 
-use minidlt_integration::{Answer, Author, CBOR, Cluster, Mode, heights_of, not_run, program, run, until};
+use minidlt_integration::{
+    Answer, Author, CBOR, Cluster, Mode, commands::done, heights_of, not_run, program, run, until,
+};
 use minidlt_protocol::{
     limits::MAX_BULK_TRANSACTION_BYTES,
     transaction::{Body, Content, Operation},
@@ -106,6 +108,44 @@ fn disk_full_stops_the_node_and_it_recovers() {
     disk.make_room();
     cluster.start_node_by(VICTIM, &words);
     load.assert_whole_again(&cluster, &author);
+}
+
+#[test]
+fn disk_that_runs_short_is_reported_without_flooding_the_log() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let disk = match SmallDisk::at(&cluster.node(0).join("data")) {
+        Ok(disk) => disk,
+        Err(why) => return not_run("a disk that runs short", &why),
+    };
+    disk.resize("4g");
+    cluster.start_node_by(0, &disk.words().iter().map(String::as_str).collect::<Vec<_>>());
+    cluster.wait_started(0);
+    let status = || cluster.get(0, "/v1/status")["disk"].take();
+    let warnings = || cluster.log(0).matches("make room, or the node stops").count();
+    until("its data is measured", || status()["data_bytes"] != 0);
+    let bytes = |name: &str| cluster.metric(0, &format!("minidlt_{name}_bytes")) as u64;
+    assert_eq!(bytes("disk_total"), 4 << 30);
+    // The node is alone on the disk.
+    assert!((bytes("data") + bytes("disk_free")).abs_diff(4 << 30) < 1 << 20, "{}", status());
+    let said = done(&cluster, "trader", &["status"]);
+    assert!(said.contains("\ndisk       40") && said.contains(" MiB of 4096 MiB are free, the node's data"), "{said}");
+    assert_eq!(warnings(), 0);
+
+    // The second size shows that the node has looked again.
+    for mebibytes in [1_900_u64, 1_800] {
+        disk.resize(&format!("{mebibytes}m"));
+        until("it sees the smaller disk", || {
+            let disk = status();
+            disk["total_bytes"] == mebibytes << 20 && disk["short"] == true
+        });
+    }
+    assert_eq!(cluster.metric(0, "minidlt_disk_short"), 1.0);
+    let said = done(&cluster, "trader", &["status"]);
+    assert!(said.contains("\nDISK       only 17") && said.contains(" MiB of 1800 MiB are free; make room"), "{said}");
+
+    disk.resize("4g");
+    until("there is room again", || status()["short"] == false);
+    assert_eq!(warnings(), 1, "{}", cluster.log(0));
 }
 
 /// Id and height of a transaction that was reported as committed.

@@ -7,7 +7,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use minidlt_integration::run;
+use minidlt_integration::{command, run};
 
 /// Mounts the disk at `$1`, prints `mounted`, and keeps the namespace until stdin is closed. That also happens when
 /// this process ends.
@@ -42,6 +42,14 @@ impl SmallDisk {
         let target = self.holder.id().to_string();
         let words = ["nsenter", "--target", &target].into_iter().chain(self.enter.iter().copied()).chain(["--"]);
         words.map(str::to_owned).collect()
+    }
+
+    /// Sets the size, such as `4g`. Only what is written takes memory.
+    pub fn resize(&self, size: &str) {
+        let directory = self.filler.parent().expect("the disk's directory");
+        // `mount` would pass on the owner as it is outside of the namespace, where it means nothing.
+        let options = ["--options-source=disable", "-t", "tmpfs", "-o", &format!("remount,size={size}"), "tmpfs"];
+        run(command(&self.words(), "mount").args(options).arg(directory));
     }
 
     /// Fills the disk.

@@ -65,6 +65,7 @@ fn report(status: &Status) -> String {
         indexes,
         evidence,
         private_lacking,
+        disk,
         uptime_s,
         version,
     } = status;
@@ -74,6 +75,7 @@ fn report(status: &Status) -> String {
         format!("head       {height}, {head}, {}", rfc3339(*created)),
         format!("mempool    {} transactions, {} bytes", mempool.transactions, mempool.bytes),
     ];
+    lines.extend(disk.map(|disk| format!("{}       {disk}", if disk.short { "DISK" } else { "disk" })));
     if let Some(Origin { network, height, block }) = predecessor {
         lines.push(format!("carries on {network} from block {height}, {block}"));
     }

@@ -7,6 +7,7 @@ use minidlt_protocol::{
     types::{Identity, RulesVersion},
 };
 use minidlt_services::{
+    disk,
     members::Members,
     messages::{
         consensus::GetConsensusStatus,
@@ -66,6 +67,7 @@ pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
         indexes: indexes(&api.index.progress()),
         evidence,
         private_lacking: api.metrics.private_lacking.get().unsigned_abs(),
+        disk: disk::status(&api.metrics),
         uptime_s: state.started.elapsed().as_secs(),
         version: env!("CARGO_PKG_VERSION").into(),
     }))

@@ -34,7 +34,6 @@ use minidlt_protocol::{
     transaction::Transaction,
     types::{Hash, Height, Name, Timestamp},
 };
-use nix::sys::statvfs::statvfs;
 use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
 use thiserror::Error;
 use tokio::sync::watch;
@@ -70,7 +69,7 @@ const OVERHEAD_BYTES: u64 = 1 << 10;
 const ATTACHMENT_BYTES: u64 = 64;
 /// Limit: if less of the disk is free, new private records get 429, and are neither endorsed nor fetched: a full disk
 /// would stop the node.
-const MIN_FREE_BYTES: u64 = 1 << 30;
+pub const MIN_FREE_BYTES: u64 = 1 << 30;
 /// Most contents that are forgotten in one write.
 const FORGOTTEN_AT_ONCE: usize = 4_096;
 
@@ -225,8 +224,7 @@ impl Vault {
 
     /// Whether the disk has room for so many bytes of others, besides what is arriving.
     fn has_disk(&self, room: &mut DiskSpace, bytes: u64) -> Result<bool, VaultError> {
-        let disk = statvfs(&self.path).map_err(|error| self.failed(error))?;
-        let free = disk.blocks_available().saturating_mul(disk.fragment_size());
+        let free = crate::disk::space(&self.path).map_err(|error| self.failed(error))?.free_bytes;
         let needed = self.min_free_bytes.saturating_add(room.arriving).saturating_add(bytes);
         if free < needed && room.may_warn() {
             log::warn!(

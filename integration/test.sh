@@ -46,6 +46,22 @@ shell_scripts() {
 
 check_shell() { shell_scripts | xargs -0 shellcheck --external-sources; }
 
+# ensure_prometheus: puts prometheus and promtool in PATH. Debian's packages are only unpacked: installing them would start
+# a server that listens on all addresses.
+ensure_prometheus() {
+    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/prometheus" tool
+    PATH="$PATH:$place/usr/bin"
+    # Up to Debian 12, the first package has both.
+    for tool in prometheus promtool; do
+        ! command -v "$tool" >/dev/null || continue
+        command -v apt-get >/dev/null || die "$tool is needed: install Prometheus"
+        as_root apt-get update -qq || say "the list of packages could not be updated; trying with the one there is"
+        mkdir -p "$place"
+        (cd "$place" && apt-get download -qq "$tool" && dpkg-deb --extract "$tool"_*.deb . && rm "$tool"_*.deb) ||
+            die "Debian's package $tool could not be unpacked in $place"
+    done
+}
+
 test_tools() {
     local tools=()
     command -v shellcheck >/dev/null || tools+=(shellcheck)
@@ -62,6 +78,7 @@ test_tools() {
     ensure_build_tools
     ensure_wasm
     ensure_clang
+    ensure_prometheus
     # A toolchain may lack rustfmt and clippy.
     cargo fmt --version >/dev/null 2>&1 && cargo clippy --version >/dev/null 2>&1 ||
         rustup component add rustfmt clippy ||

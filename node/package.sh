@@ -42,6 +42,8 @@ lay_out() {
     put "$here/package/minidlt@.service" usr/lib/systemd/system/minidlt@.service
     put "$here/package/minidlt-archive@.service" usr/lib/systemd/system/minidlt-archive@.service
     put "$here/package/needrestart.conf" etc/needrestart/conf.d/minidlt.conf
+    put "$here/package/monitoring/alerts.yml" usr/share/minidlt/monitoring/alerts.yml
+    put "$here/package/monitoring/dashboard.json" usr/share/minidlt/monitoring/dashboard.json
     put integration/data/trades.csv usr/share/minidlt/trades.csv
     put integration/data/README.md usr/share/minidlt/README.md
     # The directories are as in the repository, so that links between the pages work; links to sources do not.

@@ -35,6 +35,7 @@ mod lost_gossip;
 mod main_job;
 mod manual;
 mod members;
+mod monitoring;
 mod one_missing;
 mod organisations_cas;
 mod private;

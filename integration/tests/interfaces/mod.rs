@@ -45,18 +45,6 @@ fn record(file: &str, text: &str) {
     }
 }
 
-/// Operators copy them from the installed page, which is plain text.
-#[test]
-fn interfaces_alerts_can_be_copied_from_the_page() {
-    let (page, metrics) = (manual("operate/monitoring.md"), manual("reference/metrics.md"));
-    let (_, alerts) = page.split_once("| alert when |").expect("the alerts");
-    assert!(!alerts.contains('\\') && alerts.contains("minidlt_height"), "{alerts}");
-    let words = alerts.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_');
-    for name in words.filter(|word| word.starts_with("minidlt_")) {
-        assert!(["`", "{"].iter().any(|end| metrics.contains(&format!("| `{name}{end}"))), "there is no {name}");
-    }
-}
-
 #[test]
 fn interfaces_take_the_settings_of_the_page() {
     let (page, folder) = (manual("operate/settings.md"), tempfile::tempdir().expect("a directory"));

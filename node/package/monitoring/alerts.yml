@@ -1,0 +1,150 @@
+# Rules for Prometheus. Nodes must be scraped as the job `minidlt`. Pages are in /usr/share/doc/minidlt.
+# `critical`: act now. `warning`: act within a working day.
+groups:
+  - name: minidlt-node
+    rules:
+      - alert: MinidltNodeDown
+        expr: up{job="minidlt"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: Read the end of its log with `journalctl -u 'minidlt@*'`, correct what it says, and start the node.
+
+      - alert: MinidltPeerMissing
+        expr: minidlt_peers - minidlt_peers_connected > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not connected with {{ $value }} of the other nodes"
+          description: "`minidlt status` names them, each with its last error. Look at the network, and ask their operators."
+
+      - alert: MinidltClocksDiffer
+        expr: increase(minidlt_connections_refused_total{reason="time-window"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses a node whose clock is more than 30 s from its own"
+          description: Its log names that node. Set both clocks by NTP.
+
+      - alert: MinidltCertificateEnds
+        expr: (minidlt_certificate_expires_seconds{certificate!="peer"} - time()) / 86400 < 30
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate `{{ $labels.certificate }}` of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
+          description: Nobody can connect after its end. Renew it as node/docs/operate/certificates.md says.
+
+      - alert: MinidltPrivateRecordsLacking
+        expr: minidlt_private_lacking > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lacked private records for an hour, now {{ $value }}"
+          description: See with `minidlt status` whether its disk has room, and whether the other holders' nodes are connected.
+
+      - alert: MinidltPanic
+        expr: increase(minidlt_panics_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A fault of the program ended a request or a connection at {{ $labels.instance }}"
+          description: The node goes on. Its log says where the fault is; please report that line.
+
+  - name: minidlt-consensus
+    rules:
+      - alert: MinidltNoBlocks
+        expr: minidlt_mempool_transactions > 0 and changes(minidlt_height[2m]) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Transactions wait at {{ $labels.instance }}, and no block comes"
+          description: >-
+            `minidlt status` names the validators that are missing. Have them started. If they are lost for good, see
+            node/docs/operate/recovery.md.
+
+      - alert: MinidltNodeBehind
+        expr: minidlt_blocks_behind > 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value }} blocks behind the others"
+          description: If the number falls, wait. Otherwise read its log, and look at the load of its disk and network.
+
+      - alert: MinidltValidatorDoesNotVote
+        expr: minidlt_validator == 1 and minidlt_voting == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is a validator, and does not vote"
+          description: Its `/readyz` gives the reason. Look it up in node/docs/operate/monitoring.md.
+
+      - alert: MinidltMempoolFull
+        expr: increase(minidlt_submissions_refused_total{reason=~"mempool-full|user-share-full"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses transactions because too many wait ({{ $labels.reason }})"
+          description: See whether blocks are committed. If they are, have the users submit more slowly.
+
+      - alert: MinidltTransactionsExpired
+        expr: increase(minidlt_transactions_dumped_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Transactions that {{ $labels.instance }} had accepted expired before they were committed"
+          description: See whether blocks are committed. Then their authors must submit them again.
+
+      - alert: MinidltFork
+        expr: minidlt_forks > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has seen two certified blocks of one height, and has stopped voting"
+          description: Show `fork.json` in its data directory to all members, and see node/docs/operate/recovery.md#a-fork.
+
+      # A reason appears only when it has happened, so `increase` would miss the first time.
+      - alert: MinidltConflictingVotes
+        expr: minidlt_messages_refused_total{reason="equivocation"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has seen a validator sign conflicting votes"
+          description: >-
+            `minidlt status` names it. Have it stopped, and see node/docs/operate/recovery.md#conflicting-votes. This alert
+            lasts until the node that saw it is restarted.
+
+  - name: minidlt-disk
+    rules:
+      # At the pace of the last day, whoever writes to the disk. Ten years stand for a disk that does not fill.
+      - record: minidlt:disk_full:days
+        expr: clamp_max(minidlt_disk_free_bytes / clamp_min(-deriv(minidlt_disk_free_bytes[1d]) * 86400, 1), 3650)
+
+      - alert: MinidltDiskFills
+        expr: minidlt:disk_full:days < 14
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} will be full in {{ printf "%.1f" $value }} days'
+          description: Enlarge it, or move backups out of the data directory. The dashboard shows whether it is the node's data that grows.
+
+      - alert: MinidltDiskShort
+        expr: minidlt_disk_free_bytes and minidlt_disk_short == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Only {{ humanize1024 $value }}B of the disk of {{ $labels.instance }} are free"
+          description: >-
+            Enlarge it, or move backups out of the data directory; remove nothing else there. Below 1 GiB the node takes no
+            private records, and with a full disk it stops.
+
+  - name: minidlt-archive
+    rules:
+      - alert: MinidltArchiveOld
+        expr: time() - minidlt_archive_last_success_timestamp_seconds > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} was not brought up to date for more than an hour"
+          description: It lacks the blocks since then. What `minidlt archive` prints says why; look at its disk and its nodes.
+
+      - alert: MinidltArchiveMissing
+        expr: absent(minidlt_archive_last_success_timestamp_seconds)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No archive of the ledger is kept up
+          description: Run `minidlt archive --follow --health-listen ADDRESS` with another disk than a node's, and scrape that address.

@@ -211,6 +211,7 @@ impl From<ExportError> for Failure {
             | ExportError::Behind { .. }
             | ExportError::NotIndexed { .. }
             | ExportError::Hidden { .. }
+            | ExportError::NoTransaction
             | ExportError::Workbook(_) => Self::failed(error),
         }
     }

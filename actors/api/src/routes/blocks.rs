@@ -6,6 +6,7 @@ use minidlt_protocol::{
     codec,
     genesis::{Genesis, Recovery},
     limits::MAX_BLOCK_BYTES,
+    state::ExecutionResult,
     transaction::{Operation, TransactionBytes, id_of, open},
     types::{Hash, Height},
     view::{BlockView, TransactionView},
@@ -68,14 +69,16 @@ fn view(
         let room = room_for_contents(&block, &view.content);
         access.add_contents(&mut view.content, room)?;
     }
-    let is_shown = |transaction: &&mut TransactionView| {
-        let is_record = match &transaction.body.operation {
-            Operation::Private(private) => private.keyed.is_none(),
-            other => matches!(other, Operation::Record { .. }),
-        };
-        !is_record || results == Results::OfAll
-    };
-    let shown: Vec<&mut TransactionView> = view.content.iter_mut().filter(is_shown).collect();
+    let mut shown = Vec::new();
+    for transaction in &mut view.content {
+        match (&transaction.body.operation, results) {
+            (Operation::Record { .. }, Results::OfFallible) => {}
+            (Operation::Private(private), Results::OfFallible) if private.keyed.is_none() => {}
+            // To look it up would take as long as all the rest.
+            (Operation::Record { .. }, Results::OfAll) => transaction.result = Some(ExecutionResult::Ok),
+            _ => shown.push(transaction),
+        }
+    }
     let ids: Vec<Hash> = shown.iter().map(|transaction| transaction.id).collect();
     for (transaction, outcome) in shown.into_iter().zip(state.api.ledger.outcomes(&ids)?) {
         transaction.result = Some(outcome);

@@ -11,7 +11,7 @@ use serde::{
 };
 use serde_json::Value;
 
-use super::ownership::{Stranger, drop_contents, drop_contents_of};
+use super::ownership::{Stranger, drop_contents_of};
 use crate::{
     error::ClientError,
     transport::{node::NodeClient, url::with_query},
@@ -22,14 +22,22 @@ pub type BlockOutline = AnyBlock<IgnoredAny>;
 
 /// A block with all that the node says about it, to be passed on.
 #[derive(Debug, Clone, Deserialize)]
-pub struct RawBlock {
+pub struct RawBlock<T = Value> {
     pub height: Height,
     pub hash: Hash,
     pub previous: Hash,
     pub created: Timestamp,
-    pub content: Vec<Value>,
+    pub content: Vec<T>,
     #[serde(flatten)]
     pub more: serde_json::Map<String, Value>,
+}
+
+/// A page of blocks as JSON that is not read yet, so that the next one can be asked for first.
+pub(crate) struct BlockPage {
+    pub text: Vec<u8>,
+    pub blocks: u64,
+    /// If another organisation's node gave it. What it says of private records must then be dropped.
+    pub stranger: Option<Stranger>,
 }
 
 impl NodeClient {
@@ -71,17 +79,12 @@ impl NodeClient {
         Ok(blocks)
     }
 
-    /// A page of blocks, each transaction with its result. Also tells if another organisation's node gave them.
-    pub(crate) async fn blocks_with_results(
-        &self,
-        from: Height,
-        limit: usize,
-    ) -> Result<(Vec<RawBlock>, Option<Stranger>), ClientError> {
-        let (Blocks::<RawBlock> { mut blocks, .. }, stranger) = self.told(&page_path(from, limit, true)).await?;
-        if stranger.is_some() {
-            drop_contents(blocks.iter_mut().flat_map(|block| &mut block.content));
-        }
-        Ok((blocks, stranger))
+    /// A page of blocks, each transaction with its result.
+    pub(crate) async fn blocks_with_results(&self, from: Height, limit: usize) -> Result<BlockPage, ClientError> {
+        let count =
+            |node: &Self, text: Vec<u8>| Ok((node.json::<Blocks<IgnoredAny>>(&text)?.blocks.len() as u64, text));
+        let ((blocks, text), stranger) = self.told_as(&page_path(from, limit, true), count).await?;
+        Ok(BlockPage { text, blocks, stranger })
     }
 }
 

@@ -46,10 +46,19 @@ impl NodeClient {
 
     /// Gets what may have private records. Also tells if the node that gave this very answer is another organisation's.
     pub(super) async fn told<T: DeserializeOwned>(&self, path: &str) -> Result<(T, Option<Stranger>), ClientError> {
+        self.told_as(path, |node, body| node.json(&body)).await
+    }
+
+    /// The same, with another way to read the answer.
+    pub(super) async fn told_as<T>(
+        &self,
+        path: &str,
+        read: impl Fn(&Self, Vec<u8>) -> Result<T, ClientError>,
+    ) -> Result<(T, Option<Stranger>), ClientError> {
         self.read(async |node| {
             let body = node.answer(node.http()?.get(node.address(path)), Vec::new()).await?;
             let stranger = node.stranger().await?;
-            Ok((node.json(&body)?, stranger))
+            Ok((read(node, body)?, stranger))
         })
         .await
     }

@@ -1,7 +1,8 @@
 //! Exports a chain, or some of its blocks, to a file: as JSON lines, CSV or a workbook.
 //!
 //! Blocks come in pages from one node. Each must be the next one, and must hold the hash of the one before, so none can
-//! be left out. Each has all its transactions and their records. Only one page is in memory at a time.
+//! be left out. Each has all its transactions and their records. The node makes the next page while one is
+//! written, so two are in memory.
 
 use std::{path::Path, time::Duration};
 
@@ -9,18 +10,23 @@ use minidlt_protocol::{
     record_type::RecordType,
     types::{Hash, Height, Name, Timestamp},
 };
-use minidlt_wire::ProblemKind;
+use minidlt_wire::{Blocks, ProblemKind};
 use serde_json::Value;
 
 use super::{
     error::ExportError,
     file::{Part, Selection, Start, State},
-    rows::{Format, What, things},
+    records::{Place, Record, Transaction},
+    rows::{Format, What, transactions, whole},
     table::{Table, put_heading, put_rows},
     workbook,
 };
 use crate::{
-    api::{blocks::RawBlock, ownership::Stranger, record_types::fields},
+    api::{
+        blocks::{BlockPage, RawBlock},
+        ownership::Stranger,
+        record_types::fields,
+    },
     error::ClientError,
     notices::Progress,
     transport::node::NodeClient,
@@ -31,6 +37,8 @@ const PAGE: usize = 50;
 /// How often a request to a busy node is repeated, and the pause before, if the node does not name one.
 const TRIES: u32 = 10;
 const TRY_AFTER: Duration = Duration::from_secs(1);
+
+type Block = RawBlock<Transaction>;
 
 /// What to export.
 pub struct Export<'a> {
@@ -86,11 +94,24 @@ impl Export<'_> {
         };
         let (from, to) = (part.state.asked.from, part.state.asked.to);
         let total = to.get() - from.get() + 1;
-        let (table, mut waited) = (self.table(), false);
+        let (table, mut waited, mut ahead) = (self.table(), false, None);
         while part.state.next <= to {
-            let blocks = self.page(part.state.next, to, &mut waited).await?;
-            self.write(&mut part, &table, blocks, to)?;
-            progress.update(part.state.next.get() - from.get(), total, &format!("{} rows", part.state.rows));
+            let page = match ahead {
+                Some(page) => page?,
+                None => self.page(part.state.next, to).await?,
+            };
+            let after = Height::new(part.state.next.get().saturating_add(page.blocks));
+            // Its failure counts only when this page is written.
+            let asking = async { Ok(if after <= to { Some(self.page(after, to).await) } else { None }) };
+            let writing = async {
+                // Writing holds this thread, so the request must leave first.
+                tokio::task::yield_now().await;
+                let blocks = self.read(&page, &mut waited).await?;
+                self.write(&mut part, &table, &page, blocks)?;
+                progress.update(part.state.next.get() - from.get(), total, &format!("{} rows", part.state.rows));
+                Ok::<_, ExportError>(())
+            };
+            (ahead, ()) = tokio::try_join!(asking, writing)?;
         }
         part.finish(&table.sheet_columns())
     }
@@ -109,31 +130,33 @@ impl Export<'_> {
         }
     }
 
-    /// The next page of blocks. A busy node is asked again. Lost records are waited for in vain only once.
-    async fn page(&self, next: Height, to: Height, waited: &mut bool) -> Result<Vec<RawBlock>, ExportError> {
-        let mut tries = 0;
-        loop {
-            let gives_up = self.without_lost && tries >= if *waited { 1 } else { TRIES };
-            match self.whole_page(next, gives_up).await {
-                Ok((blocks, _)) if blocks.is_empty() => {
-                    return Err(ExportError::Behind { url: self.node.url().to_string(), next, to });
-                }
-                Ok((blocks, stranger)) => {
-                    *waited |= gives_up;
-                    return self.check_shown(&blocks, stranger).map(|()| blocks);
-                }
-                Err(error) if error.is_transient() && tries < TRIES => {
-                    tries += 1;
-                    tokio::time::sleep(error.retry_after().unwrap_or(TRY_AFTER)).await;
-                }
-                Err(error) => return Err(error.into()),
-            }
+    async fn page(&self, next: Height, to: Height) -> Result<BlockPage, ExportError> {
+        match patiently(async |_| self.node.blocks_with_results(next, PAGE).await).await? {
+            page if page.blocks == 0 => Err(ExportError::Behind { url: self.node.url().to_string(), next, to }),
+            page => Ok(page),
         }
     }
 
+    /// The blocks of a page, with the user's private records. Lost ones are waited for in vain only once.
+    async fn read(&self, page: &BlockPage, waited: &mut bool) -> Result<Vec<Block>, ExportError> {
+        let Blocks::<Block> { mut blocks, .. } = self.node.json(&page.text)?;
+        if let Some(stranger) = page.stranger.clone() {
+            self.check_shown(&blocks, stranger)?;
+            for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
+                (transaction.content, transaction.attachments) = (None, None);
+            }
+        }
+        let patience = if *waited { 1 } else { TRIES };
+        let completing = patiently(async |tries| {
+            let gives_up = self.without_lost && tries >= patience;
+            self.add_private(&mut blocks, gives_up).await.map(|()| gives_up)
+        });
+        *waited |= completing.await?;
+        Ok(blocks)
+    }
+
     /// Only nodes of the user's organisation show its private records. At others, these would be missing without a word.
-    fn check_shown(&self, blocks: &[RawBlock], stranger: Option<Stranger>) -> Result<(), ExportError> {
-        let Some(stranger) = stranger else { return Ok(()) };
+    fn check_shown(&self, blocks: &[Block], stranger: Stranger) -> Result<(), ExportError> {
         match first_private_of(&self.own, blocks) {
             None => Ok(()),
             Some(height) => {
@@ -142,19 +165,17 @@ impl Export<'_> {
         }
     }
 
-    /// A page of blocks, with the private records that the node left out: there were too many, or it is still getting them.
-    async fn whole_page(&self, next: Height, gives_up: bool) -> Result<(Vec<RawBlock>, Option<Stranger>), ClientError> {
-        let (mut blocks, stranger) = self.node.blocks_with_results(next, PAGE).await?;
+    /// Gets the private records that the node left out: there were too many, or it is still getting them.
+    async fn add_private(&self, blocks: &mut [Block], gives_up: bool) -> Result<(), ClientError> {
         let all = blocks.iter_mut().flat_map(|block| &mut block.content);
-        for transaction in all.filter(|transaction| transaction.get("content").is_some_and(Value::is_null)) {
-            let id = serde_json::from_value(transaction["id"].clone());
-            let id = id.map_err(|_| self.node.unexpected("a transaction without its id"))?;
+        for transaction in all.filter(|transaction| transaction.content == Some(Value::Null)) {
+            let id: Hash = transaction.id.parse().map_err(|_| self.node.unexpected("a transaction without its id"))?;
             match self.node.private(&id).await {
                 Ok(found) => {
                     if !found.content.attachments.is_empty() {
-                        transaction["attachments"] = serde_json::json!(found.content.attachments);
+                        transaction.attachments = Some(serde_json::json!(found.content.attachments));
                     }
-                    transaction["content"] = found.content.record.to_json().unwrap_or_default();
+                    transaction.content = Some(found.content.record.to_json().unwrap_or_default());
                 }
                 // It was destroyed meanwhile.
                 Err(error) if error.is(ProblemKind::NotFound) => {}
@@ -164,32 +185,27 @@ impl Export<'_> {
                 Err(error) => return Err(error),
             }
         }
-        Ok((blocks, stranger))
+        Ok(())
     }
 
-    fn write(&self, part: &mut Part, table: &Table, blocks: Vec<RawBlock>, to: Height) -> Result<(), ExportError> {
-        let (mut text, mut rows, mut private) = (Vec::new(), 0, 0);
-        let (mut next, mut last) = (part.state.next, part.state.last);
+    fn write(&self, part: &mut Part, table: &Table, page: &BlockPage, blocks: Vec<Block>) -> Result<(), ExportError> {
+        let (mut text, mut rows, mut private) = (Vec::with_capacity(page.text.len()), 0, 0);
+        let (mut next, mut last, to) = (part.state.next, part.state.last, part.state.asked.to);
         if part.state.bytes == 0 {
             put_heading(&mut text, table)?;
         }
+        let mut wholes = match self.what {
+            What::Records => Vec::new().into_iter(),
+            _ => self.node.json::<Blocks<RawBlock>>(&page.text)?.blocks.into_iter(),
+        };
         for block in blocks.into_iter().take_while(|block| block.height <= to) {
             check(&block, next, last)?;
             (next, last) = (block.height.next(), Some(block.hash));
-            let mut things = things(self.what, block);
-            things.retain(|thing| self.record_type.as_ref().is_none_or(|(name, _)| thing["type"] == name.as_str()));
-            rows += things.len() as u64;
-            let is_private = |thing: &&Value| match self.what {
-                What::Records => thing["holders"].is_array(),
-                What::Transactions => thing["transaction"]["content"].is_object(),
-                // Tables of blocks have only the number of transactions.
-                What::Blocks => {
-                    let mut all = thing["content"].as_array().into_iter().flatten();
-                    self.format == Format::Jsonl && all.any(|one| one["content"].is_object())
-                }
+            let (more, more_private) = match wholes.next() {
+                None => self.put_records(&mut text, table, &block)?,
+                Some(whole) => self.put_whole(&mut text, table, block, whole)?,
             };
-            private += things.iter().filter(is_private).count() as u64;
-            put_rows(&mut text, table, &things)?;
+            (rows, private) = (rows + more as u64, private + more_private as u64);
         }
         if self.format == Format::Xlsx {
             workbook::check_rows(part.state.rows + rows)?;
@@ -202,27 +218,64 @@ impl Export<'_> {
             _ => Err(ExportError::NotNext(Height::GENESIS, next)),
         }
     }
+
+    /// Returns the number of rows, and of the private ones among them.
+    fn put_records(&self, text: &mut Vec<u8>, table: &Table, block: &Block) -> Result<(usize, usize), ExportError> {
+        let place = |position| Place { height: block.height, position, created: block.created };
+        let all = block.content.iter().enumerate().flat_map(|(position, one)| one.records(place(position)));
+        let is_wanted =
+            |record: &Record<'_>| self.record_type.as_ref().is_none_or(|(name, _)| *record.r#type == name.as_str());
+        let records: Vec<_> = all.filter(is_wanted).collect();
+        put_rows(text, table, &records)?;
+        Ok((records.len(), records.iter().filter(|record| record.holders.is_some()).count()))
+    }
+
+    /// The same for a block or its transactions. `raw` has all that the node says, and `block` the private records.
+    fn put_whole(
+        &self,
+        text: &mut Vec<u8>,
+        table: &Table,
+        block: Block,
+        mut raw: RawBlock,
+    ) -> Result<(usize, usize), ExportError> {
+        block.content.into_iter().zip(&mut raw.content).for_each(|(one, whole)| one.put_private(whole));
+        let private = raw.content.iter().filter(|one| one["content"].is_object()).count();
+        let (rows, private) = match self.what {
+            // Tables of blocks have only the number of transactions.
+            What::Blocks => (vec![whole(raw)], usize::from(private > 0 && self.format == Format::Jsonl)),
+            _ => (transactions(raw), private),
+        };
+        put_rows(text, table, &rows)?;
+        Ok((rows.len(), private))
+    }
 }
 
-/// The first block with a private record that this organisation holds, or that gives it an earlier one.
-fn first_private_of(own: &Name, blocks: &[RawBlock]) -> Option<Height> {
-    let holds = |transaction: &Value| {
-        let operation = &transaction["operation"];
-        let holders = operation["private"]["holders"].as_array();
-        let is_holder = holders.is_some_and(|holders| holders.iter().any(|holder| *holder == own.as_str()));
-        is_holder || operation["custody"]["share"]["with"] == own.as_str()
-    };
-    blocks.iter().find(|block| block.content.iter().any(holds)).map(|block| block.height)
+/// Asks a busy node again. `ask` is told how often it has failed.
+async fn patiently<T>(mut ask: impl AsyncFnMut(u32) -> Result<T, ClientError>) -> Result<T, ClientError> {
+    let mut tries = 0;
+    loop {
+        match ask(tries).await {
+            Err(error) if error.is_transient() && tries < TRIES => {
+                tries += 1;
+                tokio::time::sleep(error.retry_after().unwrap_or(TRY_AFTER)).await;
+            }
+            answer => return answer,
+        }
+    }
 }
 
-fn check(block: &RawBlock, next: Height, last: Option<Hash>) -> Result<(), ExportError> {
+fn first_private_of(own: &Name, blocks: &[Block]) -> Option<Height> {
+    blocks.iter().find(|block| block.content.iter().any(|one| one.is_held_by(own))).map(|block| block.height)
+}
+
+fn check(block: &Block, next: Height, last: Option<Hash>) -> Result<(), ExportError> {
     if block.height != next {
         return Err(ExportError::NotNext(block.height, next));
     }
     if last.is_some_and(|last| last != block.previous) {
         return Err(ExportError::NotLinked(next));
     }
-    match block.content.iter().all(|transaction| transaction["result"].is_object()) {
+    match block.content.iter().all(|transaction| transaction.result.is_object()) {
         true => Ok(()),
         false => Err(ExportError::NoResult(next)),
     }

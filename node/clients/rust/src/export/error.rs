@@ -40,6 +40,8 @@ pub enum ExportError {
     NotNext(Height, Height),
     #[error("block {0} has a transaction without its result")]
     NoResult(Height),
+    #[error("the node has found something that is no transaction; ask another node")]
+    NoTransaction,
     #[error(
         "{url} has no block {next} yet, and this export goes on to block {to}: that node is behind; give another --node, or \
          the same command later"

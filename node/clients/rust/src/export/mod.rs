@@ -6,6 +6,7 @@ mod file;
 mod formulas;
 mod paths;
 mod period;
+mod records;
 mod rows;
 mod search;
 mod table;

@@ -3,14 +3,31 @@
 use std::path::Path;
 
 use minidlt_import::Fields;
+use minidlt_protocol::types::{Height, Timestamp};
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
     error::ExportError,
-    rows::{Format, What, found},
+    records::{Place, Transaction},
+    rows::{Format, What},
     table::Table,
     table_file::TableFile,
 };
+
+/// A transaction that a search has found.
+#[derive(Deserialize)]
+struct Found {
+    id: String,
+    height: Height,
+    position: usize,
+    created: Timestamp,
+    #[serde(default)]
+    matches: Vec<usize>,
+    #[serde(default)]
+    result: Value,
+    transaction: Transaction,
+}
 
 /// A file that gets its name when it is complete.
 pub struct SearchExport(TableFile);
@@ -29,10 +46,15 @@ impl SearchExport {
     /// Adds the records of a transaction, as `GET /v1/transactions` has it: those that were searched for or, without a
     /// search, all.
     pub fn add(&mut self, transaction: Value) -> Result<(), ExportError> {
-        if transaction["transaction"]["content"].is_object() {
+        let Found { id, height, position, created, matches, result, mut transaction } =
+            serde_json::from_value(transaction).map_err(|_| ExportError::NoTransaction)?;
+        (transaction.id, transaction.result) = (id, result);
+        if transaction.content.as_ref().is_some_and(Value::is_object) {
             self.0.only_for_owner();
         }
-        self.0.add_all(&found(transaction))
+        let records = transaction.records(Place { height, position, created });
+        let found: Vec<_> = records.filter(|record| matches.is_empty() || matches.contains(&record.index)).collect();
+        self.0.add_all(&found)
     }
 
     pub fn finish(self) -> Result<u64, ExportError> {

@@ -1,11 +1,13 @@
 //! Turns rows into the text of a format.
 
 use minidlt_import::{CONTENT, CellWriter, Fields, Kind};
+use serde::Serialize;
 use serde_json::Value;
 
 use super::{
     formulas::defuse,
-    rows::{Format, What, columns, named, text_of, values},
+    records::Record,
+    rows::{Format, What, columns, named, record_values, text_of, values},
     workbook::{self, Column, Style, TooLarge},
 };
 
@@ -69,14 +71,29 @@ impl Table {
         self.columns.iter().cloned().chain(typed).map(Value::from).collect()
     }
 
-    fn row(&self, thing: &Value) -> Vec<Value> {
-        let (mut row, record) = match self.what {
-            Some(what) => (values(what, thing, &self.columns, &self.fields), &thing[CONTENT]),
-            None => (Vec::new(), thing),
-        };
-        let is_safe = |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
-        row.extend(self.typed.iter().map(|column| column.writer.cell(record.get(&column.name), is_safe)));
-        row
+    fn typed_cells(&self, record: &Value) -> impl Iterator<Item = Value> {
+        let is_safe = move |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
+        self.typed.iter().map(move |column| column.writer.cell(record.get(&column.name), is_safe))
+    }
+}
+
+/// What is written as a line of JSON, or as cells.
+pub trait Row: Serialize {
+    fn cells(&self, table: &Table) -> Vec<Value>;
+}
+
+impl Row for Record<'_> {
+    fn cells(&self, table: &Table) -> Vec<Value> {
+        let mut cells = record_values(self, &table.fields);
+        cells.extend(table.typed_cells(self.content));
+        cells
+    }
+}
+
+/// A block, a transaction, or a record without its place.
+impl Row for Value {
+    fn cells(&self, table: &Table) -> Vec<Value> {
+        table.what.map_or_else(|| table.typed_cells(self).collect(), |what| values(what, self))
     }
 }
 
@@ -99,15 +116,15 @@ pub fn put_heading(text: &mut Vec<u8>, table: &Table) -> Result<(), TooLarge> {
     }
 }
 
-pub fn put_rows(text: &mut Vec<u8>, table: &Table, things: &[Value]) -> Result<(), TooLarge> {
+pub fn put_rows(text: &mut Vec<u8>, table: &Table, rows: &[impl Row]) -> Result<(), TooLarge> {
     if table.format == Format::Jsonl {
-        for thing in things {
-            text.extend_from_slice(thing.to_string().as_bytes());
+        for row in rows {
+            let _infallible = serde_json::to_writer(&mut *text, row);
             text.push(b'\n');
         }
         return Ok(());
     }
-    put(text, table.format, things.iter().map(|thing| table.row(thing)))
+    put(text, table.format, rows.iter().map(|row| row.cells(table)))
 }
 
 /// Adds rows of cells. Writing to memory cannot fail, but a workbook does not take every text.

@@ -58,23 +58,51 @@ fn export(chain: Chain, to: Option<u64>, out: &Path) -> Result<State, ExportErro
 
 fn export_as(format: Format, chain: Chain, to: Option<u64>, out: &Path) -> Result<State, ExportError> {
     actix_rt::System::new().block_on(async {
-        let export = Export {
-            node: start(chain),
-            network: Hash::ZERO,
-            own: "Org01".parse().unwrap(),
-            head: Height::new(chain.head),
-            what: What::Blocks,
-            format,
-            fields: vec![],
-            from: Height::new(1),
-            to: to.map(Height::new),
-            until: None,
-            record_type: None,
-            without_lost: false,
-            out,
-        };
+        let export = Export { format, to: to.map(Height::new), ..of_blocks(chain, out) };
         export.run(&mut ()).await.map(|(state, _)| state)
     })
+}
+
+fn of_blocks(chain: Chain, out: &Path) -> Export<'_> {
+    Export {
+        node: start(chain),
+        network: Hash::ZERO,
+        own: "Org01".parse().unwrap(),
+        head: Height::new(chain.head),
+        what: What::Blocks,
+        format: Format::Jsonl,
+        fields: vec![],
+        from: Height::new(1),
+        to: None,
+        until: None,
+        record_type: None,
+        without_lost: false,
+        out,
+    }
+}
+
+#[test]
+fn private_records_that_a_stranger_shows_are_not_exported() {
+    let operation = json!({ "private": { "holders": ["Org02"] } });
+    let told = json!({ "operation": operation, "content": {"made": "up"}, "attachments": ["made up"], "result": {} });
+    let block = json!({ "height": 1, "hash": hash(1), "previous": hash(0), "created": 0, "content": [told] });
+    let stranger = Stranger { url: "there".into(), owner: "Org02".into() };
+    for what in [What::Blocks, What::Transactions, What::Records] {
+        for stranger in [None, Some(stranger.clone())] {
+            let directory = tempfile::tempdir().unwrap();
+            let out = directory.path().join("out");
+            let page = BlockPage { text: json!({ "blocks": [block] }).to_string().into(), blocks: 1, stranger };
+            let (state, _) = actix_rt::System::new().block_on(async {
+                let export = Export { what, ..of_blocks(Chain { head: 1, page: 1, text: 0 }, &out) };
+                let Ok(Start::Part(mut part)) = Part::open(&out, |_| export.asked(None)) else { panic!("it is new") };
+                let blocks = export.read(&page, &mut false).await.unwrap();
+                export.write(&mut part, &export.table(), &page, blocks).unwrap();
+                part.finish(&[]).unwrap()
+            });
+            let (text, is_own) = (std::fs::read_to_string(&out).unwrap(), page.stranger.is_none());
+            assert_eq!((text.contains("made"), state.private), (is_own, is_own.into()), "{what}: {text}");
+        }
+    }
 }
 
 #[test]
@@ -131,10 +159,11 @@ fn private_records_that_another_node_would_leave_out_are_noticed() {
         let content =
             json!([{ "operation": { "private": { "holders": holders } } }, { "operation": { "record": {} } }]);
         let block = json!({ "height": height, "hash": hash(1), "previous": hash(0), "created": 0, "content": content });
-        serde_json::from_value::<RawBlock>(block).unwrap()
+        serde_json::from_value::<Block>(block).unwrap()
     };
     let mut shared = block(3, &[]);
-    shared.content = vec![json!({ "operation": { "custody": { "share": { "with": "Org04" } } } })];
+    let share = json!([{ "operation": { "custody": { "share": { "with": "Org04" } } } }]);
+    shared.content = serde_json::from_value(share).unwrap();
     let blocks = [block(1, &["Org02"]), block(2, &["Org02", "Org03"]), shared];
     let first = |own: u8| first_private_of(&format!("Org0{own}").parse().unwrap(), &blocks).map(Height::get);
     assert_eq!([1, 2, 3, 4].map(first), [None, Some(1), Some(2), Some(3)]);

@@ -101,7 +101,7 @@ proptest! {
             let out = directory.path().join(format!("found-{format:?}"));
             let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&schema())).unwrap();
             let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
-            file.add(json!({"height": 1, "created": 1_797_847_662_186_u64, "transaction": transaction})).unwrap();
+            file.add(json!({"id": "aa", "height": 1, "position": 0, "created": 1_797_847_662_186_u64, "transaction": transaction})).unwrap();
             file.finish().unwrap();
             prop_assert_eq!(loaded(&out, format), json!(records).to_string(), "{:?}", format);
 

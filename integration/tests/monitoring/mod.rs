@@ -4,15 +4,13 @@ mod prometheus;
 
 use std::{fs, process::Command};
 
-use minidlt_integration::{Author, CBOR, Cluster, Mode, root, run, until};
+use minidlt_integration::{Author, CBOR, Cluster, Foreground, Mode, free_base_port, program, root, run, until};
 use serde_json::{Value, json};
 
 use self::prometheus::Prometheus;
 
 const RULES: &str = "node/package/monitoring/alerts.yml";
 const CASES: &str = "integration/tests/monitoring/alerts.test.yml";
-/// Metrics that nothing here serves.
-const NOT_SCRAPED: [&str; 2] = ["minidlt_archive_last_success_timestamp_seconds", "minidlt_archive_height"];
 
 fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -43,10 +41,11 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let page = read("node/docs/operate/monitoring.md");
     let nodes: Vec<_> = (0..4).map(|node| format!("\"127.0.0.1:{}\"", cluster.health_port(node))).collect();
+    let archive = format!("127.0.0.1:{}", free_base_port(1));
     let settings = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("the settings");
     let settings = settings
         .replace("\"127.0.0.1:3403\"", &nodes.join(", "))
-        .replace("\"127.0.0.1:3404\"", "")
+        .replace("127.0.0.1:3404", &archive)
         .replace("/usr/share/minidlt", &root().join("node/package").to_string_lossy());
     let prometheus = Prometheus::start(cluster.directory.path(), &settings);
 
@@ -57,6 +56,10 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     assert_eq!(cluster.post(0, "trader", "?wait=committed", CBOR, &transaction).status, 200);
     transaction.pop();
     assert_eq!(cluster.post(0, "trader", "", CBOR, &transaction).status, 400);
+    let mut follow = program(&[]);
+    follow.args(["archive", "backup", "--follow", "--health-listen", &archive, "--as"]).arg(cluster.user("trader"));
+    follow.current_dir(&cluster.directory);
+    let _following = Foreground::start(follow);
 
     every_panel_has_data(&prometheus);
     every_rule_names_what_exists(&prometheus);
@@ -71,7 +74,7 @@ fn every_panel_has_data(prometheus: &Prometheus) {
     let queries = nested(&dashboard["panels"], "targets").into_iter().map(|target| text(&target["expr"]));
     for query in queries.chain([nodes.expect("the query for nodes")]) {
         let query = query.replace("$instance", text(&variable["allValue"])).replace("$__rate_interval", "1m");
-        until(&query, || prometheus.has_data(&query) || NOT_SCRAPED.iter().any(|name| query.contains(name)));
+        until(&query, || prometheus.has_data(&query));
     }
 }
 
@@ -83,7 +86,7 @@ fn every_rule_names_what_exists(prometheus: &Prometheus) {
         assert_eq!(rule["health"], "ok", "{rule}");
         let query = text(&rule["query"]);
         let words = query.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
-        for name in words.filter(|word| word.starts_with("minidlt") && !NOT_SCRAPED.contains(word)) {
+        for name in words.filter(|word| word.starts_with("minidlt")) {
             let has_reasons = reference.contains(&format!("| `{name}{{reason}}` |"));
             assert!(name == "minidlt" || has_reasons || prometheus.has_data(name), "there is no {name}");
         }

@@ -139,7 +139,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.instance }} was not brought up to date for more than an hour"
-          description: It lacks the blocks since then. What `minidlt archive` prints says why; look at its disk and its nodes.
+          description: It lacks the blocks since then. Read why with `journalctl -u 'minidlt-archive@*'`. A new archive may still be catching up.
 
       - alert: MinidltArchiveMissing
         expr: absent(minidlt_archive_last_success_timestamp_seconds)
@@ -147,4 +147,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: No archive of the ledger is kept up
-          description: Run `minidlt archive --follow --health-listen ADDRESS` with another disk than a node's, and scrape that address.
+          description: Start the service minidlt-archive as node/docs/operate/archive.md says, and have Prometheus scrape it.

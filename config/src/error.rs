@@ -176,6 +176,8 @@ pub enum Problem {
     #[error("{}: {reason}; fetch another from a node of this network: minidlt introduction", path.display())]
     MembershipProof { path: PathBuf, reason: Box<MembershipProofError> },
 
+    #[error("no {0} of P-256 or RSA in unencrypted PEM; node/docs/operate/archive.md says how to make one")]
+    Recipient(&'static str),
     #[error("{} holds no certificate in PEM; use the one its organisation issued", path.display())]
     NotACertificate { path: PathBuf },
     #[error("{} holds no private key in unencrypted PEM; use the one its certificate was made for", path.display())]

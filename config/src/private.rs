@@ -1,6 +1,6 @@
 //! Who may read the private records that a node's organisation holds.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
 use minidlt_protocol::registry::Role;
 use serde::{
@@ -11,6 +11,7 @@ use serde::{
 use crate::{
     error::Problem,
     raw::{RawFlag, RawPrivate, RawReaders},
+    recipient::Recipient,
 };
 
 /// How a node shows private records.
@@ -19,6 +20,8 @@ pub struct PrivateReading {
     pub readers: Readers,
     /// Whether the log tells who reads which record.
     pub log_reads: bool,
+    /// To whom secrets are encrypted for an archive.
+    pub archive_to: Option<Recipient>,
 }
 
 /// The members of the node's organisation that may read private records.
@@ -32,11 +35,13 @@ pub enum Readers {
 const EVERYBODY: &str = "everybody";
 
 impl RawPrivate {
-    /// Checks the settings. An error names the key that is wrong.
-    pub(crate) fn check(self) -> Result<PrivateReading, (&'static str, Problem)> {
+    /// Checks the settings. An error names the key that is wrong. `path` resolves the path under a key.
+    pub(crate) fn check(self, path: impl Fn(&str, &str) -> PathBuf) -> Result<PrivateReading, (&'static str, Problem)> {
         let readers = self.readers.check().map_err(|problem| ("private.readers", problem))?;
         let log_reads = self.log_reads.check().map_err(|problem| ("private.log_reads", problem))?;
-        Ok(PrivateReading { readers, log_reads })
+        let key = "private.archive_to";
+        let archive_to = self.archive_to.map(|text| Recipient::read(&path(key, &text))).transpose();
+        Ok(PrivateReading { readers, log_reads, archive_to: archive_to.map_err(|problem| (key, problem))? })
     }
 }
 

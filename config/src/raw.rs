@@ -99,6 +99,10 @@ pub struct RawPrivate {
     pub readers: RawReaders,
     /// Whether the log tells who reads which private record.
     pub log_reads: RawFlag,
+    /// The certificate that `minidlt archive --private` is given. The secrets that hide the keys of private records
+    /// leave the node only encrypted to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive_to: Option<String>,
 }
 
 /// Either a list of roles, or one text: a word, or the list in an environment variable.
@@ -209,7 +213,11 @@ impl Default for Defaults {
             core_dumps: false,
             endorse: "everything",
             indexes: [],
-            private: RawPrivate { readers: RawReaders::Text("everybody".into()), log_reads: RawFlag::Flag(false) },
+            private: RawPrivate {
+                readers: RawReaders::Text("everybody".into()),
+                log_reads: RawFlag::Flag(false),
+                archive_to: None,
+            },
             limits: RawLimits::default(),
         }
     }

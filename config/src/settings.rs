@@ -153,7 +153,8 @@ impl Check {
         let core_dumps = raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
         let endorse = raw.endorse.check().map_err(|problem| self.wrong("endorse", problem))?;
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
-        let private = raw.private.check().map_err(|(key, problem)| self.wrong(key, problem))?;
+        let private = raw.private.check(|key, text| self.path(key, text));
+        let private = private.map_err(|(key, problem)| self.wrong(key, problem))?;
         let api_listen = self.address("api_listen", &raw.api_listen)?;
         let api_origins = raw.api_origins.check().map_err(|problem| self.wrong("api_origins", problem))?;
         let administrators =

@@ -91,7 +91,7 @@ fn show(shown: &mut Option<StageMeter>, progress: Progress) {
 }
 
 /// How long the rest takes, if the shares from `from` to `share` took so long.
-fn time_left(took: Duration, from: f64, share: f64) -> Option<String> {
+pub fn time_left(took: Duration, from: f64, share: f64) -> Option<String> {
     let is_known = took >= PACE_KNOWN_AFTER && share > from;
     is_known.then(|| match (took.as_secs_f64() * (1.0 - share) / (share - from)).ceil() as u64 {
         seconds @ ..120 => format!("{seconds} s"),

@@ -25,6 +25,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         of_one("getPrivateRecord", "GET /v1/transactions/{id}/private", "Its private record, for members of holders")
             .answers::<PrivateRecordContent>(200, "The content.")
             .problems([ProblemKind::Forbidden]),
+        of_one("getEncryptedSecret", "GET /v1/transactions/{id}/secret", "Its secret for private keys, for an archive")
+            .details("It is encrypted to the certificate that the node's setting `private.archive_to` names.")
+            .query::<SecretQuery>()
+            .answers_bytes(OCTETS, "The content in CBOR, in a message of CMS.")
+            .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
         of_one("getAttachment", "GET /v1/transactions/{id}/attachments/{name}", "A file of its private record")
             .variable::<String>("The attachment's name.")
             .answers_bytes(OCTETS, "The file.")
@@ -40,6 +45,13 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .problems([ProblemKind::NotFound, ProblemKind::BadAttachment, ProblemKind::PrivateShareFull]),
     ];
     tagged("transactions", endpoints)
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SecretQuery {
+    /// The SHA-256 of the public key, in DER, that the caller expects. If the node has another one, it refuses.
+    pub to: Hash,
 }
 
 tag!(CommittedTag = "committed");

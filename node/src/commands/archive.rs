@@ -4,22 +4,23 @@ use std::{
     io::{self, Write as _},
     net::{SocketAddr, TcpListener},
     path::PathBuf,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use minidlt_actors::api::health;
 use minidlt_client::{
-    Progress as _,
+    Progress,
     archive::{Run, Saved},
     block_on,
     time::parse_duration,
 };
+use minidlt_config::Recipient;
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::types::Height;
 use thiserror::Error;
 use tokio::sync::watch;
 
-use crate::{failure::Failure, flags::connect::Connect, output::write_file, progress::Meter, say};
+use crate::{check::time_left, failure::Failure, flags::connect::Connect, output::write_file, progress::Meter, say};
 
 /// Limit: the longest `--every`.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
@@ -44,6 +45,14 @@ pub struct ArchiveCommand {
     /// Gather new blocks for this long, and write them as one file
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
+    /// Also save the private records of the user's organisation, encrypted to the key in this certificate
+    ///
+    /// A purge does not reach them there.
+    #[arg(long, value_name = "CERTIFICATE")]
+    private: Option<PathBuf>,
+    /// Leave out private records that the node lacks, and name them; they may be lost for good
+    #[arg(long, requires = "private", conflicts_with = "follow")]
+    without_lost: bool,
     /// Serve /metrics at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]
     health_listen: Option<SocketAddr>,
@@ -69,7 +78,12 @@ impl ArchiveCommand {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let mut interrupts = Interrupts::listen()?;
-            let mut run = Run::open(&self.directory, self.connect.session(&self.node)?, self.every)?;
+            let session = self.connect.session(&self.node)?;
+            let recipient = self.private.as_deref().map(Recipient::load).transpose()?;
+            let mut run = Run::open(&self.directory, session.clone(), self.every)?;
+            if let Some(recipient) = recipient {
+                run = run.with_private(session, recipient, self.without_lost)?;
+            }
             let ended = interrupts.unless_told(self.keep_up(&mut run)).await;
             // What was checked is kept, however it ended.
             let saved = run.save();
@@ -91,7 +105,7 @@ impl ArchiveCommand {
             let started = TcpListener::bind(address).and_then(start);
             started.map_err(|error| Failure::usage(NotArchived::Listen(address, error)))?;
         }
-        let (mut progress, mut trouble) = (Meter::new("blocks"), None);
+        let (mut progress, mut trouble) = (PacedMeter { meter: Meter::new("blocks"), began: None }, None);
         loop {
             match run.advance(&mut progress).await {
                 Err(error) if self.follow && error.may_pass() => {
@@ -110,7 +124,7 @@ impl ArchiveCommand {
                 write_file(path, metrics(saved))?;
             }
             if trouble.take().is_some() || told.complete_at.is_none() {
-                progress.finish();
+                progress.meter.finish();
                 let (height, new) = (saved.height, saved.height.get() - told.height.get());
                 writeln!(say::out(), "{} has all blocks up to {height}, {new} of them new", self.directory.display())?;
             }
@@ -119,6 +133,27 @@ impl ArchiveCommand {
             }
             told = saved;
         }
+    }
+}
+
+/// Adds the time that is left.
+struct PacedMeter {
+    meter: Meter,
+    /// What is being done, since when, and from which share on.
+    began: Option<(String, Instant, f64)>,
+}
+
+impl Progress for PacedMeter {
+    fn update(&mut self, done: u64, known: u64, what: &str) {
+        let share = done as f64 / known.max(1) as f64;
+        self.began.take_if(|(before, ..)| before != what);
+        let (_, since, from) = self.began.get_or_insert_with(|| (what.into(), Instant::now(), share));
+        let left = time_left(since.elapsed(), *from, share).map(|left| format!(", {left} left"));
+        self.meter.update(done, known, &format!("{what}{}", left.unwrap_or_default()));
+    }
+
+    fn note(&self, text: &str) {
+        self.meter.note(text);
     }
 }
 

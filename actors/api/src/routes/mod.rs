@@ -51,6 +51,7 @@ fn handler(id: &str) -> Route {
         "getTransaction" => web::to(transactions::get),
         "getReceipt" => web::to(transactions::receipt),
         "getPrivateRecord" => web::to(private::get),
+        "getEncryptedSecret" => web::to(private::secret),
         "getAttachment" => web::to(attachments::get),
         "putAttachment" => web::to(attachments::put),
         "listRecords" => web::to(records::lists::of_type),

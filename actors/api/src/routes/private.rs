@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
-    private::{PrivateContent, PrivateRecord, private_record},
+    codec,
+    private::{ContentId, PrivateContent, PrivateRecord, private_record},
     types::{Hash, Identity},
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::vault::Visibility;
-use minidlt_wire::{PrivateRecordContent, limits::COMMITTED_WAIT};
+use minidlt_wire::{OCTETS, PrivateRecordContent, SecretQuery, limits::COMMITTED_WAIT};
 
 use super::wait;
 use crate::{
@@ -17,7 +18,7 @@ use crate::{
     server::{
         auth::By,
         json::{encode, json_text},
-        parameters::part,
+        parameters::{Query, part},
         problem::Problem,
         turns::Turn,
     },
@@ -34,6 +35,36 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
         encode(&PrivateRecordContent { id, holders, record_type, until, content })
     });
     text.await.map(json_text)
+}
+
+/// The secret with which holders hide keys. The operator chooses who can decrypt it, so the caller learns nothing.
+pub async fn secret(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+    Query(SecretQuery { to }): Query<SecretQuery>,
+) -> Result<HttpResponse, Problem> {
+    let id = part("id", &path)?;
+    let access = access(&state, &caller.identity, id).await?;
+    let Some(recipient) = state.private.reading.archive_to.clone().filter(|one| one.fingerprint == to) else {
+        let what = "this node gives secrets only for the certificate in its setting private.archive_to, and that is not \
+                    the archive's; have its operator set it";
+        return Err(Problem::forbidden(what));
+    };
+    let (node, turn) = (state.clone(), state.shown.wait(&caller.identity).await?);
+    let message = blocking(move || {
+        let (_turn, transaction) = (turn, node.api.ledger.transaction(&id)?);
+        let record = transaction.and_then(|(_, bytes)| private_record(&bytes)).filter(PrivateRecord::is_secret);
+        let record = record.filter(|record| record.holders.contains(&node.api.me.organisation));
+        let record =
+            record.ok_or_else(|| Problem::not_found(format!("transaction {id} has no secret of this node")))?;
+        let content = node.api.vault.get(&ContentId { record: id, root: record.root })?;
+        let content =
+            content.ok_or_else(|| Problem::not_ready(format!("this node lacks the secret of transaction {id}")))?;
+        access.log(&id);
+        recipient.encrypt(&codec::encode(&content)).map_err(|error| Problem::internal(error.to_string()))
+    });
+    Ok(HttpResponse::Ok().content_type(OCTETS).body(message.await?))
 }
 
 /// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.

@@ -362,7 +362,11 @@ impl Node {
             ledger,
             vault: vault.clone(),
             administrators: Administrators::Own,
-            private: PrivateReading { readers: Readers::With([Role::Submitter].into()), log_reads: false },
+            private: PrivateReading {
+                readers: Readers::With([Role::Submitter].into()),
+                log_reads: false,
+                archive_to: None,
+            },
             index,
             members: members.clone(),
             tls: tls.clone(),

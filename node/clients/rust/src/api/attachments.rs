@@ -3,7 +3,7 @@
 use std::{
     ffi::OsStr,
     fs::File,
-    io::{self, Read, Write as _},
+    io::{self, Read, Write},
     os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
 };
@@ -123,11 +123,12 @@ impl NodeClient {
         Ok(path)
     }
 
-    async fn write_attachment(
+    /// What was written is checked only at the end.
+    pub(crate) async fn write_attachment(
         &self,
         record: &Hash,
         attachment: &Attachment,
-        file: &mut File,
+        file: &mut impl Write,
     ) -> Result<(), ClientError> {
         let failed = |reason| ClientError::File { path: (&attachment.name).into(), action: "be written", reason };
         let request = self.http()?.get(self.address(&path_of(record, &attachment.name))).timeout(Self::TRANSFER);

@@ -4,7 +4,7 @@ use awc::http::header::CONTENT_TYPE;
 use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, transaction::Operation, types::Hash};
 use minidlt_wire::{
     CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport, PrivateRecordContent,
-    SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery,
+    SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery,
 };
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -81,6 +81,12 @@ impl NodeClient {
             return Ok(*private);
         }
         Err(ClientError::Usage(format!("transaction {id} is no private record on the ledger")))
+    }
+
+    /// The secret in a transaction, encrypted to the key with this fingerprint.
+    pub(crate) async fn encrypted_secret(&self, id: &Hash, to: Hash) -> Result<Vec<u8>, ClientError> {
+        let path = with_query(&format!("/v1/transactions/{id}/secret"), &SecretQuery { to });
+        self.answer(self.http()?.get(self.address(&path)), Vec::new()).await
     }
 
     /// The content of a private record, which a node of a holder shows.

@@ -6,6 +6,7 @@
 mod error;
 mod file;
 mod part;
+mod private;
 mod reader;
 mod run;
 #[cfg(test)]
@@ -14,6 +15,7 @@ mod writer;
 
 pub use self::{
     error::ArchiveError,
+    private::PrivateReader,
     reader::{Archive, Blocks},
     run::{Run, Saved},
     writer::Writer,

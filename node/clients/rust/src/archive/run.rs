@@ -2,13 +2,14 @@
 
 use std::{path::Path, time::Duration};
 
+use minidlt_config::Recipient;
 use minidlt_protocol::{
     genesis::Recovery,
     types::{Height, Timestamp},
 };
 use tokio::time::{Instant, sleep_until};
 
-use super::{ArchiveError, Writer};
+use super::{ArchiveError, Writer, private::PrivateWriter};
 use crate::{
     follower::{Follower, Step},
     notices::Progress,
@@ -26,6 +27,7 @@ pub struct Saved {
 pub struct Run {
     writer: Writer,
     follower: Follower,
+    private: Option<PrivateWriter>,
     /// The height of the archive when it was opened.
     began: Height,
     /// How long a block waits for others to share its file.
@@ -42,7 +44,18 @@ impl Run {
     pub fn open(directory: &Path, session: Session, every: Duration) -> Result<Self, ArchiveError> {
         let writer = Writer::open(directory, &session.user.genesis)?;
         let (began, follower) = (writer.saved(), Follower::new(session, Some(writer.position()))?);
-        Ok(Self { writer, follower, began, every, due: None, current_at: None, complete_at: None })
+        Ok(Self { writer, follower, private: None, began, every, due: None, current_at: None, complete_at: None })
+    }
+
+    /// Also saves the private records of the user's organisation. `without_lost` leaves out those that its node lacks.
+    pub fn with_private(
+        self,
+        session: Session,
+        recipient: Recipient,
+        without_lost: bool,
+    ) -> Result<Self, ArchiveError> {
+        let private = PrivateWriter::open(&self.writer.archive.directory, session, recipient, without_lost)?;
+        Ok(Self { private: Some(private), ..self })
     }
 
     pub fn saved(&self) -> Saved {
@@ -64,7 +77,7 @@ impl Run {
                     self.due.get_or_insert_with(|| Instant::now() + self.every);
                     if self.current_at.is_none() {
                         let since = |height: Height| height.get() - self.began.get();
-                        progress.update(since(block.position.height), since(self.follower.head()), "");
+                        progress.update(since(block.position.height), since(self.follower.head()), "saved");
                     }
                 }
                 Step::Recovery(Recovery { height, after, .. }) => {
@@ -79,6 +92,11 @@ impl Run {
             }
         }
         self.save()?;
+        if let Some(private) = self.private.as_mut().filter(|_| self.current_at.is_some()) {
+            let (last, unseen) = (self.writer.saved(), &mut ());
+            let progress: &mut dyn Progress = if self.complete_at.is_none() { progress } else { unseen };
+            private.save(&mut self.writer.archive, last, progress).await?;
+        }
         self.complete_at = self.current_at;
         Ok(())
     }

@@ -1,0 +1,77 @@
+//! The key pair to which private records are encrypted in archives. Messages are CMS `AuthEnvelopedData` (RFC 5083) with
+//! AES-256-GCM, in DER, so that `openssl cms -decrypt` reads them.
+
+use std::path::Path;
+
+use minidlt_protocol::types::Hash;
+use openssl::{
+    cms::{CMSOptions, CmsContentInfo},
+    error::ErrorStack,
+    pkey::{HasPublic, PKey, PKeyRef, Private},
+    sha::sha256,
+    stack::Stack,
+    symm::Cipher,
+    x509::X509,
+};
+
+use crate::{
+    error::{ConfigError, Problem},
+    files::{MAX_FILE_BYTES, read, read_private},
+};
+
+/// The public half. Of its certificate only the key counts, not the issuer or the dates.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Recipient {
+    certificate: X509,
+    /// The SHA-256 of the public key in DER.
+    pub fingerprint: Hash,
+}
+
+/// The secret half.
+pub struct RecipientKey {
+    key: PKey<Private>,
+    pub fingerprint: Hash,
+}
+
+fn fingerprint(key: &PKeyRef<impl HasPublic>) -> Result<Hash, ErrorStack> {
+    Ok(Hash::from_bytes(sha256(&key.public_key_to_der()?)))
+}
+
+impl Recipient {
+    pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        Self::read(path).map_err(|problem| ConfigError::file(path, problem))
+    }
+
+    pub(crate) fn read(path: &Path) -> Result<Self, Problem> {
+        let of = |pem: &[u8]| {
+            let certificate = X509::from_pem(pem)?;
+            let recipient = Self { fingerprint: fingerprint(&*certificate.public_key()?)?, certificate };
+            // Some kinds of keys can only sign.
+            recipient.encrypt(b"trial").map(|_| recipient)
+        };
+        of(&read(path, MAX_FILE_BYTES)?).map_err(|_| Problem::Recipient("certificate"))
+    }
+
+    pub fn encrypt(&self, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
+        let mut recipients = Stack::new()?;
+        recipients.push(self.certificate.clone())?;
+        CmsContentInfo::encrypt(&recipients, plain, Cipher::aes_256_gcm(), CMSOptions::BINARY)?.to_der()
+    }
+}
+
+impl RecipientKey {
+    pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        let of = |pem: Vec<u8>| {
+            // Without a passphrase, OpenSSL would ask the terminal for one.
+            let key = PKey::private_key_from_pem_passphrase(&pem, b"")?;
+            Ok(Self { fingerprint: fingerprint(&key)?, key })
+        };
+        let key = read_private(path).and_then(|pem| of(pem).map_err(|_: ErrorStack| Problem::Recipient("private key")));
+        key.map_err(|problem| ConfigError::file(path, problem))
+    }
+
+    /// `None` if the message was changed, or is for another key.
+    pub fn decrypt(&self, message: &[u8]) -> Option<Vec<u8>> {
+        CmsContentInfo::from_der(message).and_then(|message| message.decrypt_without_cert_check(&self.key)).ok()
+    }
+}

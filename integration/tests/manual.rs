@@ -38,6 +38,10 @@ const SETTLEMENT: &str = "<!-- run by integration/tests/manual.rs: settlement --
 const TOKEN: &str = "<!-- run by integration/tests/manual.rs: token -->";
 /// Marks the blocks in which an organisation joins.
 const JOINS: &str = "<!-- run by integration/tests/manual.rs: joins -->";
+/// Marks the blocks that make an archive.
+const ARCHIVE: &str = "<!-- run by integration/tests/manual.rs: archive -->";
+/// Marks the blocks that restore nodes from it.
+const RESTORE: &str = "<!-- run by integration/tests/manual.rs: restore -->";
 /// Marks the blocks about the food chain.
 const FOOD: &str = "<!-- run by integration/tests/manual.rs: food -->";
 
@@ -254,6 +258,37 @@ fn manual_private_record_is_shown_disclosed_shared_and_purged() {
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
     }
+}
+
+#[test]
+fn manual_archive_brings_back_a_network_that_lost_all_disks() {
+    let mut cluster = Cluster::start(4, Mode::Bft);
+    let before = r#"trader="--as network/users/trader"
+        minidlt submit integration/data/trades.csv --wait $trader
+        minidlt user change trader@Org01 --roles submitter,auditor --as network/users/admin
+        echo '{"price": 27.18}' | tee terms.json > invoice.txt
+        minidlt submit terms.json --private-to Org03 --attach invoice.txt --wait $trader | sed -n 's/^transaction //p'"#;
+    let printed = type_in(&cluster, &before.replace("integration/", &format!("{}/integration/", root().display())));
+    let private = format!("/v1/transactions/{}/attachments/invoice.txt", printed.lines().last().expect("an id"));
+    let (height, chain) = (cluster.wait_agreed(), cluster.chain(1));
+    let printed = type_in(&cluster, &marked("node/docs/operate/archive.md", ARCHIVE, &[]));
+    assert!(printed.contains("ok: 1 private record and 1 attachment of Org01"), "{printed}");
+    for node in 0..4 {
+        cluster.kill_node(node);
+        fs::remove_dir_all(cluster.node(node).join("data")).expect("removed");
+    }
+
+    let printed = type_in(&cluster, &marked("node/docs/operate/archive.md", RESTORE, &[]));
+    let next = (height + 1).to_string();
+    assert!(printed.contains(&format!("minidlt start network/node3 --vote-from {next}\n")), "{printed}");
+    (0..4).for_each(|node| cluster.start_node_with(node, &["--vote-from", &next]));
+    (0..4).for_each(|node| cluster.wait_ready(node));
+    assert_eq!(cluster.chain(1), chain);
+    let invoice = (200, "{\"price\": 27.18}\n".to_owned());
+    until("the other holder has it again", || cluster.request(2, "admin-Org03", &private, &[]) == invoice);
+    crate::archive::commit_one(&cluster, 3, 1);
+    let printed = type_in(&cluster, "minidlt archive backup --as network/users/trader");
+    assert!(printed.contains("has all blocks up to ") && !printed.contains(", 0 of them new"), "{printed}");
 }
 
 #[test]

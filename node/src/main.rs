@@ -14,6 +14,7 @@ mod failure;
 #[path = "../clients/rust/src/fixture.rs"]
 mod fixture;
 mod flags;
+mod from_archive;
 mod lines;
 mod logging;
 mod manual;

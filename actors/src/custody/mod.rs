@@ -11,6 +11,7 @@
 //! root on the ledger. Attachments come piece by piece ([`fetch`]).
 
 mod fetch;
+mod refill;
 mod worker;
 
 use std::{
@@ -43,8 +44,9 @@ use tokio::sync::watch;
 
 use self::{
     fetch::Fetches,
-    worker::{Asks, ContentCounts, SearchProgress, Trouble, Worker},
+    worker::{Asks, ContentCounts, SearchProgress, Worker},
 };
+pub use self::{refill::Refill, worker::Trouble};
 
 /// Limit: the time until another node is asked for a private record.
 const ASK_AGAIN: Duration = Duration::from_secs(3);

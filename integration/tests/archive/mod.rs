@@ -1,6 +1,8 @@
 //! `minidlt archive`, and the follower under it.
 
 mod follower;
+mod format;
+mod private;
 
 use std::{fs, path::Path, process::Command};
 
@@ -50,6 +52,20 @@ fn place(cluster: &Cluster, name: &str) -> String {
     cluster.directory.path().join(name).display().to_string()
 }
 
+/// Runs a command in the directory of the test. It must end with this code, and say this.
+#[track_caller]
+fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, part: &str) -> String {
+    let command = user.map_or(command.into(), |user| format!("{command} --as network/users/{user}"));
+    let output = program(&[]).args(command.split(' ')).current_dir(cluster.directory.path()).output().unwrap();
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(
+        output.status.code() == Some(code) && said.contains(part),
+        "{command}: {}, {part:?}:\n{said}",
+        output.status
+    );
+    said
+}
+
 fn gauge(metrics: &str, name: &str) -> Option<u64> {
     metrics.lines().find_map(|line| line.strip_prefix(&format!("minidlt_archive_{name} "))?.parse().ok())
 }
@@ -86,4 +102,37 @@ fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
     assert_eq!(read_all(kept.as_ref()), height);
     let said = done(&cluster, "trader", &["archive", &other]);
     assert!(said.contains(&format!("up to {height}, 2 of them new")), "{said}");
+}
+
+#[test]
+fn archive_goes_on_across_a_recovery() {
+    let mut cluster = Cluster::start(1, Mode::Bft);
+    let save = |cluster: &Cluster, code, part: &str| expect(cluster, Some("trader"), "archive backup", code, part);
+    commit_one(&cluster, 0, 1);
+    save(&cluster, 0, "has all blocks");
+    // The archive lacks the last blocks of the old network.
+    commit_one(&cluster, 0, 2);
+    let last = cluster.wait_agreed();
+    assert_eq!(cluster.stop_node(0), 0);
+    let from = "--from network/node0/data/ledger";
+    expect(&cluster, None, &format!("revive make {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
+    expect(&cluster, Some("admin"), &format!("revive sign next.yaml {from}"), 0, "");
+    expect(&cluster, None, &format!("restore network/node0 {from} --genesis next.yaml"), 0, "");
+    cluster.start_node_with(0, &["--genesis", &place(&cluster, "next.yaml")]);
+    cluster.wait_ready(0);
+    save(&cluster, 2, &format!("the network was recovered after block {last}, and its id is now "));
+
+    let genesis = cluster.network().join("genesis.yaml");
+    fs::copy(place(&cluster, "next.yaml"), genesis).unwrap();
+    commit_one(&cluster, 0, 3);
+    let (height, network) = (cluster.wait_agreed(), cluster.genesis().id());
+    save(&cluster, 0, &format!("the network was recovered after block {last}, as {network}"));
+    expect(&cluster, None, "verify backup --genesis backup/genesis-0.yaml", 2, "does not carry on");
+    cluster.kill_node(0);
+    fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
+    expect(&cluster, None, "restore network/node0 --from backup", 0, &format!("{height} blocks, 3 transactions"));
+    cluster.start_node_with(0, &["--vote-from", &(height + 1).to_string()]);
+    cluster.wait_ready(0);
+    commit_one(&cluster, 0, 4);
+    save(&cluster, 0, "has all blocks");
 }

@@ -10,17 +10,27 @@ use minidlt_actors::{
     restore::{FormerChain, LEDGER, PREDECESSORS, Restoration, RestoreError, restore_with},
     store::{
         CopyError, OpenError, open_copy,
+        reader::Reader,
         verify::{Options, Summary},
     },
     succession::{Succession, take_over},
 };
-use minidlt_config::{Flags, Settings, typed};
+use minidlt_client::archive::Archive;
+use minidlt_config::{Flags, RecipientKey, Settings, typed};
 use minidlt_protocol::types::Height;
 use thiserror::Error;
 
-use crate::{check, failure::Failure, say};
+use crate::{
+    check,
+    failure::Failure,
+    from_archive::{
+        Source,
+        private::{self, NoArchive},
+    },
+    say,
+};
 
-/// Restore a node's ledger from a backup, or from another node's ledger
+/// Restore a node's ledger from an archive, a backup, or another node's ledger
 ///
 /// The copy is checked completely, as by minidlt verify, before the ledger is there. After an interruption, the same
 /// command goes on.
@@ -29,12 +39,17 @@ pub struct Restore {
     /// Restore the node in this directory, which is not running and has its keys but no ledger
     #[arg(value_name = "DIR")]
     node: PathBuf,
-    /// Take this backup, or the ledger of a stopped node, such as network/node0/data/ledger; it is not changed
+    /// Take this archive or backup, or the ledger of a stopped node, such as network/node0/data/ledger; it is not changed
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
     /// Use this genesis file [default: the one that the node's config.yaml names]
     #[arg(long, value_name = "FILE")]
     genesis: Option<String>,
+    /// Also restore the organisation's private records from the archive, with this key
+    ///
+    /// If the node has a ledger that is as long as the archive, it keeps that.
+    #[arg(long, value_name = "FILE")]
+    private_key: Option<PathBuf>,
 }
 
 /// The copy is in use, so nothing was tried. Nothing is known to be wrong with it.
@@ -44,15 +59,39 @@ struct InUse(OpenError);
 
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
-        let settings = minidlt_config::load(&self.node, Flags { genesis: self.genesis, ..Flags::default() })?;
+        let settings = minidlt_config::load(&self.node, Flags { genesis: self.genesis.clone(), ..Flags::default() })?;
         settings.warnings.iter().for_each(say::warn);
+        if Archive::is_at(&self.from) {
+            return self.restore_archive(&settings);
+        }
+        if self.private_key.is_some() {
+            return Err(Failure::usage(NoArchive));
+        }
         let (Settings { data_dir, genesis, identity, .. }, scratch) = (&settings, || Options::default().scratch);
         let take_over = |options: &Options<'_>| take_over(data_dir, genesis, identity, &self.from, options);
         if let Some(succession) = check::run(scratch(), take_over, failure)? {
             return go_on(&settings, &self.node, &succession);
         }
         let restore = |options: &Options<'_>| restore_with(data_dir, genesis, identity, &self.from, options);
-        let Restoration { summary, forgot_votes, kept } = check::run(scratch(), restore, failure)?;
+        self.report(&settings, check::run(scratch(), restore, failure)?)
+    }
+
+    /// A damaged file of private records is found before anything is written.
+    fn restore_archive(&self, settings: &Settings) -> Result<(), Failure> {
+        let (source, own) = (Source::open(&self.from)?, &settings.identity.organisation);
+        let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
+        let records = key.as_ref().map(|key| private::open(&self.from, own, key)).transpose()?;
+        // A shorter ledger would not know of the last purges.
+        let has_ledger = || open_ledger(settings).is_ok_and(|ledger| ledger.head().height >= source.0.height());
+        if records.is_none() || !has_ledger() {
+            self.report(settings, source.restore(settings, failure)?)?;
+        }
+        let Some(records) = records else { return Ok(()) };
+        private::restore(&records, settings, open_ledger(settings).map_err(Failure::failed)?)
+    }
+
+    fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {
+        let Restoration { summary, forgot_votes, kept } = restoration;
         let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
         if kept.is_none()
             && settings.genesis.at(Height::GENESIS).restarted().is_some()
@@ -67,14 +106,14 @@ impl Restore {
         let mut out = say::out();
         if let Some(kept) = kept {
             drop(out);
-            return begin(&settings, &self.node, &summary, forgot_votes, &kept);
+            return begin(settings, &self.node, &summary, forgot_votes, &kept);
         }
         if forgot_votes {
             say::note(
                 "the record of votes that lay there was not of this ledger's last block, as far as anybody knows: removed",
             );
         }
-        if has_other_key(&settings) {
+        if has_other_key(settings) {
             say::warn(format_args!(
                 "as of block {head}, the ledger has another signing key for this node than node.key. Where no node has a later \
                  block, put that one back, usually node.key.former: the others know no other"
@@ -89,9 +128,13 @@ impl Restore {
     }
 }
 
+fn open_ledger(settings: &Settings) -> Result<Reader, OpenError> {
+    open_copy(&settings.data_dir.join(LEDGER), settings.genesis.clone().into())
+}
+
 /// Whether the restored ledger has another signing key for this node than the one in use.
 fn has_other_key(settings: &Settings) -> bool {
-    let ledger = open_copy(&settings.data_dir.join(LEDGER), settings.genesis.clone().into()).ok();
+    let ledger = open_ledger(settings).ok();
     let key = ledger.and_then(|one| one.registry().nodes.get(&settings.identity).map(|node| node.public_key));
     key.is_some_and(|key| key != settings.key.public_key())
 }

@@ -9,25 +9,33 @@ use minidlt_actors::store::{
     OpenError, network_of,
     verify::{Options, ScratchSpace, VerifyError, verify_directory_with},
 };
-use minidlt_client::{ClientError, files::read_text};
-use minidlt_config::{NODE_FILE, load_genesis, raw::Defaults};
+use minidlt_client::{ClientError, archive::Archive, files::read_text};
+use minidlt_config::{NODE_FILE, RecipientKey, load_genesis, raw::Defaults};
 use minidlt_protocol::{genesis::Genesis, receipt::CertifiedHeader};
 use serde::Deserialize;
 use thiserror::Error;
 use yaml_serde::{Mapping, Value};
 
-use crate::{check, failure::Failure, say};
+use crate::{
+    check,
+    failure::Failure,
+    from_archive::{
+        Source,
+        private::{self, NoArchive},
+    },
+    say,
+};
 
-/// Check the whole chain of a stopped node, or of a backup: hashes, links, roots, signatures, state
+/// Check the whole chain of a stopped node, a backup or an archive: hashes, links, roots, signatures, state
 ///
 /// Exits with 1 if something is bad, and with 2 if the ledger is in use. A large state is recomputed on disk: in the
 /// checkpoint, or else in TMPDIR.
 #[derive(Debug, clap::Args)]
 pub struct Verify {
-    /// Check the node in this directory, such as network/node0; its keys are not needed
+    /// Check the node in this directory, such as network/node0, or the archive; no keys are needed
     #[arg(value_name = "NODE", required_unless_present_all = ["genesis", "data"])]
     node: Option<PathBuf>,
-    /// Use this genesis file [default: the one that the node's config.yaml names]
+    /// Use this genesis file [default: the one that the node's config.yaml names, or the archive's newest]
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
     /// Check this ledger, or a backup of it [default: ledger in the data_dir that the node's config.yaml names]
@@ -36,6 +44,9 @@ pub struct Verify {
     /// Keep here how far the check has come, and go on from there: what an earlier run checked is trusted
     #[arg(long, value_name = "DIR")]
     checkpoint: Option<PathBuf>,
+    /// Also check that this key decrypts the private records in the archive
+    #[arg(long, value_name = "FILE")]
+    private_key: Option<PathBuf>,
 }
 
 /// Where no ledger was found.
@@ -59,6 +70,12 @@ impl Verify {
     /// Prints one line. A bad chain is a failure that names the first bad height.
     pub fn run(self) -> Result<(), Failure> {
         let scratch = self.checkpoint.clone().map_or_else(|| Options::default().scratch, ScratchSpace::Checkpoint);
+        if let Some(archive) = self.data.as_ref().or(self.node.as_ref()).filter(|path| Archive::is_at(path)) {
+            return self.verify_archive(archive, scratch);
+        }
+        if self.private_key.is_some() {
+            return Err(Failure::usage(NoArchive));
+        }
         let (genesis, ledger) = self.places()?;
         let genesis = load_genesis(&genesis)?;
         let (own, last) = of_its_network(&genesis, &ledger);
@@ -68,6 +85,15 @@ impl Verify {
         });
         writeln!(say::out(), "ok: {summary}{former}")?;
         Ok(())
+    }
+
+    fn verify_archive(&self, archive: &Path, scratch: ScratchSpace) -> Result<(), Failure> {
+        let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
+        let (source, given) = (Source::open(archive)?, self.genesis.as_deref().map(load_genesis).transpose()?);
+        let genesis = given.as_ref().unwrap_or(source.0.genesis());
+        let summary = source.verify(genesis, scratch, failure)?;
+        writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
+        key.map_or(Ok(()), |key| private::verify(archive, &key))
     }
 
     /// The genesis file and the ledger. The node's `config.yaml` is read only if one of the two flags is missing.
@@ -166,7 +192,7 @@ mod tests {
     use super::*;
 
     fn verify(node: &Path) -> Verify {
-        Verify { node: Some(node.into()), genesis: None, data: None, checkpoint: None }
+        Verify { node: Some(node.into()), genesis: None, data: None, checkpoint: None, private_key: None }
     }
 
     #[test]
@@ -185,7 +211,7 @@ mod tests {
         let (genesis, data) = (Some(PathBuf::from("g.yaml")), Some(backup.clone()));
         let with_data = Verify { data: data.clone(), ..verify(&node) };
         assert_eq!(with_data.places().unwrap(), (node.join("../genesis.yaml"), backup.clone()));
-        let without_node = Verify { node: None, genesis, data, checkpoint: None };
+        let without_node = Verify { node: None, genesis, data, checkpoint: None, private_key: None };
         assert_eq!(without_node.places().unwrap(), (PathBuf::from("g.yaml"), backup));
     }
 

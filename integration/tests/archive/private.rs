@@ -1,0 +1,76 @@
+//! Private records in an archive.
+
+use std::{fs, path::Path};
+
+use minidlt_integration::{Cluster, Mode, run, until};
+use serde_json::json;
+
+use super::expect;
+use crate::private::is_somewhere;
+
+const PRICE: &str = "39.81 for the buyer alone";
+
+fn make_key(directory: &Path, name: &str) {
+    let words = format!("req -x509 -newkey rsa:2048 -noenc -subj /CN=archive -keyout {name}.key -out {name}.crt");
+    run(std::process::Command::new("openssl").args(words.split(' ')).current_dir(directory));
+}
+
+#[test]
+fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let here = cluster.directory.path().to_owned();
+    let types = json!({"deal": {"schema": true, "keyed": {"key": ["number"]}}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
+    ["archive", "other"].into_iter().for_each(|name| make_key(&here, name));
+    cluster.configure(0, "private:\n  archive_to: ../../archive.crt\n");
+    cluster.start_all();
+    let as_trader =
+        |cluster: &Cluster, command: &str, code, part: &str| expect(cluster, Some("trader"), command, code, part);
+    let submit = |name: &str, flags: &str| {
+        fs::write(here.join(name), json!({"number": name, "price": PRICE}).to_string()).unwrap();
+        let command = format!("submit {name} --format json --private-to Org01 --wait{flags}");
+        let said = as_trader(&cluster, &command, 0, "");
+        said.split_once("transaction ").map(|(_, rest)| rest[..64].to_owned()).unwrap_or_default()
+    };
+    // More than one piece.
+    let scan: Vec<u8> = (0..(16 << 20) + 5_u32).map(|at| (at % 251) as u8).collect();
+    fs::write(here.join("scan.bin"), &scan).unwrap();
+    let (attached, purged) = (submit("attached", " --attach scan.bin"), submit("purged", ""));
+    submit("D-1", " --type deal");
+    let expired = submit("expired", " --keep-for 4s");
+    let save = "archive backup --private archive.crt";
+    as_trader(&cluster, save, 0, "has all blocks");
+    as_trader(&cluster, "archive backup --private other.crt", 1, "its setting private.archive_to");
+    expect(&cluster, Some("admin"), &format!("private purge {purged}"), 0, " purged in block ");
+    until("its term is over", || {
+        cluster.request(0, "trader", &format!("/v1/transactions/{expired}/private"), &[]).0 == 404
+    });
+    let height = cluster.wait_agreed();
+    as_trader(&cluster, save, 0, "has all blocks");
+    assert!(!is_somewhere(&here.join("backup"), PRICE.as_bytes()));
+
+    cluster.kill_node(0);
+    fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
+    let restore = "restore network/node0 --from backup --private-key archive.key";
+    let folders = fs::read_dir(here.join("backup/private")).unwrap().map(|entry| entry.unwrap().path());
+    let files = folders.map(|folder| folder.join(format!("attachments/{attached}-0.cms")));
+    let mut files: Vec<_> = files.filter(|file| file.exists()).map(|file| (fs::read(&file).unwrap(), file)).collect();
+    for (sound, file) in &mut files {
+        fs::remove_file(&file).unwrap();
+        fs::write(file, &sound[..sound.len() - 1]).unwrap();
+    }
+    expect(&cluster, None, restore, 1, &format!("{attached}-0.cms: it is cut off, or was changed"));
+    assert!(!cluster.node(0).join("data/ledger").exists(), "nothing is half restored");
+    files.into_iter().for_each(|(sound, file)| fs::write(file, sound).unwrap());
+    // The record with the attachment, the one with a key, and its secret.
+    expect(&cluster, None, restore, 0, "restored 3 private records and 1 attachment");
+
+    cluster.start_node_with(0, &["--vote-from", &(height + 1).to_string()]);
+    cluster.wait_ready(0);
+    as_trader(&cluster, &format!("private show {attached} --save saved"), 0, PRICE);
+    assert!(fs::read(here.join("saved/scan.bin")).unwrap() == scan);
+    as_trader(&cluster, "record set deal D-1 price=1 --private-to Org01", 0, " in block ");
+    for gone in [purged, expired] {
+        as_trader(&cluster, &format!("private show {gone}"), 1, "was destroyed");
+    }
+}

@@ -1,5 +1,5 @@
 //! The records of a transaction, as rows. Only the records themselves become a `Value`: to make one of each transaction
-//! and each row takes three times as long.
+//! and each row would take most of the time.
 
 use minidlt_protocol::types::{Height, Identity, Name, Timestamp};
 use serde::{Deserialize, Deserializer, Serialize};

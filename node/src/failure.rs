@@ -192,6 +192,9 @@ impl From<ClientError> for Failure {
             | ClientError::WouldFail { .. }
             | ClientError::Draft { .. }
             | ClientError::OtherNetwork { .. }
+            | ClientError::OutdatedGenesis { .. }
+            | ClientError::OutdatedNode { .. }
+            | ClientError::ChainReplaced { .. }
             | ClientError::NoneAnswers { .. } => Self::failed(error),
         }
     }

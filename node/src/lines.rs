@@ -6,6 +6,7 @@ use minidlt_client::{
     time::rfc3339,
 };
 use minidlt_protocol::{
+    genesis::Recovery,
     keyed::Edit,
     types::{Hash, Height, Identity, Timestamp},
 };
@@ -18,7 +19,8 @@ use crate::say::one_line;
 pub fn block_line(block: &BlockOutline) -> String {
     match block {
         AnyBlock::Block(block) => {
-            line(block.height, block.hash, block.content.len(), Some(&block.proposer), block.created)
+            let line = line(block.height, block.hash, block.content.len(), Some(&block.proposer), block.created);
+            line + &recovery_note(block.recovery.as_ref())
         }
         AnyBlock::Genesis(block) => line(block.height, block.hash, block.content.len(), None, block.created),
     }
@@ -26,6 +28,15 @@ pub fn block_line(block: &BlockOutline) -> String {
 
 pub fn ids_line(block: &BlockIds) -> String {
     line(block.height, block.hash, block.ids.len(), block.proposer.as_ref(), block.created)
+        + &recovery_note(block.recovery.as_ref())
+}
+
+/// What the first block after a recovery says of it.
+fn recovery_note(recovery: Option<&Recovery>) -> String {
+    let Some(Recovery { after, without, .. }) = recovery else { return String::new() };
+    let lost = without.iter().map(Identity::to_string).collect::<Vec<_>>().join(", ");
+    let lost = if lost.is_empty() { lost } else { format!(" without {lost}") };
+    format!("  first block after a recovery{lost}; the network's id is now {after}")
 }
 
 fn line(height: Height, hash: Hash, transactions: usize, proposer: Option<&Identity>, created: Timestamp) -> String {

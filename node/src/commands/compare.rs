@@ -39,9 +39,15 @@ impl Compare {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let session = self.connect.session(&self.nodes)?;
-            let (nodes, network) = (session.nodes, session.user.network);
+            let (nodes, network) = (session.nodes.clone(), session.user.network);
             let answers = join_all(nodes.iter().map(|node| node.status())).await;
-            let asked = nodes.iter().zip(answers).map(|(node, answer)| (node.url().clone(), answer.map(Head::from)));
+            let head = |node: &NodeClient, status: Status| match session.check_network(node, &status) {
+                // That has a row of its own kind.
+                Ok(()) | Err(ClientError::OtherNetwork { .. }) => Ok(Head::from(status)),
+                Err(outdated) => Err(outdated),
+            };
+            let asked = nodes.iter().zip(answers);
+            let asked = asked.map(|(node, answer)| (node.url().clone(), answer.and_then(|status| head(node, status))));
             let asked: Vec<NodeHead> = asked.collect();
             same_node(&asked).map_or(Ok(()), |same| Err(Failure::usage(same)))?;
             let rows = examine(asked, &network, &nodes).await;

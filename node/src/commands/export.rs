@@ -102,7 +102,8 @@ impl ExportCommand {
             };
             let export = Export {
                 node,
-                network: session.user.network,
+                // The chain's first id, so that an export goes on across a recovery.
+                network: session.user.genesis.at(Height::GENESIS).id(),
                 own: session.user.identity.organisation.clone(),
                 head: status.height,
                 what: self.what,

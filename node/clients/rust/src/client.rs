@@ -95,7 +95,8 @@ impl Client {
         receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_PATIENCE).await
     }
 
-    /// The blocks from a height on, or the new ones: each once and in order, also across broken connections.
+    /// The blocks from a height on, or the new ones: each once and in order, also across broken connections and
+    /// recoveries. The first block after a recovery has a field `recovery`.
     pub fn follow(&self, from: Option<Height>) -> Events {
         Events::new(self.session.nodes.clone(), View::Blocks, from)
     }

@@ -12,7 +12,7 @@ use minidlt_protocol::{
     record_proof::RecordProofError,
     registry::EntryKey,
     state_proof::StateProofError,
-    types::{Hash, Name},
+    types::{Hash, Height, Name},
 };
 use minidlt_wire::{Problem, ProblemKind};
 use openssl::error::ErrorStack;
@@ -85,6 +85,16 @@ pub enum ClientError {
     Clock { url: String, seconds: i64 },
     #[error("{url} belongs to network {theirs}, the user's directory to {ours}; give another --node or --as")]
     OtherNetwork { url: String, theirs: String, ours: String },
+    #[error(
+        "{url} says that the network was recovered after block {height}, and the user's genesis file is from before: \
+         replace it by the members' successor"
+    )]
+    OutdatedGenesis { url: String, height: Height },
+    #[error("{url} still has the genesis file from before the network's recovery; give another --node")]
+    OutdatedNode { url: String },
+    /// A stream cannot go on.
+    #[error("{url}: {why}; what was read before may not be on the ledger any more: build the copy anew, from block 1")]
+    ChainReplaced { url: String, why: String },
     #[error("none of {tried} nodes answers; the last: {last}")]
     NoneAnswers { tried: usize, last: Box<ClientError> },
     #[error(transparent)]
@@ -101,7 +111,7 @@ impl ClientError {
     /// Whether the same request may succeed later, or at another node.
     pub fn is_transient(&self) -> bool {
         match self {
-            Self::Unreachable { .. } => true,
+            Self::Unreachable { .. } | Self::OutdatedNode { .. } => true,
             Self::Refused { problem, .. } => problem.is_transient(),
             _ => false,
         }
@@ -122,6 +132,7 @@ impl ClientError {
         match self {
             // Also a node that did not answer in time. An untrusted one got nothing.
             Self::Unreachable { .. } | Self::Unexpected { .. } | Self::Certificate { .. } => true,
+            Self::OutdatedNode { .. } => true,
             Self::Refused { problem, .. } => {
                 let is_of_some = problem.is(ProblemKind::NotIndexed) || is_for_another_node(problem);
                 problem.status >= 500 || matches!(problem.status, 408 | 429) || is_of_some

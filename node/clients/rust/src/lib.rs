@@ -24,6 +24,7 @@ pub mod files;
 mod fixture;
 pub mod follower;
 pub mod keyed;
+pub mod lineage;
 pub mod lock;
 #[cfg(test)]
 mod mock_node;

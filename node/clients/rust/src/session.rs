@@ -4,10 +4,7 @@ use std::{path::Path, rc::Rc, time::Duration};
 
 use futures_util::{FutureExt as _, future::join_all};
 use minidlt_config::user::{self, UserSettings};
-use minidlt_protocol::{
-    limits::CLOCK_WINDOW_MILLIS,
-    types::{Hash, Name},
-};
+use minidlt_protocol::{limits::CLOCK_WINDOW_MILLIS, types::Name};
 use minidlt_wire::Status;
 use tokio::time::sleep;
 
@@ -17,6 +14,7 @@ use crate::{
         status::{is_apart, lag},
     },
     error::ClientError,
+    lineage,
     notices::{Notice, Notices},
     transport::{
         node::{Asker, NodeClient, http_client, http_client_through},
@@ -105,9 +103,12 @@ impl Session {
             match status_once_trusted(node).await {
                 Ok(status) => {
                     distrusted.drain(..).for_each(|error| self.notices.warn(error));
-                    match check_network(node, &status.network.id, &self.user) {
-                        // The one that was found before is of the user's network.
-                        Err(_) if second.is_some() => continue,
+                    match self.check_network(node, &status) {
+                        // One that was found before is of the user's network.
+                        Err(error) if error.may_be_this_nodes() || second.is_some() => {
+                            last = error;
+                            continue;
+                        }
                         checked => checked?,
                     }
                     if is_good(&status) {
@@ -128,6 +129,15 @@ impl Session {
         let untrusted = distrusted.pop();
         distrusted.iter().for_each(|error| self.notices.warn(error));
         Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
+    }
+
+    /// Checks that a node serves the network of the user's genesis file.
+    pub fn check_network(&self, node: &NodeClient, status: &Status) -> Result<(), ClientError> {
+        // This saves hashing the genesis.
+        if status.network.id == self.user.network {
+            return Ok(());
+        }
+        lineage::check(node, status, &lineage::networks(&self.user.genesis))
     }
 
     /// Keeps only the nodes of these organisations, because others must not see what is sent. Each node is asked for its
@@ -209,14 +219,6 @@ fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
         None => http_client(connector),
     };
     Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(client)).with_verdict(verdict))
-}
-
-fn check_network(node: &NodeClient, theirs: &Hash, user: &UserSettings) -> Result<(), ClientError> {
-    if *theirs == user.network {
-        return Ok(());
-    }
-    let (theirs, ours) = (theirs.to_string(), user.network.to_string());
-    Err(ClientError::OtherNetwork { url: node.url().to_string(), theirs, ours })
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use minidlt_client::{
     ClientError, NodeClient, Session,
     api::{attachments::AttachmentFile, record_types::record_type},
     counted,
+    lineage::networks,
     submission::{Requirements, Survey, input::Input, signed_before, warn_if_submitted},
 };
 use minidlt_import::Records;
@@ -60,8 +61,11 @@ impl Submit {
         let openings = (!self.hash.is_empty()).then(|| self.openings());
         // These sign all records anew.
         let signs_anew = self.out.is_some() || self.propose;
-        let signed =
-            if signs_anew { None } else { signed_before(&self.file, &session.user.network, openings.as_deref()) };
+        let signed = if signs_anew {
+            None
+        } else {
+            signed_before(&self.file, &networks(&session.user.genesis), openings.as_deref())
+        };
         let wanted = Requirements {
             schema: schema.as_ref(),
             hashed: &self.hash.concat(),

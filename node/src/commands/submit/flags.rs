@@ -9,6 +9,7 @@ use std::{
 use minidlt_client::{
     ClientError, HidingError,
     api::attachments::AttachmentFile,
+    lineage::networks,
     signer::{Private, Signer},
     submission::{Checkpoint, Header, Hider, Source, Submission, Survey},
     time::parse_duration,
@@ -131,8 +132,9 @@ impl Submit {
 
     /// Identifies this submission among others of the same file.
     pub fn submitted(&self, seen: Survey, user: &UserSettings, attached: &[AttachmentFile]) -> Submission<'_> {
+        let networks = networks(&user.genesis);
         let of =
-            |digest: &Hash| Hash::from_bytes(sha256(format!("{} {} {digest}", user.network, user.identity).as_bytes()));
+            |digest: &Hash| Hash::from_bytes(sha256(format!("{} {} {digest}", networks[0], user.identity).as_bytes()));
         let record_type = self.record_type.as_ref().map(ToString::to_string).unwrap_or_default();
         let mut options = format!("{record_type} {} {}", self.group(), self.hash.concat().join(","));
         if !self.private_to.is_empty() {
@@ -147,7 +149,7 @@ impl Submit {
             file: &self.file,
             header,
             records: seen.digests,
-            network: user.network,
+            networks,
             author: user.identity.clone(),
             openings: (!self.hash.is_empty()).then(|| self.openings()),
         }

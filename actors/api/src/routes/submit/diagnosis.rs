@@ -12,7 +12,20 @@ use minidlt_services::messages::endorsement::NotTaken;
 use minidlt_wire::limits::PAGE_CHANGES;
 use openssl::sha::sha256;
 
-use crate::{State, blocking};
+use crate::{State, blocking, server::problem::Problem};
+
+/// The problem for a refusal. Whoever signs with the genesis file from before a recovery is told so.
+pub fn problem(state: &State, not_taken: &NotTaken) -> Problem {
+    let problem = Problem::not_taken(not_taken);
+    let Refusal::WrongNetwork { theirs, .. } = &not_taken.refusal else { return problem };
+    let Some(recovery) = state.lineage.recoveries().iter().find(|one| one.before == *theirs) else { return problem };
+    let detail = format!(
+        "the network was recovered after block {}, and the transaction was signed with the genesis file from before: \
+         replace that by the members' successor, and sign anew what is not on the ledger",
+        recovery.height
+    );
+    problem.with(|problem| problem.detail = detail)
+}
 
 /// The same refusal, but one that names the mistake if it is a usual one.
 pub async fn named(state: &web::Data<State>, transaction: TransactionBytes, not_taken: NotTaken) -> NotTaken {
@@ -42,7 +55,7 @@ fn keys_of(state: &State, user: &Identity) -> Vec<PublicKey> {
         let (_, body) = open(ledger.transaction_at(place).ok()??.as_slice()).ok()?;
         if let Operation::Change(change) = body.operation { change.new_key().copied() } else { None }
     });
-    let first = state.api.genesis.users.iter().find(|one| one.identity() == *user).map(|one| one.public_key);
+    let first = state.lineage.founding().users.iter().find(|one| one.identity() == *user).map(|one| one.public_key);
     first.into_iter().chain(given).collect()
 }
 

@@ -252,7 +252,7 @@ fn id(state: &State, bytes: &TransactionBytes) -> Result<Hash, NotTaken> {
 async fn one(state: &web::Data<State>, submitted: Outcomes, time: Option<Duration>) -> Result<HttpResponse, Problem> {
     let id = match submitted.outcomes.first() {
         Some(Ok(id)) => *id,
-        Some(Err(not_taken)) => return Err(Problem::not_taken(not_taken)),
+        Some(Err(not_taken)) => return Err(diagnosis::problem(state, not_taken)),
         None => return Err(Problem::internal("the mempool gave no answer")),
     };
     let places = submitted.places(state, time).await?;
@@ -279,7 +279,7 @@ async fn many(state: &web::Data<State>, submitted: Outcomes, time: Option<Durati
     let accepted = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     let refused = outcomes.len() - accepted;
     let refusals = || outcomes.iter().filter_map(|outcome| outcome.as_ref().err().map(|not| &not.refusal));
-    let refused_one = |not_taken| RefusedTransaction { problem: Problem::not_taken(not_taken).body };
+    let refused_one = |not_taken| RefusedTransaction { problem: diagnosis::problem(state, not_taken).body };
     if let Some(first) = refusals().next()
         && accepted == 0
         && refusals().all(Refusal::is_transient)

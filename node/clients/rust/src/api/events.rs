@@ -1,5 +1,5 @@
 //! The stream of committed blocks, or of a contract's events. Each comes once and in order, across broken connections
-//! and, if several nodes are given, across nodes.
+//! and recoveries and, if several nodes are given, across nodes.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use tokio::sync::mpsc;
 use super::ownership::drop_contents_of;
 use crate::{
     error::ClientError,
+    lineage::StreamNetwork,
     transport::{node::NodeClient, url::with_query},
 };
 
@@ -79,6 +80,8 @@ pub struct Events {
     view: View,
     /// The next height wanted. If only new blocks are wanted, it is unknown until a node has told its last one.
     next: Option<Height>,
+    /// `None` if the nodes are asked without a genesis.
+    network: Option<StreamNetwork>,
     socket: Option<Box<dyn Socket>>,
     /// How long to try without any connection; `None` is for ever.
     patience: Option<Duration>,
@@ -91,7 +94,9 @@ pub struct Events {
 impl Events {
     /// Subscribes from a height on, or to new blocks only. There must be at least one node.
     pub fn new(nodes: Vec<NodeClient>, view: View, from: Option<Height>) -> Self {
-        Self { nodes, at: 0, view, next: from, socket: None, patience: None, broken: None, notice: None }
+        let asker = nodes.first().and_then(|node| node.asker.as_ref());
+        let network = asker.map(|asker| StreamNetwork::of(&asker.genesis));
+        Self { nodes, at: 0, view, next: from, network, socket: None, patience: None, broken: None, notice: None }
     }
 
     pub fn with_patience(mut self, patience: Duration) -> Self {
@@ -162,7 +167,12 @@ impl Events {
                 // Asked for by its height, no block is left out if the connection breaks before the first one comes.
                 self.next = Some(node.status().await?.height.next());
             }
-            self.socket = Some(connect(&node, &self.view, self.next).await?);
+            let socket = connect(&node, &self.view, self.next).await?;
+            // Asked afterwards: a node that is restarted in between breaks the connection.
+            if let (Some(network), Some(next)) = (&mut self.network, self.next) {
+                network.check(&node, &node.status().await?, next)?;
+            }
+            self.socket = Some(socket);
         }
         let Some(socket) = &mut self.socket else { return Ok(None) };
         let broken = |reason: String| ClientError::Unreachable { url: node.url().to_string(), reason };

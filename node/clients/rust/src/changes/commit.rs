@@ -61,9 +61,10 @@ async fn decide_within(
                 // The error of a node that may take it says more than that of one that may not.
                 let is_over = !is_stranger && heard.elapsed() >= patience;
                 if !may_go_on || strangers.len() == nodes.len() || is_over {
-                    // It was right when it was signed. A block under way may still hold what has expired since.
-                    let has_expired = error.is(ProblemKind::ExpiredTransaction);
-                    let is_undecided = may_be_taken && (may_go_on || has_expired);
+                    // It was right when it was signed. A block under way may still hold what has expired since, and one
+                    // before a recovery what has the old id.
+                    let is_outdated = error.is(ProblemKind::ExpiredTransaction) || error.is(ProblemKind::WrongNetwork);
+                    let is_undecided = may_be_taken && (may_go_on || is_outdated);
                     return Err(if is_undecided {
                         ClientError::Undecided { error: error.into(), id: *id }
                     } else {
@@ -181,6 +182,7 @@ mod tests {
     #[test]
     fn what_expired_after_a_lost_answer_may_be_committed() {
         assert_eq!(decided(&[&[LOST, EXPIRED]]), Err((EXPIRED.1.into(), true)));
+        assert_eq!(decided(&[&[LOST, (422, "wrong-network")]]), Err(("wrong-network".into(), true)));
         assert_eq!(decided(&[&[EXPIRED]]), Err((EXPIRED.1.into(), false)));
         assert_eq!(decided(&[&[LOST, (422, "bad-signature")]]), Err(("bad-signature".into(), false)));
     }

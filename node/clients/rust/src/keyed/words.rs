@@ -7,7 +7,7 @@ use minidlt_protocol::{
     keyed::{Edit, FieldChange, changes},
     registry::KeyRules,
     transaction::Content,
-    types::Name,
+    types::{Height, Name},
 };
 use serde_json::Value;
 
@@ -21,9 +21,9 @@ const VALUE_CHARS: usize = 200;
 pub struct Keys(BTreeMap<Name, KeyRules>);
 
 impl Keys {
-    /// Those with which a network began. A type's key never changes.
+    /// Those with which a chain began: a recovery genesis lists none. A type's key never changes.
     pub fn of_genesis(genesis: &Genesis) -> Self {
-        let types = genesis.record_types.iter();
+        let types = genesis.at(Height::GENESIS).record_types.iter();
         Self(types.filter_map(|(name, one)| Some((name.clone(), one.keyed.clone()?))).collect())
     }
 

@@ -6,6 +6,7 @@ use std::{
     thread,
 };
 
+use minidlt_protocol::types::Hash;
 use minidlt_wire::PeerState;
 use serde_json::{Value, json};
 

@@ -9,7 +9,7 @@ use std::{
 use minidlt_protocol::{
     crypto::PublicKey,
     genesis::Genesis,
-    types::{Hash, Identity},
+    types::{Hash, Height, Identity},
 };
 
 use super::{
@@ -33,7 +33,8 @@ pub struct Submission<'a> {
     pub header: Header,
     /// The digest of each record.
     pub records: Vec<Hash>,
-    pub network: Hash,
+    /// The ids that the chain has had. Records are signed for the last.
+    pub networks: Vec<Hash>,
     pub author: Identity,
     /// What opens the hidden fields, if there are any.
     pub openings: Option<PathBuf>,
@@ -55,7 +56,7 @@ struct JournalFile {
     header: Header,
     /// That of an earlier submission which was complete. It stays in the journal until something is signed.
     finished: Option<Header>,
-    network: Hash,
+    networks: Vec<Hash>,
     /// How often the file has each record.
     records: Counts,
     /// Whether the earlier run had the same author, and options that make the same of a record.
@@ -69,11 +70,11 @@ impl Checkpoint {
     /// continued after an interruption. If one exists and cannot be used, this is an error, because it may name
     /// transactions that were sent.
     pub fn open(submitted: Submission, notices: Notices) -> Result<Self, ClientError> {
-        let Submission { file, header, records, network, author, openings } = submitted;
+        let Submission { file, header, records, networks, author, openings } = submitted;
         if !header.fits() {
             return Err(ClientError::Usage("--hash and --attach name more than one submission can have".into()));
         }
-        let Some(path) = path_for(file, &network) else { return Ok(Self::default()) };
+        let Some(path) = path_for(file, &networks) else { return Ok(Self::default()) };
         let Some(journal) = lock(file, &path, &notices)? else { return Ok(Self::default()) };
         let unusable = |reason| unusable(file, &path, &reason);
         let mut finished = None;
@@ -90,7 +91,7 @@ impl Checkpoint {
             Some(path) => Openings::read(&path).map_err(|reason| ClientError::Unreadable { path, reason })?,
             None => Openings::default(),
         };
-        let taken_up = journal.try_clone().and_then(|journal| Journal::take_up(journal, &network, &openings));
+        let taken_up = journal.try_clone().and_then(|journal| Journal::take_up(journal, &networks, &openings));
         let (taken_up, left) = taken_up.map_err(unusable)?;
         if !left.transactions.is_empty() {
             let signed: usize = left.transactions.values().map(|earlier| earlier.records.len()).sum();
@@ -104,7 +105,7 @@ impl Checkpoint {
         let is_exceeded = |most: &usize| left.transactions.values().any(|earlier| earlier.records.len() > *most);
         let fewer = header.records_each().filter(is_exceeded);
         let (file, records) = (file.to_owned(), count(records));
-        let of = JournalFile { journal, path, file, header, finished, network, records, is_alike, fewer };
+        let of = JournalFile { journal, path, file, header, finished, networks, records, is_alike, fewer };
         Ok(Self { journal: Some(taken_up), left, of: Some(of), notices })
     }
 
@@ -143,7 +144,7 @@ impl Checkpoint {
         }
         let Misfits { gone, loose } = self.left.misfits(&of.records);
         if let Some((at, number)) = gone.first() {
-            let record = self.left.record(*at, *number, &of.network);
+            let record = self.left.record(*at, *number);
             let record = record.map_err(|reason| unusable(&of.file, &of.path, &reason))?;
             let record: String = record.to_json().map(|record| record.to_string()).unwrap_or_default();
             return refused(format!(
@@ -164,12 +165,19 @@ impl Checkpoint {
         let Some(of) = &self.of else { return Ok(Vec::new()) };
         let mut found = Vec::new();
         for (at, earlier) in &self.left.transactions {
-            let is_by_it = self.left.is_signed_by(key, *at, earlier, &of.network);
+            let is_by_it = self.left.is_signed_by(key, *at, earlier);
             if !is_by_it.map_err(|reason| unusable(&of.file, &of.path, &reason))? {
                 found.push(*at);
             }
         }
         Ok(found)
+    }
+
+    /// The transactions that were signed before the network's last recovery.
+    pub fn signed_before_recovery(&self) -> Vec<u64> {
+        let today = self.of.as_ref().and_then(|of| of.networks.last());
+        let old = self.left.transactions.iter().filter(|(_, earlier)| Some(&earlier.network) != today);
+        old.map(|(at, _)| *at).collect()
     }
 
     /// Forgets transactions that no block can hold any more, so that their records are signed anew.
@@ -243,10 +251,11 @@ fn unusable(file: &Path, journal: &Path, reason: &io::Error) -> ClientError {
     ClientError::Content { path: file.into(), what }
 }
 
-/// Refuses a file of which a part may be on the chain that this network carries on. Nodes of this network do not know its
-/// transactions, so all would be submitted once more.
+/// Refuses a file of which a part may be on a former chain, after which this one began anew at height 0. Nodes do not
+/// know its transactions, so all would be submitted once more.
 pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientError> {
-    let mut old = iter::successors(genesis.predecessor.as_ref(), |one| one.genesis.predecessor.as_ref());
+    let founding = genesis.at(Height::GENESIS);
+    let mut old = iter::successors(founding.predecessor.as_ref(), |one| one.genesis.predecessor.as_ref());
     let Some(journal) = old.find_map(|one| interrupted(file, &one.genesis.id())) else { return Ok(()) };
     let what = format!(
         "a part of it may have been committed on the network that this one carries on, before it was interrupted; nothing \
@@ -257,8 +266,8 @@ pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientEr
 }
 
 /// Warns like [`Checkpoint::open`] if a file was submitted before, and changes nothing.
-pub fn warn_if_submitted(Submission { file, header, network, .. }: &Submission, notices: &Notices) {
-    let journal = path_for(file, network).and_then(|path| File::open(path).ok());
+pub fn warn_if_submitted(Submission { file, header, networks, .. }: &Submission, notices: &Notices) {
+    let journal = path_for(file, networks).and_then(|path| File::open(path).ok());
     if let Some((earlier, _)) = journal.and_then(|journal| Header::read(&journal).ok().flatten()) {
         warn_of(&earlier, header, file, "would be", notices);
     }
@@ -291,16 +300,26 @@ mod tests {
     use super::*;
     use crate::submission::journal::{
         digest,
-        tests::{NETWORK, signed},
+        tests::{NETWORK, signed, signed_for},
     };
 
     fn open(file: &Path, records: &[Value], options: &str, author: &str) -> Result<Checkpoint, ClientError> {
+        open_for(&[NETWORK], file, records, options, author)
+    }
+
+    fn open_for(
+        networks: &[Hash],
+        file: &Path,
+        records: &[Value],
+        options: &str,
+        author: &str,
+    ) -> Result<Checkpoint, ClientError> {
         let digests: Vec<Hash> = records.iter().map(|record| digest(&Content::from_json(record))).collect();
         let (records, options) = (digests.len() as u64, options.to_owned());
         let header = Header { contents: Hash::ZERO, options, records, finished: None };
-        let (network, author) = (NETWORK, author.parse().unwrap());
+        let (networks, author) = (networks.to_vec(), author.parse().unwrap());
         Checkpoint::open(
-            Submission { file, header, records: digests, network, author, openings: None },
+            Submission { file, header, records: digests, networks, author, openings: None },
             Notices::default(),
         )
     }
@@ -409,7 +428,7 @@ mod tests {
         drop(first);
         let next = open(&file, &records, &options, "trader@Org01").unwrap();
         assert!(next.is_as_it_was() && next.left.transactions.len() == 1);
-        assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &NETWORK));
+        assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &[NETWORK]));
         let endless = "x".repeat(2 * MAX_BULK_TRANSACTION_BYTES);
         assert!(matches!(open(&file, &records, &endless, "trader@Org01"), Err(ClientError::Usage(_))));
     }
@@ -419,7 +438,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("trades.csv");
         drop(after_a_rejection(&file, &[], "trade 1 ", "trader@Org01"));
-        let journal = path_for(&file, &NETWORK).unwrap();
+        let journal = path_for(&file, &[NETWORK]).unwrap();
         let sound = fs::read(&journal).unwrap();
         let other = codec::encode(&"heading");
         for damaged in
@@ -446,7 +465,7 @@ mod tests {
         let records = [json!({"price": 1})];
         let run = || open(&file, &records, "trade 1 ", "trader@Org01").unwrap();
         let is_finished = || {
-            let journal = File::open(path_for(&file, &NETWORK).unwrap()).unwrap();
+            let journal = File::open(path_for(&file, &[NETWORK]).unwrap()).unwrap();
             Header::read(&journal).unwrap().unwrap().0.finished.is_some()
         };
         run().finish();
@@ -467,14 +486,36 @@ mod tests {
         assert_eq!(run().left.transactions.len(), 1);
     }
 
-    /// A network that carries on another has a journal of its own for the same file.
+    #[test]
+    fn journal_goes_on_across_recoveries() {
+        let directory = tempfile::tempdir().unwrap();
+        let prices = [1, 2, 3].map(|price| json!({"price": price}));
+        let networks = [1, 2, 3].map(|number| Hash::from_bytes([number; 32]));
+        let (alone, shared) = (directory.path().join("alone"), directory.path().join("shared"));
+        // Another chain has the usual journal of this one.
+        drop(after_a_rejection(&shared, &prices, "trade 1 ", "trader@Org01"));
+        for file in [alone, shared] {
+            let run = |count: usize| open_for(&networks[..count], &file, &prices, "trade 1 ", "trader@Org01").unwrap();
+            for (number, price) in prices.iter().enumerate() {
+                let mut checkpoint = run(number + 1);
+                assert!(checkpoint.is_as_it_was() && checkpoint.signed_before_recovery().len() == number);
+                let journal = checkpoint.journal.as_mut().unwrap();
+                journal.add(0, &signed_for(networks[number], 0, vec![Content::from_json(price)])).unwrap();
+                journal.keep().unwrap();
+            }
+            let last = run(3);
+            assert_eq!((last.left.transactions.len(), last.signed_before_recovery().len()), (3, 2));
+        }
+    }
+
+    /// A network that begins anew after another has a journal of its own for the same file.
     #[test]
     fn interrupted_submission_is_found_by_its_network() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("trades.csv");
         assert_eq!(interrupted(&file, &NETWORK), None);
         let checkpoint = after_a_rejection(&file, &[], "trade 1 ", "trader@Org01");
-        assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &NETWORK));
+        assert_eq!(interrupted(&file, &NETWORK), path_for(&file, &[NETWORK]));
         assert_eq!(interrupted(&file, &Hash::from_bytes([1; 32])), None);
         checkpoint.finish();
         assert_eq!(interrupted(&file, &NETWORK), None);

@@ -10,6 +10,8 @@
 //! If the author's key was replaced, no block can hold what the former key signed. Such a transaction is withdrawn: the
 //! journal then has its offset, and null. It must never be sent again, even if the user gets the former key back, because
 //! another transaction has its records.
+//!
+//! A journal goes on across a recovery, so it may have transactions for each of the `networks` that the chain has been.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -26,7 +28,7 @@ use minidlt_protocol::{
     crypto::PublicKey,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::WithContent,
-    transaction::{Content, Operation, Refusal, Transaction},
+    transaction::{self, Content, Operation, Refusal, Transaction},
     types::{Hash, Identity, Timestamp},
 };
 use openssl::sha::sha256;
@@ -62,6 +64,8 @@ pub struct Journal {
 #[derive(Debug, Clone)]
 pub struct Entry {
     pub id: Hash,
+    /// The network that it was signed for.
+    pub network: Hash,
     pub expires: Timestamp,
     /// The digest of each of its records, as the file had it.
     pub records: Vec<Hash>,
@@ -101,16 +105,18 @@ pub fn path_of(file: &Path) -> Option<PathBuf> {
     Some(file.with_file_name(name))
 }
 
-/// The path if the usual journal holds what was signed for another network.
-pub fn path_for(file: &Path, network: &Hash) -> Option<PathBuf> {
+/// The path if the usual journal holds what was signed for another chain.
+pub fn path_for(file: &Path, networks: &[Hash]) -> Option<PathBuf> {
     let usual = path_of(file)?;
-    let apart = usual.with_extension(format!("{}.submission", &network.to_string()[..8]));
-    let is_taken = || File::open(&usual).is_ok_and(|journal| is_of_another(&journal, network));
+    let path = |network: &Hash| usual.with_extension(format!("{}.submission", &network.to_string()[..8]));
+    let apart = networks.iter().map(path).find(|path| path.exists()).or(networks.last().map(path))?;
+    let is_taken = || File::open(&usual).is_ok_and(|journal| is_of_another(&journal, networks));
     Some(if apart.exists() || is_taken() { apart } else { usual })
 }
 
-fn is_of_another(journal: &File, network: &Hash) -> bool {
-    first_transaction(journal).is_some_and(|item| matches!(open_item(item, network), Err(Refusal::WrongNetwork { .. })))
+fn is_of_another(journal: &File, networks: &[Hash]) -> bool {
+    first_transaction(journal)
+        .is_some_and(|item| matches!(open_item(item, networks), Err(Refusal::WrongNetwork { .. })))
 }
 
 /// The first transaction of a journal.
@@ -121,19 +127,20 @@ fn first_transaction(journal: &File) -> Option<Vec<u8>> {
 
 /// The journal of this file, if its submission to this network was interrupted.
 pub fn interrupted(file: &Path, network: &Hash) -> Option<PathBuf> {
-    let path = path_for(file, network)?;
+    let networks = &[*network];
+    let path = path_for(file, networks)?;
     let journal = File::open(&path).ok()?;
     let is_finished = matches!(Header::read(&journal), Ok(Some((header, _))) if header.finished.is_some());
-    let has_one = || first_transaction(&journal).is_some_and(|item| open_item(item, network).is_ok());
+    let has_one = || first_transaction(&journal).is_some_and(|item| open_item(item, networks).is_ok());
     (!is_finished && has_one()).then_some(path)
 }
 
 /// The records of a file that an earlier run signed, by their digests. `None` if there is no journal.
-pub fn signed_before(file: &Path, network: &Hash, openings: Option<&Path>) -> Option<HashSet<Hash>> {
-    let journal = File::open(path_for(file, network)?).ok()?;
+pub fn signed_before(file: &Path, networks: &[Hash], openings: Option<&Path>) -> Option<HashSet<Hash>> {
+    let journal = File::open(path_for(file, networks)?).ok()?;
     let openings = openings.and_then(|path| Openings::read(path).ok()).unwrap_or_default();
     // One that cannot be read is an error when it is taken up.
-    let (left, _) = read(&journal, network, &openings).unwrap_or_default();
+    let (left, _) = read(&journal, networks, &openings).unwrap_or_default();
     Some(left.transactions.into_values().flat_map(|earlier| earlier.records).collect())
 }
 
@@ -203,8 +210,8 @@ impl Header {
 
 impl Journal {
     /// Continues after the last complete transaction. The openings are those of the fields that were hidden.
-    pub fn take_up(mut file: File, network: &Hash, openings: &Openings) -> io::Result<(Self, Backlog)> {
-        let (left, end) = read(&file, network, openings)?;
+    pub fn take_up(mut file: File, networks: &[Hash], openings: &Openings) -> io::Result<(Self, Backlog)> {
+        let (left, end) = read(&file, networks, openings)?;
         file.set_len(end)?;
         file.seek(SeekFrom::Start(end))?;
         let left = Backlog { file: Some(file.try_clone()?), ..left };
@@ -245,15 +252,15 @@ impl Backlog {
     }
 
     /// A record of a transaction, as it was signed.
-    pub fn record(&self, at: u64, number: usize, network: &Hash) -> io::Result<Content> {
+    pub fn record(&self, at: u64, number: usize) -> io::Result<Content> {
         let earlier = self.transactions.get(&at).ok_or(io::ErrorKind::NotFound)?;
-        let (_, records) = open_item(self.bytes(at, earlier)?, network).map_err(io::Error::other)?;
+        let (.., records) = open_item(self.bytes(at, earlier)?, &[earlier.network]).map_err(io::Error::other)?;
         records.into_iter().nth(number).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
     /// Whether this key signed a transaction.
-    pub fn is_signed_by(&self, key: &PublicKey, at: u64, earlier: &Entry, network: &Hash) -> io::Result<bool> {
-        let (transaction, _) = open_item(self.bytes(at, earlier)?, network).map_err(io::Error::other)?;
+    pub fn is_signed_by(&self, key: &PublicKey, at: u64, earlier: &Entry) -> io::Result<bool> {
+        let (transaction, ..) = open_item(self.bytes(at, earlier)?, &[earlier.network]).map_err(io::Error::other)?;
         Ok(key.verify(&transaction.statement(), &transaction.signature).is_ok())
     }
 
@@ -266,7 +273,7 @@ impl Backlog {
 }
 
 /// Reads all transactions. Also returns where the last complete one ends.
-fn read(file: &File, network: &Hash, openings: &Openings) -> io::Result<(Backlog, u64)> {
+fn read(file: &File, networks: &[Hash], openings: &Openings) -> io::Result<(Backlog, u64)> {
     let mut items = Items::of(file);
     let mut left = Backlog::default();
     let mut end = items.next()?.map_or(0, |(_, item)| item.len() as u64);
@@ -278,16 +285,16 @@ fn read(file: &File, network: &Hash, openings: &Openings) -> io::Result<(Backlog
             end = end_of_item;
             continue;
         }
-        let opened = open_item(item, network);
+        let opened = open_item(item, networks);
         // The zeros can also begin within the signature, which comes last. No real one ends in so many.
-        let may_be_torn = opened.as_ref().map_or(true, |(one, _)| one.signature.as_bytes().ends_with(&[0; 8]));
+        let may_be_torn = opened.as_ref().map_or(true, |(one, ..)| one.signature.as_bytes().ends_with(&[0; 8]));
         if may_be_torn && has_only_zeros(file, end_of_item - 1)? {
             break;
         }
-        let (Transaction { id, expires, author, .. }, records) = opened.map_err(io::Error::other)?;
+        let (Transaction { id, expires, author, .. }, network, records) = opened.map_err(io::Error::other)?;
         end = end_of_item;
         let records = records.into_iter().map(|record| digest(&openings.reveal(record))).collect();
-        left.transactions.insert(at, Entry { id, expires, records, fate: Fate::Unknown, length });
+        left.transactions.insert(at, Entry { id, network, expires, records, fate: Fate::Unknown, length });
         left.authors.insert(author);
     }
     Ok((left, end))
@@ -305,18 +312,20 @@ fn has_only_zeros(file: &File, mut at: u64) -> io::Result<bool> {
     }
 }
 
-/// Reads what was sent for a transaction, and its records.
-fn open_item(item: Vec<u8>, network: &Hash) -> Result<(Transaction, Vec<Content>), Refusal> {
-    if let Some(private) = WithContent::read(&item) {
-        let WithContent { transaction, content } = private.map_err(|error| Refusal::Malformed(error.to_string()))?;
-        return Ok((Transaction::parse(transaction, network)?, vec![content.record]));
-    }
-    let transaction = Transaction::parse(item.into(), network)?;
-    let records = match transaction.body()?.operation {
-        Operation::Record { contents, .. } => contents,
-        _ => Vec::new(),
+/// Reads what was sent for a transaction, the one of these networks that it was signed for, and its records.
+fn open_item(item: Vec<u8>, networks: &[Hash]) -> Result<(Transaction, Hash, Vec<Content>), Refusal> {
+    let (bytes, private) = match WithContent::read(&item) {
+        Some(Ok(WithContent { transaction, content })) => (transaction, Some(content.record)),
+        Some(Err(error)) => return Err(Refusal::Malformed(error.to_string())),
+        None => (item.into(), None),
     };
-    Ok((transaction, records))
+    let (_, body) = transaction::open(bytes.as_slice())?;
+    let network = networks.iter().find(|one| **one == body.network).or(networks.last()).unwrap_or(&Hash::ZERO);
+    let records = match body.operation {
+        Operation::Record { contents, .. } => contents,
+        _ => private.into_iter().collect(),
+    };
+    Ok((Transaction::parse(bytes, network)?, *network, records))
 }
 
 /// The items of a CBOR sequence, each with its offset in the file.
@@ -381,13 +390,17 @@ pub mod tests {
 
     /// A transaction of `trader@Org01`.
     pub fn signed(nonce: u64, contents: Vec<Content>) -> Envelope {
+        signed_for(NETWORK, nonce, contents)
+    }
+
+    pub fn signed_for(network: Hash, nonce: u64, contents: Vec<Content>) -> Envelope {
         let records = contents.len();
         let (created, expires) = (Timestamp::from_millis(1000), Timestamp::from_millis(2000 + nonce));
         let author = "trader@Org01".parse().unwrap();
         let operation = Operation::Record { record_type: None, contents };
-        let body = Body { network: NETWORK, author, created, expires, nonce, operation };
+        let body = Body { network, author, created, expires, nonce, operation };
         let bytes = TransactionBytes::from(&SignedTransaction::sign(&body, &SecretKey::from_bytes(&[5; 32]).unwrap()));
-        let id = Transaction::parse(bytes.clone(), &NETWORK).unwrap().id;
+        let id = Transaction::parse(bytes.clone(), &network).unwrap().id;
         Envelope { id, records, expires, bytes, place: None }
     }
 
@@ -395,7 +408,7 @@ pub mod tests {
     fn zeros_that_a_crash_left_are_no_transactions() {
         let file = tempfile::tempfile().unwrap();
         Header { contents: NETWORK, options: String::new(), records: 9, finished: None }.write(&file).unwrap();
-        let take_up = |file: &File| Journal::take_up(file.try_clone().unwrap(), &NETWORK, &Openings::default());
+        let take_up = |file: &File| Journal::take_up(file.try_clone().unwrap(), &[NETWORK], &Openings::default());
         let (mut journal, _) = take_up(&file).unwrap();
         [0, 1].iter().for_each(|first| journal.add(*first, &prepared(*first, 1)).unwrap());
         journal.keep().unwrap();
@@ -431,7 +444,7 @@ pub mod tests {
         assert!(Header::read(&file).unwrap().is_none() && open(&path).unwrap().is_none(), "it is this run's alone");
         let begun = Header { contents: NETWORK, options: "--type trade".into(), records: 900, finished: None };
         begun.write(&file).unwrap();
-        let take_up = |file| Journal::take_up(file, &NETWORK, &Openings::default()).unwrap();
+        let take_up = |file| Journal::take_up(file, &[NETWORK], &Openings::default()).unwrap();
         let (mut journal, left) = take_up(file);
         assert!(left.transactions.is_empty());
         let all: Vec<Envelope> = (0..300).map(|nonce| prepared(nonce, 3)).collect();
@@ -447,7 +460,7 @@ pub mod tests {
         let (at, tenth) = left.transactions.iter().nth(9).unwrap();
         let again = left.prepared(*at, tenth).unwrap();
         assert_eq!((again.id, again.bytes.as_slice(), again.records), (all[9].id, all[9].bytes.as_slice(), 3));
-        assert_eq!(tenth.records, [digest(&left.record(*at, 2, &NETWORK).unwrap()); 3]);
+        assert_eq!(tenth.records, [digest(&left.record(*at, 2).unwrap()); 3]);
 
         // What is signed later comes after it.
         let tenth = *at;
@@ -460,8 +473,8 @@ pub mod tests {
         assert_eq!((left.transactions.len(), left.transactions.last_key_value().unwrap().1.id), (299, all[299].id));
         assert!(!left.transactions.contains_key(&tenth), "it was withdrawn");
         let trades = directory.path().join("trades.csv");
-        assert_eq!(path_for(&trades, &NETWORK).unwrap(), path);
-        let apart = path_for(&trades, &Hash::from_bytes([8; 32])).unwrap();
+        assert_eq!(path_for(&trades, &[NETWORK]).unwrap(), path);
+        let apart = path_for(&trades, &[Hash::from_bytes([8; 32])]).unwrap();
         assert!(apart.ends_with(".trades.csv.08080808.submission"), "another network has its own: {apart:?}");
         let finished = Header { finished: Some(Timestamp::from_millis(5)), ..begun };
         finished.write(&file).unwrap();

@@ -80,8 +80,8 @@ mod tests {
             let mut left = Backlog::default();
             for (at, (records, fate)) in (0..).zip(sent) {
                 let records = records.iter().copied().map(record).collect();
-                let expires = Timestamp::default();
-                left.transactions.insert(at, Entry { id: Hash::ZERO, expires, records, fate: *fate, length: 0 });
+                let (id, network, expires) = (Hash::ZERO, Hash::ZERO, Timestamp::default());
+                left.transactions.insert(at, Entry { id, network, expires, records, fate: *fate, length: 0 });
             }
             let Misfits { gone, loose } = left.misfits(&count(file.iter().copied().map(record)));
             (gone, loose)

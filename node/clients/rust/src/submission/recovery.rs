@@ -4,6 +4,7 @@
 //! |---|---|
 //! | has expired | If it is committed, it is done. Otherwise, its records are signed again |
 //! | was signed with a former key | The same |
+//! | was signed before a recovery | The same |
 //! | can still be committed | It is sent again |
 //! | can still be committed, but the file has other records now | All nodes are asked. If one has it, nothing is sent |
 
@@ -69,6 +70,7 @@ pub async fn settle(
     key: Option<PublicKey>,
 ) -> Result<Carryover, ClientError> {
     let Some((first, _)) = nodes.split_first() else { return Ok(Carryover::default()) };
+    settle_recovered(checkpoint, first).await?;
     settle_expired(&mut checkpoint.left, first).await?;
     if let Some(key) = key {
         settle_replaced(checkpoint, nodes, author, &key).await?;
@@ -91,9 +93,11 @@ pub async fn settle(
 /// Marks the committed transactions among the expired ones, and removes the others.
 async fn settle_expired(left: &mut Backlog, node: &NodeClient) -> Result<(), ClientError> {
     let now = time::now();
-    let expired: Vec<u64> = left.transactions.iter().filter(|(_, one)| one.expires < now).map(|(at, _)| *at).collect();
+    let expired: Vec<u64> = left.open().into_iter().filter(|at| left.transactions[at].expires < now).collect();
     let Some(last) = expired.iter().map(|at| left.transactions[at].expires).max() else { return Ok(()) };
-    wait_until_past(node, last).await?;
+    let orderers = orderers_in(&node.nodes().await?);
+    let is_over = |status: &Status| is_past(status, &orderers, last, time::now());
+    wait_until(node, is_over, "the network is idle, or has committed something else").await?;
     ask_about(left, &expired, node).await?;
     left.transactions.retain(|_, one| one.expires >= now || one.fate == Fate::Committed);
     Ok(())
@@ -119,14 +123,39 @@ async fn settle_replaced(
     }
     let replaced = checkpoint.signed_otherwise(key)?;
     ask_all_nodes(&mut checkpoint.left, &replaced, nodes).await?;
-    let is_committed = |at: &u64| checkpoint.left.transactions[at].fate == Fate::Committed;
-    let withdrawn: Vec<u64> = replaced.into_iter().filter(|at| !is_committed(at)).collect();
-    if !withdrawn.is_empty() {
-        let records: u64 = withdrawn.iter().map(|at| checkpoint.left.transactions[at].records.len() as u64).sum();
-        let records = counted(records, "record");
-        first.notices.note(format_args!("signed with a former key of {author}, and signed anew now: {records}"));
+    withdraw_uncommitted(checkpoint, replaced, first, &format!("with a former key of {author}"))
+}
+
+/// Marks the committed transactions among those from before a recovery, and withdraws the others. A node that has reached
+/// the recovery has all blocks that can hold them.
+async fn settle_recovered(checkpoint: &mut Checkpoint, node: &NodeClient) -> Result<(), ClientError> {
+    let old = checkpoint.signed_before_recovery();
+    if old.is_empty() {
+        return Ok(());
     }
-    checkpoint.withdraw(&withdrawn)
+    wait_until(node, has_reached_recovery, "the node has the blocks from before the recovery").await?;
+    ask_about(&mut checkpoint.left, &old, node).await?;
+    withdraw_uncommitted(checkpoint, old, node, "before the network was recovered")
+}
+
+fn has_reached_recovery(status: &Status) -> bool {
+    status.recoveries.last().is_some_and(|recovery| status.height >= recovery.height)
+}
+
+/// `how` they were signed is why no later block can hold them.
+fn withdraw_uncommitted(
+    checkpoint: &mut Checkpoint,
+    mut transactions: Vec<u64>,
+    node: &NodeClient,
+    how: &str,
+) -> Result<(), ClientError> {
+    let left = &checkpoint.left.transactions;
+    transactions.retain(|at| left[at].fate != Fate::Committed);
+    if !transactions.is_empty() {
+        let records = counted(transactions.iter().map(|at| left[at].records.len()).sum::<usize>(), "record");
+        node.notices.note(format_args!("signed {how}, and signed anew now: {records}"));
+    }
+    checkpoint.withdraw(&transactions)
 }
 
 /// Asks all nodes about these transactions. The first one must answer.
@@ -163,15 +192,14 @@ async fn fate(node: &NodeClient, id: &Hash) -> Result<Fate, ClientError> {
     }
 }
 
-/// Waits until no later block can hold a transaction that expired at this time.
-async fn wait_until_past(node: &NodeClient, expires: Timestamp) -> Result<(), ClientError> {
+/// Waits until a node's status shows that no later block can hold a transaction. `when` says this in words.
+async fn wait_until(node: &NodeClient, is_certain: impl Fn(&Status) -> bool, when: &str) -> Result<(), ClientError> {
     let began = Instant::now();
     let mut noted = false;
-    let orderers = orderers_in(&node.nodes().await?);
-    while !is_past(&node.status().await?, &orderers, expires, time::now()) {
+    while !is_certain(&node.status().await?) {
         if began.elapsed() > PATIENCE {
-            let what = "it is not certain yet whether what was sent before is committed; try again when the network is";
-            return Err(ClientError::Usage(format!("{what} idle, or has committed something else")));
+            let what = "it is not certain yet whether what was sent before is committed";
+            return Err(ClientError::Usage(format!("{what}; try again when {when}")));
         }
         if !std::mem::replace(&mut noted, true) {
             node.notices.note("waiting until it is certain which of the records sent before are committed");
@@ -200,7 +228,7 @@ fn is_past(status: &Status, orderers: &BTreeSet<Identity>, expires: Timestamp, n
 
 #[cfg(test)]
 mod tests {
-    use minidlt_protocol::types::Height;
+    use minidlt_protocol::{genesis::Recovery, types::Height};
     use minidlt_wire::PeerState;
 
     use super::*;
@@ -211,6 +239,16 @@ mod tests {
         (status.created, status.consensus.active) = (Timestamp::from_millis(created), active);
         status.peers.iter_mut().zip(heights).for_each(|(peer, height)| peer.height = height.map(Height::new));
         status
+    }
+
+    #[test]
+    fn only_a_node_that_has_reached_the_last_recovery_knows_what_is_not_committed() {
+        let at_five = |heights: &[u64]| {
+            let (before, after) = (Hash::ZERO, Hash::ZERO);
+            let recovery = |height: &u64| Recovery { height: Height::new(*height), before, after, without: Vec::new() };
+            has_reached_recovery(&Status { recoveries: heights.iter().map(recovery).collect(), ..fixture::status(&[]) })
+        };
+        assert!(at_five(&[5]) && at_five(&[2, 4]) && !at_five(&[4, 6]) && !at_five(&[]));
     }
 
     #[test]

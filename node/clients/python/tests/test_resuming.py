@@ -4,11 +4,27 @@ import asyncio
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest.mock import patch
 
-from fake_node import FakeNode, committed, expired, pending, problem, user
+from fake_node import NETWORK, FakeNode, committed, expired, pending, problem, user
 from test_bulk import Chain
 
-from minidlt import AsyncLedger, Expired, Ledger, Unreachable
+from minidlt import AsyncLedger, Expired, Ledger, Rejected, Unreachable
+
+
+def recovered(states):
+    """Answer as a network that was recovered after block 5: to each try, with a height and what a look-up finds."""
+    states = [None, *states]
+
+    def answer(method, path, _body):
+        if method == "POST":
+            states.pop(0)
+            return problem("wrong-network", 422)
+        height, found = states[0]
+        status = {"height": height, "created": 1 << 60, "recoveries": [{"height": 5, "before": NETWORK.hex()}]}
+        return expired(method, path, status, found)
+
+    return answer
 
 
 class Resuming(unittest.TestCase):
@@ -67,7 +83,7 @@ class Resuming(unittest.TestCase):
         with self.assertRaises(Expired):
             submission.committed()
 
-    def test_successor_of_its_network_does_not_say_what_became_of_it(self):
+    def test_another_chain_does_not_say_what_became_of_it(self):
         kept = []
         self.open(lambda _method, _path, body: pending(body)).submit({"number": 1}, before_sending=kept.extend)
         other, lost = problem("wrong-network", 422), problem("not-found", 404)
@@ -77,6 +93,19 @@ class Resuming(unittest.TestCase):
         with self.assertRaises(Unreachable) as raised:
             ledger.resume(kept[0].kept).committed()
         self.assertEqual([one.id for one in raised.exception.submissions], [kept[0].id])
+
+    def test_recovered_network_says_what_became_of_it(self):
+        for options in {}, {"private_to": []}:
+            kept = []
+            first = self.open(lambda _method, _path, body: pending(body))
+            first.submit({"number": 1}, before_sending=kept.extend, **options)
+            found, lost = committed(self.node.bodies()[0]), problem("not-found", 404)
+            # A node that lacks the last block from before cannot know.
+            with patch("minidlt._sync.submission._BEHIND", 0):
+                resumed = self.open(recovered([(4, lost), (5, found)])).resume(kept[0].kept)
+                self.assertEqual(resumed.committed().height, 5)
+            with self.assertRaisesRegex(Rejected, "never will be: the network was recovered after block 5; sign it"):
+                self.open(recovered([(5, lost)])).resume(kept[0].kept).committed()
 
     def test_many_records_are_kept_before_they_are_sent(self):
         kept, lists = set(), []

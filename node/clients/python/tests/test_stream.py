@@ -9,7 +9,7 @@ from queue import Queue
 from threading import Thread
 from unittest.mock import patch
 
-from fake_node import FakeNode, problem, status, user
+from fake_node import NETWORK, FakeNode, problem, status, user
 
 from minidlt import AsyncLedger, ChainReplaced, Ledger, LedgerError, refusals
 
@@ -42,6 +42,17 @@ class Node:
     def _all(self):
         yield from self.frames
         time.sleep(20 * QUIET)
+
+
+class Short(Node):
+    """A node that ends the stream after these frames. With `after`, its network was recovered after that block."""
+
+    def __init__(self, frames, after=None):
+        super().__init__(frames, network=NETWORK if after is None else b"\xab" * 32)
+        self.status[1]["recoveries"] = [] if after is None else [{"height": after, "before": NETWORK.hex()}]
+
+    def _all(self):
+        yield from self.frames
 
 
 class Stream(unittest.TestCase):
@@ -124,6 +135,23 @@ class Stream(unittest.TestCase):
         ledger = self.open(Node(blocks(1), network=b"\xab" * 32))
         with self.assertRaisesRegex(ChainReplaced, "127.0.0.1.* serves network abab.* has the new files"):
             next(ledger.blocks(start=1))
+
+    def test_recovery_is_crossed_and_told_once(self):
+        # The third node was not recovered, and has a block of its own.
+        nodes = Short(blocks(5, 6)), Short(blocks(7), 6), Short(blocks(8, chain="b")), Short(blocks(8), 6)
+        with patch("minidlt._sync.stream._PAUSE", 0), self.assertWarnsRegex(RuntimeWarning, "after block 6") as warned:
+            following = self.open(*nodes).blocks(start=5)
+            self.assertEqual([next(following).hash for _ in range(4)], ["a5", "a6", "a7", "a8"])
+        self.assertEqual((len(warned.warnings), warned.filename), (1, __file__))
+        with self.assertWarns(RuntimeWarning):
+            self.assertEqual(next(self.open(Short(blocks(9), 6)).blocks(start=9)).height, 9)
+
+    def test_branch_that_a_recovery_left_out_is_told(self):
+        frames = [{"height": height, "events": [{"transaction": "", "name": "", "data": ""}]} for height in (7, 9)]
+        following = self.open(Short(frames[:1]), Short(frames[1:], 6)).events("escrow", start=5)
+        self.assertEqual(next(following).height, 7)
+        with self.assertRaisesRegex(ChainReplaced, "recovered after block 6, without the later ones"):
+            next(following)
 
     def test_chain_that_became_shorter_is_told(self):
         with patch("minidlt._sync.stream._QUIET", QUIET):

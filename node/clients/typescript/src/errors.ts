@@ -44,7 +44,7 @@ export class BadDraft extends LedgerError {}
 
 /**
  * The chain is not the one that was read before, for example because its nodes were restored from a backup, or because
- * another network carries it on.
+ * a recovery left out its last blocks.
  */
 export class ChainReplaced extends LedgerError {
   constructor(what: string) {
@@ -110,7 +110,7 @@ function lineOf({ row, name, detail, changes }: RowFault): string {
 /** The transaction was not committed before it expired, and never will be. */
 export class Expired extends LedgerError {}
 
-/** The transaction became invalid while it waited, for example because its author was suspended. */
+/** The transaction became invalid while it waited, for example by its author's suspension or by a recovery. */
 export class Rejected extends LedgerError {}
 
 /** A problem document (RFC 9457). Some kinds have more members. */

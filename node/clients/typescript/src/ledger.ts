@@ -31,7 +31,7 @@ import {
 import type { Attachable, Node, User } from "./platform.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
 import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
-import { checkNetwork, followChain } from "./queries/chain.js";
+import { followChain } from "./queries/chain.js";
 import { Contents } from "./queries/contents.js";
 import {
   type Block,
@@ -44,6 +44,7 @@ import {
   blockOf,
   transactionOf,
 } from "./queries/model.js";
+import { networkCheck } from "./queries/network-check.js";
 import { type Search, find } from "./queries/search.js";
 import { type StreamOptions, follow } from "./queries/stream.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
@@ -470,7 +471,8 @@ export class Ledger {
   /**
    * Yields each block once, from a height on, and then new ones as they are committed.
    *
-   * Without a height, it begins with the block after the last one at the time of this call.
+   * Without a height, it begins with the block after the last one at the time of this call. It goes on across a
+   * recovery of the network, and warns if the user's genesis file is from before.
    *
    * Throws `ChainReplaced` if a block does not follow the one before it. To have the first one checked, too, give the hash
    * of the last block that you stored: `blocks({ start: height + 1, previous: hash })`.
@@ -515,9 +517,10 @@ export class Ledger {
     query: Query,
     { start, signal }: FollowOptions,
   ): AsyncGenerator<Frame, void> {
-    const check = async (node: Node, end: AbortSignal) => {
-      const network = await this.#network();
-      if (network) await checkNetwork(node, network, end);
+    let checkNetwork: StreamOptions["check"];
+    const check = async (node: Node, next: number, end: AbortSignal) => {
+      checkNetwork ??= networkCheck(await this.#network());
+      await checkNetwork(node, next, end);
     };
     const streamOptions = { ...this.#streamOptions(signal), check };
     return map(follow<Frame>(this.#connection, this.#from(start), query, streamOptions), ({ frame }) => [frame]);

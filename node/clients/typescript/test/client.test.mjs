@@ -3,7 +3,18 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
-import { ChainReplaced, Draft, Expired, Ledger, LedgerError, Unreachable, encodeJson, hide, refusals } from "minidlt";
+import {
+  ChainReplaced,
+  Draft,
+  Expired,
+  Ledger,
+  LedgerError,
+  Rejected,
+  Unreachable,
+  encodeJson,
+  hide,
+  refusals,
+} from "minidlt";
 
 import {
   block,
@@ -23,6 +34,9 @@ const silent = () => undefined;
 const busy = () => problem("mempool-full", 429);
 const refusing = () => problem("unknown-author", 403);
 const record = { price: 1 };
+/** The status of a network that was recovered after this block. */
+const recovered = (height, members) =>
+  status({ network: { id: "new" }, recoveries: [{ height, before: vectors["genesis bft, id"] }], ...members });
 
 after(closeAll);
 
@@ -144,13 +158,29 @@ describe("a transaction", () => {
     assert.deepEqual([first.asked.length, other.asked.length], [2, 0]);
   });
 
-  test("may have been committed by the network before a recovery", async () => {
+  test("may have been committed by another chain", async () => {
     const successor = await node((question) => {
       if (question.path === "/v1/status") return { body: { height: 7, created: Date.now() + 1e9 } };
       return question.method === "GET" ? problem("not-found", 404) : problem("wrong-network", 422);
     });
     const { kept } = await open([await node(pending)]).submit(record);
     await assert.rejects(open([successor]).resume(kept).committed(), Unreachable);
+  });
+
+  test("from before a recovery is committed, or never will be", async () => {
+    const lost = () => problem("not-found", 404);
+    const { kept } = await open([await node(pending)]).submit(record);
+    const resumed = async (height, found) => {
+      const one = await node((question) => {
+        if (question.path === "/v1/status") return recovered(7, { height, created: Date.now() + 1e9 });
+        return question.method === "GET" ? found(question) : problem("wrong-network", 422);
+      });
+      const timeoutMs = height < 7 ? 300 : 10_000;
+      return open([one]).resume(kept).committed({ timeoutMs });
+    };
+    assert.equal((await resumed(7, committed)).height, 7);
+    await assert.rejects(resumed(7, lost), { constructor: Rejected, message: /never will be: .* after block 7; sign/ });
+    await assert.rejects(resumed(6, lost), Unreachable);
   });
 
   test("that a node refuses, since it was committed meanwhile, is looked up there", async () => {
@@ -608,6 +638,31 @@ describe("a chain that was replaced", { timeout: 10_000 }, () => {
       `^${one.url} serves network another, but the user's files are for network ${ours}; .* new files;`,
     );
     await assert.rejects(blocks.next(), { constructor: ChainReplaced, message });
+  });
+
+  test("is not one that was recovered, which is told once", async (context) => {
+    const told = context.mock.method(process, "emitWarning", () => undefined);
+    const recovery = { height: 2 };
+    // The third node was not recovered, and has a block of its own.
+    const nodes = await Promise.all([0, 2, 0, 2].map((after) => node(() => (after ? recovered(after) : status()))));
+    const lists = [[block(1), block(2)], [{ ...block(3), recovery }], [{ ...block(4), hash: "own" }], [block(4)]];
+    nodes.forEach((one, at) => stream(one, lists[at], []));
+    const blocks = open(nodes).blocks({ start: 1 });
+    for (const height of [1, 2, 3, 4]) {
+      const { value } = await blocks.next();
+      assert.deepEqual([value.hash, value.recovery], [`hash ${height}`, height === 3 ? recovery : undefined]);
+    }
+    assert.equal(told.mock.callCount(), 1);
+    assert.match(told.mock.calls[0].arguments[0], /recovered after block 2: this stream goes on/);
+  });
+
+  test("is one of which a recovery left out what was read", async () => {
+    const [old, now] = [await node(() => status()), await node(() => recovered(2))];
+    stream(old, [{ height: 3, events: [{}] }], []);
+    stream(now, [{ height: 5, events: [{}] }]);
+    const events = open([old, now]).events("escrow", { start: 1 });
+    assert.equal((await events.next()).value.height, 3);
+    await assert.rejects(events.next(), { constructor: ChainReplaced, message: /after block 2, without the later/ });
   });
 
   test("is not asked about without a genesis file", async () => {

@@ -124,6 +124,13 @@ def sign(
     return Signed(sha256(message).hexdigest(), expires, cbor2.dumps(signed))
 
 
+def network_in(item: bytes) -> str:
+    """Return the id of the network for which a transaction was signed. It may come with a private content."""
+    sent = cbor2.loads(item)
+    signed = cbor2.loads(sent["transaction"]) if "transaction" in sent else sent
+    return bytes(cbor2.loads(signed["body"])["network"]).hex()
+
+
 def message_of(network: bytes, body: bytes) -> bytes:
     """Return what is signed of a transaction. Its SHA-256 is the transaction's id."""
     return b"minidlt/transaction/v1\0" + network + len(body).to_bytes(8, "big") + body

@@ -73,7 +73,7 @@ class BadDraft(LedgerError):
 class ChainReplaced(LedgerError):
     """The nodes go on from other blocks than those that were read before, or serve another network.
 
-    This happens when nodes were restored from a backup and went on alone, or after a recovery genesis.
+    This happens when nodes were restored from a backup and went on alone, or if a recovery left out these blocks.
     """
 
 
@@ -134,7 +134,7 @@ class Expired(LedgerError):
 
 
 class Rejected(LedgerError):
-    """The transaction became invalid while it waited, for example because its author was suspended."""
+    """The transaction became invalid while it waited, for example by its author's suspension or by a recovery."""
 
 
 class Refused(LedgerError):

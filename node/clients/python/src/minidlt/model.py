@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, cast
 
 from . import api
 from .user import Identity
@@ -117,6 +117,11 @@ class Block:
     transactions: list[Transaction]
     json: api.Block | api.GenesisBlock
     """All that the API says of it."""
+
+    @property
+    def recovery(self) -> api.Recovery | None:
+        """The recovery of the network after which this block is the first."""
+        return cast(api.Block, self.json).get("recovery")
 
     @classmethod
     def of(cls, value: api.Block | api.GenesisBlock) -> Block:

@@ -1,6 +1,7 @@
 /** How transactions are encoded and signed. The formats are those of `protocol/docs/formats.md` and `ledger.md`. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
+import { decode } from "cbor2/decoder";
 
 import { concat, toHex, uint64 } from "./bytes.js";
 import { encode } from "./cbor.js";
@@ -56,6 +57,13 @@ export async function sign(
   );
   const item = encode({ body, signature, ...(endorsements.length > 0 && { endorsements }) });
   return { id: toHex(sha256(message)), expires, item };
+}
+
+/** Returns the id of the network for which a transaction was signed. */
+export function networkIn({ item }: Signed): string {
+  const sent = decode<{ body: Uint8Array } | { transaction: Uint8Array }>(item);
+  const { body } = "transaction" in sent ? decode<{ body: Uint8Array }>(sent.transaction) : sent;
+  return toHex(decode<{ network: Uint8Array }>(body).network);
 }
 
 /** Returns what is signed of a transaction. Its SHA-256 is the transaction's id. */

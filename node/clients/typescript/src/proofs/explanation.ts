@@ -27,7 +27,7 @@ export function explain(proven: Proven | ProvenRecord, network: string): Explana
 /** Tells what to do with a proof that does not hold, for this reason. */
 export function adviceFor(reason: string): string {
   if (/^(receipt: )?network: /.test(reason)) {
-    return "It is from another network than the genesis file. Choose the genesis file of its network.";
+    return "It is from another network than the genesis file. Choose the genesis file of its network: after a recovery, the newest.";
   }
   if (/^(receipt: )?(it rests on block |the last block's hash: )/.test(reason)) {
     return "It is from the end of a former chain, which the members did not carry on. Check it with the genesis file of that time.";

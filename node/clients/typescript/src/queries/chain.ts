@@ -5,17 +5,8 @@ import { ChainReplaced } from "../errors.js";
 import type { Node } from "../platform.js";
 import type { Connection } from "../transport/connection.js";
 import { statusOf } from "../transport/status.js";
+import { networkCheck } from "./network-check.js";
 import { type StreamOptions, type Delivery, follow } from "./stream.js";
-
-/** Throws `ChainReplaced` if a node serves another network than the user's files are for. */
-export async function checkNetwork(node: Node, network: string, signal: AbortSignal): Promise<void> {
-  const { id } = (await statusOf(node, signal)).network;
-  if (id === network) return;
-  const files = "the organisation's administrator has the new files";
-  throw new ChainReplaced(
-    `${node.url} serves network ${id}, but the user's files are for network ${network}; ${files}`,
-  );
-}
 
 /**
  * Yields the blocks from a height on, as `follow` does. Throws `ChainReplaced` if one does not follow the last one.
@@ -30,8 +21,7 @@ export async function* followChain(
   previous: string | undefined,
   streamOptions: StreamOptions,
 ): AsyncGenerator<Delivery<api.Block>, void> {
-  const network = await networkKnown();
-  const check = (node: Node, signal: AbortSignal) => checkNetwork(node, network ?? "", signal);
+  const check = networkCheck(await networkKnown());
   let last = previous;
   let next = await start;
   const checkSilence = async (node: Node, signal: AbortSignal) => {
@@ -41,7 +31,7 @@ export async function* followChain(
     if (!heights.every((height) => height !== null && height < next - 1)) return;
     throw new ChainReplaced(`${node.url}: block ${next - 1} had the hash ${last}, and no node has it any more`);
   };
-  const checked = { ...streamOptions, checkSilence, ...(network && { check }) };
+  const checked = { ...streamOptions, checkSilence, check };
   for await (const delivery of follow<api.Block>(connection, next, {}, checked)) {
     const { height, hash, previous } = delivery.frame;
     if (last && previous !== last) {

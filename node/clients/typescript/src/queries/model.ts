@@ -51,6 +51,8 @@ export interface Block {
   readonly hash: string;
   readonly created: Date;
   readonly transactions: readonly Transaction[];
+  /** The recovery of the network after which this block is the first. */
+  readonly recovery?: api.Recovery;
   /** All that the API says of it. */
   readonly json: api.Block | api.GenesisBlock;
 }
@@ -102,7 +104,8 @@ export function transactionOf(json: api.Transaction, place?: Place): Transaction
 export function blockOf(json: api.Block | api.GenesisBlock): Block {
   const { height, hash, created, content } = json;
   const transactions = content.map((one) => transactionOf(one, { height }));
-  return { height, hash, created: new Date(created), transactions, json };
+  const recovery = "recovery" in json ? json.recovery : undefined;
+  return { height, hash, created: new Date(created), transactions, ...(recovery && { recovery }), json };
 }
 
 export function foundOf(json: api.FoundTransaction): Found {

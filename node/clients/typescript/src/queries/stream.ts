@@ -22,8 +22,8 @@ export interface Delivery<Frame> {
 
 export interface StreamOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Throws if the frames of a node are not to be read. */
-  readonly check?: (node: Node, signal: AbortSignal) => Promise<void>;
+  /** Throws if the frames of a node are not to be read from this height on. */
+  readonly check?: (node: Node, next: number, signal: AbortSignal) => Promise<void>;
   /** Throws if the next frame can never come. Is asked after each silence. */
   readonly checkSilence?: (node: Node, signal: AbortSignal) => Promise<void>;
   /** Is told if the node may be behind for ever, and the user has no better one. */
@@ -49,7 +49,7 @@ export async function* follow<Frame extends { readonly height: number }>(
       let failure: LedgerError;
       let begin = Infinity;
       try {
-        await streamOptions.check?.(node, signal);
+        await streamOptions.check?.(node, next, signal);
         begin = performance.now();
         const path = pathWith("/v1/events", { from: next, ...query });
         for await (const text of framesOf(node, path, connection, signal, streamOptions)) {

@@ -2,7 +2,7 @@
 
 import type * as api from "../api.js";
 import { parseJson } from "../encoding/json.js";
-import type { Signed } from "../encoding/transaction.js";
+import { type Signed, networkIn } from "../encoding/transaction.js";
 import { Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable } from "../errors.js";
 import type { Answer, Attachable } from "../platform.js";
 import type { Proof } from "../proofs/proof.js";
@@ -156,10 +156,8 @@ export class Submission {
           // A node may have it, whatever another one says.
           if (!(error instanceof Refused)) throw error;
           reason = error;
-          // After a recovery genesis, only the network before knows what became of it.
-          if (error instanceof WrongNetwork) break;
           // This node first: it also refuses what was committed just now, and others may be behind.
-          const committed = await this.#lookUp(to, error instanceof ExpiredTransaction);
+          const committed = await this.#lookUp(to, error);
           if (committed !== undefined) return committed;
           if (error.node !== undefined) this.#connection.leave(error.node);
         }
@@ -217,7 +215,7 @@ export class Submission {
   }
 
   /** Asks a node that refused it, perhaps as expired, whether it was committed before. */
-  async #lookUp(request: Request, hasExpired: boolean): Promise<Committed | undefined> {
+  async #lookUp(request: Request, refusal: Refused): Promise<Committed | undefined> {
     try {
       // Asked first: a later block could hold the transaction.
       const status = await this.#connection.send("GET", "/v1/status", request);
@@ -232,8 +230,9 @@ export class Submission {
         if (!(error instanceof NotFound && error.node === status.node)) throw error;
         const { expires } = this.signed;
         const head = parseJson(textOf(status)) as api.Status;
-        const mayBeIdle = hasExpired && Date.now() > expires + CLOCK_WINDOW_MS;
-        if (head.created > expires || (mayBeIdle && (await this.#isIdle(head, request)))) {
+        const mayBeIdle = refusal instanceof ExpiredTransaction && Date.now() > expires + CLOCK_WINDOW_MS;
+        if (refusal instanceof WrongNetwork) this.#checkRecovery(head, refusal);
+        else if (head.created > expires || (mayBeIdle && (await this.#isIdle(head, request)))) {
           throw new Expired(`transaction ${this.id} was not committed in time`);
         }
       }
@@ -242,6 +241,19 @@ export class Submission {
     }
     await pause(BEHIND_MS, request.signal);
     return undefined;
+  }
+
+  /** Judges what a node of another network does not have. Returns if that node is behind, and may yet find it. */
+  #checkRecovery({ height, recoveries = [] }: api.Status, refusal: WrongNetwork): void {
+    const network = networkIn(this.signed);
+    const recovery = recoveries.find(({ before }) => before === network);
+    // Only a node of its own chain knows what became of it.
+    if (recovery === undefined) throw this.unknown(refusal);
+    if (height < recovery.height) return;
+    throw new Rejected(
+      `transaction ${this.id} is not committed, and never will be: the network was recovered after block ` +
+        `${recovery.height}; sign it anew, with the members' successor as the genesis file`,
+    );
   }
 
   /**

@@ -27,7 +27,7 @@ _ANEW = "what was read before may not be on the ledger any more: build the copy 
 
 
 class AsyncStream(Generic[Frame]):
-    """Frames of a node, each once and in order, also across broken connections.
+    """Frames of a node, each once and in order, also across broken connections and recoveries.
 
     The id of a `network` is checked first. Its blocks must each follow the one before. `previous` is the hash of the
     block before the first, if it is known.
@@ -48,6 +48,9 @@ class AsyncStream(Generic[Frame]):
         self._connection = connection
         self._parameters = parameters
         self._network = network
+        self._former: set[str] = set()
+        self._was_served = False
+        """Whether a node has served `_network`. Only then is the stream's height known to be one of that network."""
         self._previous = previous
         self._warned = False
         self._socket: WebSocket | None = None
@@ -106,12 +109,25 @@ class AsyncStream(Generic[Frame]):
             await hang_up(socket)
 
     async def _check_network(self, node: AsyncNode) -> None:
-        served = (await _status(node))["network"]["id"]
+        status = await _status(node)
+        served = status["network"]["id"]
+        if served in self._former:
+            raise Unreachable(f"{node.url} still has the genesis file from before the network's recovery")
         if served != self._network:
-            raise ChainReplaced(
-                f"the user's files are for network {self._network}, and {node.url} serves network {served}: "
-                "the administrator of the user's organisation has the new files"
-            )
+            recoveries = status.get("recoveries", [])
+            height = next((one["height"] for one in recoveries if one["before"] == self._network), None)
+            if height is None:
+                raise ChainReplaced(
+                    f"the user's files are for network {self._network}, and {node.url} serves network {served}: "
+                    "the administrator of the user's organisation has the new files"
+                )
+            recovered = f"the network was recovered after block {height}"
+            if self._was_served and self._next > height + 1:
+                raise ChainReplaced(f"{recovered}, without the later ones; {_ANEW}")
+            self._network, self._former = served, {one["before"] for one in recoveries}
+            advice = "this stream goes on; to submit, replace the genesis file by the members' successor"
+            warnings.warn(f"{recovered}: {advice}", RuntimeWarning, stacklevel=5)
+        self._was_served = True
 
     def _check_previous(self, block: BlockFrame) -> None:
         if self._previous not in {None, block["previous"]}:

@@ -461,6 +461,8 @@ class Ledger:
     ) -> Iterator[Block]:
         """Yield each block once, from this height on, and then new ones as they are committed.
 
+        It goes on across a recovery of the network, and warns if the user's genesis file is from before.
+
         Raise `ChainReplaced` if a block does not follow the one before. To have this checked also after a restart of
         your program, store the `hash` of each block, and give that of the last one as `previous`.
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from .. import api
-from ..encoding import Json, Signed
+from ..encoding import Json, Signed, network_in
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
 from ..proofs import Proof
 from ..refusals import (
@@ -137,10 +137,7 @@ class Submission:
             except Refused as error:
                 if not self._taken:
                     raise
-                if isinstance(error, WrongNetwork):
-                    # After a recovery genesis, only the network before knows what became of it.
-                    raise self._unknown(f"transaction {self.id} may have been committed before: {error}") from error
-                answer, why = self._look_up(end), str(error)
+                answer, why = self._look_up(end, error), str(error)
             committed = self._settled(answer) if answer else None
             if committed is not None:
                 return committed
@@ -248,7 +245,7 @@ class Submission:
             self._ledger.connection.leave(node)
         return answer
 
-    def _look_up(self, end: float) -> Outcome | None:
+    def _look_up(self, end: float, refusal: Refused) -> Outcome | None:
         """Find out whether a transaction that nodes refuse now was committed before."""
         connection = self._ledger.connection
         # All answers must be of one node: another one may be behind.
@@ -264,7 +261,9 @@ class Submission:
             if found.get("id") == self.id and found["status"] != "pending":
                 return found
         except NotFound as error:
-            if status and nodes and nodes["nodes"] and _is_past(status, nodes["nodes"], self.signed.expires):
+            if status and nodes and isinstance(refusal, WrongNetwork):
+                self._check_recovery(status, refusal)
+            elif status and nodes and nodes["nodes"] and _is_past(status, nodes["nodes"], self.signed.expires):
                 raise Expired(f"transaction {self.id} was not committed in time") from error
         except (Unreachable, Untrusted, Refused):
             pass
@@ -272,6 +271,19 @@ class Submission:
         connection.leave(node)
         sleep(_BEHIND)
         return None
+
+    def _check_recovery(self, status: api.Status, refusal: WrongNetwork) -> None:
+        """Judge what a node of another network does not have. Return if that node is behind, and may yet find it."""
+        network = network_in(self.signed.item)
+        height = next((one["height"] for one in status.get("recoveries", []) if one["before"] == network), None)
+        if height is None:
+            # Only a node of its own chain knows what became of it.
+            raise self._unknown(f"transaction {self.id} may have been committed before: {refusal}") from refusal
+        if status["height"] >= height:
+            raise Rejected(
+                f"transaction {self.id} is not committed, and never will be: the network was recovered after block "
+                f"{height}; sign it anew, with the members' successor as the genesis file"
+            ) from refusal
 
 
 def fetch_receipt(ledger: Session, transaction: str, *passing: type[Refused]) -> Proof:

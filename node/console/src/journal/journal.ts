@@ -25,7 +25,7 @@ export class Journal extends Observable {
   #underWay: readonly Log[] = [];
   /** Whether this browser keeps anything. */
   #isKept = false;
-  /** The network's id. */
+  /** The first id of the network, so that what was interrupted is found after a recovery. */
   #network: string | undefined;
 
   constructor(
@@ -114,7 +114,10 @@ export class Journal extends Observable {
 
   /** Asked once: a page belongs to one network. */
   async #owner(): Promise<Owner> {
-    this.#network ??= (await this.ledger.status()).network.id;
+    if (this.#network === undefined) {
+      const { network, recoveries } = await this.ledger.status();
+      this.#network = recoveries?.[0]?.before ?? network.id;
+    }
     return [this.#network, this.user];
   }
 }

@@ -8,6 +8,7 @@ import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Member } from "../../ui/values.js";
+import { RecoveryNotice } from "./recovery.js";
 
 type Block = api.Block | api.GenesisBlock;
 
@@ -73,6 +74,7 @@ function Header({ of: block }: { readonly of: Block }) {
           </>
         )}
       </dl>
+      <RecoveryNotice among={[block]} />
       {content.length === 0 && <Notice>{reasonOf(block)}</Notice>}
     </>
   );

@@ -7,6 +7,7 @@ import { get } from "../../ledger/requests.js";
 import { useResource } from "../../ui/load.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink } from "../../ui/values.js";
+import { RecoveryNotice } from "./recovery.js";
 
 const SHOWN = 5;
 
@@ -36,6 +37,7 @@ export function NewestBlocks() {
           </li>
         ))}
       </ol>
+      <RecoveryNotice among={held ?? newest} />
     </section>
   );
 }

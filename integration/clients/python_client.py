@@ -4,6 +4,7 @@ usage: python_client.py submit USER COUNT      submits records while nodes come 
        python_client.py private USER HOLDER    sends a private record with a file to another organisation
        python_client.py call ADMIN USER WAT    deploys a contract that returns what it is given, and calls it
        python_client.py values USER            gives values of many types to nodes, and reads them back
+       python_client.py follow USER            prints blocks and revisions, and resumes submissions after a recovery
        python_client.py verify GENESIS FILE…   says of each proof whether it holds
 """
 
@@ -11,11 +12,12 @@ import json
 import runpy
 import sys
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 from wasmtime import wat2wasm
 
-from minidlt import BadProof, Ledger, User, verify
+from minidlt import BadProof, Ledger, Refused, Rejected, User, verify
 
 
 def submit(user, count):
@@ -107,12 +109,48 @@ def check(genesis, files):
             print("bad", error)
 
 
+def follow_recovery(user):
+    """Print each block and each revision of a lot. One record is committed before a recovery, and one only signed."""
+    kept = []
+
+    def say(text):
+        print(f"{text}\n", end="", flush=True)
+
+    def withhold(submissions):
+        kept.extend(submissions)
+        raise InterruptedError
+
+    def revisions():
+        for one in ledger.records("lot").follow(start=1):
+            say(f"revision {one.revision}.")
+
+    with Ledger.open(user, patience=60) as ledger:
+        ledger.submit({"by": "python"}, before_sending=kept.extend).committed()
+        with suppress(InterruptedError):
+            ledger.submit({"by": "nobody"}, private_to=[], before_sending=withhold)
+        threading.Thread(target=revisions, daemon=True).start()
+        for block in ledger.blocks(start=1):
+            for one in kept if block.recovery else []:
+                try:
+                    say(f"resumed: committed in {ledger.resume(one.kept).committed().height}")
+                except Rejected as error:
+                    say(f"resumed: {error}")
+            if block.recovery:
+                try:
+                    ledger.submit({"by": "nobody"})
+                except Refused as error:
+                    say(f"refused: {error}")
+            say(f"block {block.height}.")
+
+
 if sys.argv[1] == "submit":
     submit(sys.argv[2], int(sys.argv[3]))
 elif sys.argv[1] == "private":
     private(sys.argv[2], sys.argv[3])
 elif sys.argv[1] == "call":
     call(*sys.argv[2:])
+elif sys.argv[1] == "follow":
+    follow_recovery(sys.argv[2])
 elif sys.argv[1] == "values":
     values(sys.argv[2])
 else:

@@ -1,6 +1,7 @@
 // Drives a network with minidlt's own TypeScript client.
 //
 // usage: typescript_client.mjs submit USER COUNT      submits records while nodes come and go, and follows the blocks
+//        typescript_client.mjs follow USER            prints blocks and revisions, and resumes submissions after a recovery
 //        typescript_client.mjs verify GENESIS FILE…   says of each proof whether it holds
 
 import { readFile } from "node:fs/promises";
@@ -30,6 +31,33 @@ async function submit(user, count) {
   console.log(JSON.stringify({ ids: committed.map((done) => done.id), start, heights }));
 }
 
+/** Prints each block and each revision of a lot. One record is committed before a recovery, and one only signed. */
+async function follow(user) {
+  const ledger = await Ledger.open(user, { patienceMs: 60_000 });
+  const kept = [];
+  const keep = ([one]) => kept.push(one.kept);
+  await (await ledger.submit({ by: "typescript" }, { beforeSending: keep })).committed();
+  const withhold = (submissions) => {
+    keep(submissions);
+    throw new Error("it is not to be sent");
+  };
+  await ledger.submit({ by: "nobody" }, { privateTo: [], beforeSending: withhold }).catch(() => undefined);
+  void (async () => {
+    for await (const { revision } of ledger.records("lot").follow({ start: 1 })) console.log(`revision ${revision}.`);
+  })();
+  for await (const { height, recovery } of ledger.blocks({ start: 1 })) {
+    for (const one of recovery ? kept : []) {
+      try {
+        console.log(`resumed: committed in ${(await ledger.resume(one).committed()).height}`);
+      } catch (error) {
+        console.log(`resumed: ${error.message}`);
+      }
+    }
+    if (recovery) await ledger.submit({ by: "nobody" }).catch(({ message }) => console.log(`refused: ${message}`));
+    console.log(`block ${height}.`);
+  }
+}
+
 /** Prints a line for each file. */
 async function check(genesis, files) {
   const text = await readFile(genesis, "utf8");
@@ -44,4 +72,5 @@ async function check(genesis, files) {
 }
 
 const [what, first, ...rest] = process.argv.slice(2);
-await (what === "submit" ? submit(first, ...rest) : check(first, rest));
+if (what === "follow") await follow(first);
+else await (what === "submit" ? submit(first, ...rest) : check(first, rest));

@@ -36,7 +36,7 @@ pub fn python_client(cluster: &Cluster) -> Command {
 }
 
 /// Runs `clients/python_client.py`.
-fn in_python(cluster: &Cluster) -> Command {
+pub fn in_python(cluster: &Cluster) -> Command {
     let mut command = python_client(cluster);
     command.arg(root().join("integration/clients/python_client.py"));
     command
@@ -50,7 +50,7 @@ pub fn node(cluster: &Cluster) -> Command {
 }
 
 /// Runs `clients/typescript_client.mjs`.
-fn in_typescript(cluster: &Cluster) -> Command {
+pub fn in_typescript(cluster: &Cluster) -> Command {
     let mut command = node(cluster);
     command.arg(root().join("integration/clients/typescript_client.mjs"));
     command

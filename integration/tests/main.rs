@@ -48,6 +48,7 @@ mod race;
 mod record_types;
 mod records;
 mod recovery;
+mod recovery_clients;
 mod released;
 mod renewal;
 mod revival;

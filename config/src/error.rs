@@ -11,7 +11,7 @@ use thiserror::Error;
 
 use crate::{
     authority::{BadCa, CaFault, Refusal},
-    raw::MAX_FIELD_BYTES,
+    raw::{MAX_FIELD_BYTES, MAX_PRUNE_AFTER_SECONDS},
     typed::typed,
 };
 
@@ -126,6 +126,8 @@ pub enum Problem {
         "{0:?} is no origin of a web application; write one such as https://app.example:8443, without a path; http only for localhost"
     )]
     WebOrigin(String),
+    #[error("{0:?} is no time to wait; write 1 to {MAX_PRUNE_AFTER_SECONDS}, or never")]
+    PruneAfter(String),
     #[error("{0:?} is neither true nor false")]
     Flag(String),
     #[error("{0:?} is no field to index; write its name, of 1 to {MAX_FIELD_BYTES} bytes, such as ISIN or seller.name")]

@@ -25,6 +25,7 @@ mod lock;
 pub mod network;
 mod origins;
 mod private;
+mod pruning;
 pub mod raw;
 mod recipient;
 mod settings;

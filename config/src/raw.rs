@@ -8,6 +8,8 @@ pub const MAX_INDEXES: usize = 16;
 pub const MAX_ORIGINS: usize = 16;
 /// Longest name of an indexed field, in bytes.
 pub const MAX_FIELD_BYTES: usize = 128;
+/// Longest wait before pruning, in seconds. It begins anew with each start of the node.
+pub const MAX_PRUNE_AFTER_SECONDS: u64 = 86_400;
 
 /// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The three ports must
 /// differ. A file may have [`crate::files::MAX_FILE_BYTES`], unless its key says otherwise.
@@ -58,6 +60,10 @@ pub struct NodeFile {
     /// Up to [`MAX_INDEXES`] fields of records that the node keeps an index of, such as `[ISIN, seller.name]`, each of
     /// up to [`MAX_FIELD_BYTES`].
     pub indexes: RawIndexes,
+    /// For how long a replaced version of the state keeps its whole tree: 1 to [`MAX_PRUNE_AFTER_SECONDS`], or `never`
+    /// to prune nothing. Old values, histories and receipts stay in any case. A proof at the head fails if making it
+    /// takes longer.
+    pub prune_after_seconds: RawSeconds,
     pub private: RawPrivate,
     pub limits: RawLimits,
 }
@@ -110,6 +116,14 @@ pub struct RawPrivate {
 #[serde(untagged, expecting = "neither everybody nor a list of roles")]
 pub enum RawReaders {
     Roles(Vec<String>),
+    Text(String),
+}
+
+/// Either a number, or one text: a word, or the number in an environment variable.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged, expecting = "neither a number of seconds nor never")]
+pub enum RawSeconds {
+    Seconds(u64),
     Text(String),
 }
 
@@ -192,6 +206,7 @@ pub struct Defaults {
     core_dumps: bool,
     endorse: &'static str,
     indexes: [&'static str; 0],
+    prune_after_seconds: u64,
     private: RawPrivate,
     limits: RawLimits,
 }
@@ -213,6 +228,7 @@ impl Default for Defaults {
             core_dumps: false,
             endorse: "everything",
             indexes: [],
+            prune_after_seconds: 10,
             private: RawPrivate {
                 readers: RawReaders::Text("everybody".into()),
                 log_reads: RawFlag::Flag(false),

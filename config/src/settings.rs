@@ -4,6 +4,7 @@ use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     sync::Arc,
+    time::Duration,
 };
 
 use log::LevelFilter;
@@ -74,6 +75,8 @@ pub struct Settings {
     pub endorse: Endorse,
     /// The fields of records for which the node keeps an index.
     pub indexes: Vec<String>,
+    /// For how long a replaced version of the state keeps its pages. `None` if for ever.
+    pub prune_after: Option<Duration>,
     /// Who of the node's organisation may read private records here.
     pub private: PrivateReading,
     pub limits: Limits,
@@ -153,6 +156,8 @@ impl Check {
         let core_dumps = raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
         let endorse = raw.endorse.check().map_err(|problem| self.wrong("endorse", problem))?;
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
+        let prune_after =
+            raw.prune_after_seconds.check().map_err(|problem| self.wrong("prune_after_seconds", problem))?;
         let private = raw.private.check(|key, text| self.path(key, text));
         let private = private.map_err(|(key, problem)| self.wrong(key, problem))?;
         let api_listen = self.address("api_listen", &raw.api_listen)?;
@@ -207,6 +212,7 @@ impl Check {
             core_dumps,
             endorse,
             indexes,
+            prune_after,
             private,
             limits,
             warnings,

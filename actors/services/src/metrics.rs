@@ -95,6 +95,9 @@ metrics! {
         pub indexed_height: Gauge,
         /// The same for each field in the setting `indexes`.
         pub index_height: Family<Field, Gauge>,
+        /// The height up to which old versions of the state are pruned. It follows the head by twice
+        /// `prune_after_seconds` at most, unless the node is busy. It stands still with `never`, and before rules 3.
+        pub pruned_height: Gauge,
         /// Transactions that wait for a block.
         pub mempool_transactions: Gauge,
         /// Bytes of transactions that wait for a block.
@@ -173,6 +176,10 @@ impl Observer for Metrics {
 
     fn indexed(&self, height: Height) {
         set(&self.indexed_height, height.get());
+    }
+
+    fn pruned(&self, height: Height) {
+        set(&self.pruned_height, height.get());
     }
 
     fn field_indexed(&self, field: &str, height: Height) {

@@ -35,7 +35,7 @@ use minidlt_services::{
 use minidlt_storage::{
     fork::ForkError,
     index::{self, IndexError, IndexerHandle},
-    ledger::{self, reader::Reader},
+    ledger::{self, Pruner, PrunerHandle, reader::Reader},
     proposals::{ProposalStore, ProposalsError},
     vault::{self, Vault, VaultError},
     vote_log::VoteLogError,
@@ -70,6 +70,8 @@ pub enum StartError {
     Index(#[from] IndexError),
     #[error("the thread that keeps the index cannot be started: {0}")]
     Indexer(io::Error),
+    #[error("the thread that prunes the ledger cannot be started: {0}")]
+    Pruner(io::Error),
     #[error(
         "--vote-from {}: this node has a record of its votes, in {}, and needs no word on it; leave the flag out",
         .0, .1.display()
@@ -112,6 +114,7 @@ pub struct RunningNode {
     health: HealthServer,
     store: Addr<Store>,
     index: IndexerHandle,
+    pruner: Option<PrunerHandle>,
     /// In the order in which they end: first those that data passes through, then those that write to disk.
     arbiters: [Arbiter; 4],
     disk: [Arbiter; 2],
@@ -208,6 +211,8 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
     let told_of_connections = Connections(connections.clone()).start();
     let listener = network.listener.clone();
     listener.send(Begin(routes(network, blocks, told_of_connections))).await?;
+    let pruner = settings.prune_after.map(|after| Pruner::new(node.reader.clone()).start(after, node.metrics.clone()));
+    let pruner = pruner.transpose().map_err(StartError::Pruner)?;
     let renew = Arc::new(Notify::new());
     let renewing = actix_rt::spawn(Renewal::new(files, tls).run(renew.clone()));
     let Arbiters { network, mempool, consensus, endorsement, signer, store: store_arbiter } = arbiters;
@@ -224,6 +229,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
         health,
         store,
         index,
+        pruner,
         arbiters: [endorsement, consensus, mempool, network],
         disk: [signer, store_arbiter],
     })
@@ -273,6 +279,7 @@ impl RunningNode {
         drop((self.listener, self.readiness));
         end(self.arbiters).await;
         let _ended = actix_rt::task::spawn_blocking(move || self.index.end()).await;
+        let _ended = actix_rt::task::spawn_blocking(move || self.pruner.map(PrunerHandle::end)).await;
         if let Err(error) = self.store.send(Flush).await {
             log::warn!(error:%; "the ledger was not flushed: {error}");
         }

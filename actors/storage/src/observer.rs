@@ -17,6 +17,9 @@ pub trait Observer: Debug + Send + Sync {
 
     /// The height up to which the index of a field is made.
     fn field_indexed(&self, _field: &str, _height: Height) {}
+
+    /// The height up to which nothing is left to prune.
+    fn pruned(&self, _height: Height) {}
 }
 
 /// Ignores everything.

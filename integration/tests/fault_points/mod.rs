@@ -13,6 +13,7 @@
 
 mod archive;
 mod disk;
+mod pruning;
 mod restore;
 
 use std::{collections::BTreeMap, process::Command};
@@ -153,6 +154,10 @@ impl Tally {
         let (start, stop) = (course.ready, changes - course.stopping);
         println!("{what}: {lives} lives with a fault; one without changes files {changes} times, {start} of them");
         println!("  while it starts, {stop} while it stops");
+        self.tell_ends();
+    }
+
+    fn tell_ends(&self) {
         self.0.iter().for_each(|((fault, end), times)| println!("  {fault:?}: {end:?} {times}"));
         let reached = self.0.iter().filter(|((_, end), _)| *end != End::NotReached).map(|(_, times)| times);
         assert!(reached.sum::<usize>() > 0, "faults were reached");

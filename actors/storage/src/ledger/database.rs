@@ -1,8 +1,12 @@
 //! The open database.
 
 use minidlt_config::Lock;
-use minidlt_protocol::{genesis::Lineage, state::StateError, types::Identity};
-use rocksdb::{ColumnFamily, DB, DBPinnableSlice, WriteBatch, WriteOptions};
+use minidlt_protocol::{
+    genesis::Lineage,
+    state::{Entry, StateError},
+    types::Identity,
+};
+use rocksdb::{ColumnFamily, DB, DBPinnableSlice, Direction, IteratorMode, ReadOptions, WriteBatch, WriteOptions};
 use thiserror::Error;
 
 use super::{mark::Mark, recent::Recent, schema::Family};
@@ -44,6 +48,19 @@ impl Database {
 
     pub fn get(&self, family: Family, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
         self.db.get_pinned_cf(handle(&self.db, family), key)
+    }
+
+    /// The first rows from `from` (included) to `to` (excluded), at most `limit`.
+    pub fn rows(&self, family: Family, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_upper_bound(to);
+        let mode = IteratorMode::From(from, Direction::Forward);
+        let rows = self.db.iterator_cf_opt(handle(&self.db, family), options, mode).take(limit);
+        rows.map(|row| {
+            let (key, value) = row.map_err(|error| StateError(error.to_string()))?;
+            Ok((key.into_vec(), value.into_vec()))
+        })
+        .collect()
     }
 }
 

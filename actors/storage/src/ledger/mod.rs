@@ -11,6 +11,7 @@
 //! | [`database`], [`state`], [`state_cache`] | the open database; the state in it, as contracts and proofs read it |
 //! | [`open`](mod@open), with [`mark`], [`wal`] and [`manifest`] | opens a ledger, or refuses a damaged one |
 //! | [`writer`], [`reader`] | commit blocks; read them, their receipts and all proofs |
+//! | [`pruner`], [`pruned`] | drop the pages of old versions of the state; read these versions without them |
 //! | [`recent`] | the latest blocks in memory |
 //! | [`copy`], [`verify`] | make a copy the ledger of another node; verify everything from the genesis |
 
@@ -21,6 +22,8 @@ mod history;
 mod manifest;
 mod mark;
 pub(crate) mod open;
+mod pruned;
+mod pruner;
 pub mod reader;
 mod recent;
 mod schema;
@@ -36,6 +39,7 @@ pub use self::{
     history::{ChangePosition, events_of},
     manifest::Trouble,
     open::{OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy},
+    pruner::{PruneError, Pruner, PrunerHandle},
     schema::{MAX_OPEN_FILES, table_options},
     writer::{CommitError, Writer},
 };

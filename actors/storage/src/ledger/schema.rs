@@ -2,7 +2,7 @@
 //!
 //! | family | key | value |
 //! |---|---|---|
-//! | `default` | a name of [`meta`] | sealed: version of the schema, id of the network, identity of the node, head |
+//! | `default` | a name of [`meta`] | sealed: version of the schema, id of the network, identity of the node, head, how far it is pruned |
 //! | `blocks` | height, 8 bytes big-endian | the header and the number of transactions ([`super::blocks::Outline`]) |
 //! | `bodies` | height, position of the last transaction (4 bytes) | some transactions ([`super::blocks::Piece`]) |
 //! | `certificates` | height | the certificate that this node collected or fetched |
@@ -11,6 +11,7 @@
 //! | `state-pages`, `-leaves`, `-current` | see `protocol::state::Table` | the state |
 //! | `versions` | height of a block that changed the state | sealed: the version of the state after it |
 //! | `history` | key of the state or `event/CONTRACT`, zero byte, height, position (8 bytes each) | sealed: nothing |
+//! | `history`, from schema 8 on | see [`super::pruned`] | what is left of versions of the state without pages |
 
 use std::ops::RangeInclusive;
 
@@ -98,7 +99,9 @@ pub mod meta {
     pub const NETWORK: &[u8] = b"network";
     pub const NODE: &[u8] = b"node";
     pub const HEAD: &[u8] = b"head";
-    pub const ALL: [&[u8]; 4] = [HEAD, NETWORK, NODE, SCHEMA];
+    /// Absent until something is pruned.
+    pub const PRUNED: &[u8] = b"pruned";
+    pub const ALL: [&[u8]; 5] = [HEAD, NETWORK, NODE, PRUNED, SCHEMA];
 }
 
 /// The height of a transaction, its position in the block from 0, and its execution result.
@@ -155,6 +158,8 @@ const MAX_LOG_BYTES: u64 = 64 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 256;
 const BACKGROUND_JOBS: i32 = 2;
+/// Each block of a table is compressed alone. Larger ones than the usual 4 KiB take less disk, and longer to read.
+const RARELY_READ_BLOCK_BYTES: usize = 32 << 10;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// The part of a write buffer that is used for a Bloom filter.
 const BLOOM_SHARE: f64 = 0.02;
@@ -205,6 +210,9 @@ fn family_options(family: Family, cache: &Cache) -> Options {
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         options.set_memtable_whole_key_filtering(true);
         options.set_memtable_prefix_bloom_ratio(BLOOM_SHARE);
+    }
+    if matches!(family, Family::History | Family::State(Table::Leaves)) {
+        table.set_block_size(RARELY_READ_BLOCK_BYTES);
     }
     options.set_block_based_table_factory(&table);
     options.set_write_buffer_size(WRITE_BUFFER_BYTES);

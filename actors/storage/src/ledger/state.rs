@@ -1,10 +1,9 @@
 //! The tables of the state in the database, as the protocol reads them to execute blocks and to prove entries.
 
 use minidlt_protocol::{
-    state::{CommittedTransaction, RecordReader, StateError, StateReader, Table},
+    state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table},
     types::Hash,
 };
-use rocksdb::{Direction, IteratorMode, ReadOptions};
 
 use super::{
     blocks::{self, Outline},
@@ -18,16 +17,12 @@ impl StateReader for Database {
         found.map_err(|error| StateError(error.to_string()))
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Vec<u8>)>, StateError> {
-        let mut options = ReadOptions::default();
-        options.set_iterate_upper_bound(to);
-        let mode = IteratorMode::From(from, Direction::Forward);
-        let rows = self.db.iterator_cf_opt(handle(&self.db, Family::State(table)), options, mode).take(limit);
-        rows.map(|row| {
-            let (key, value) = row.map_err(|error| StateError(error.to_string()))?;
-            Ok((key.into_vec(), value.into_vec()))
-        })
-        .collect()
+    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        self.rows(Family::State(table), from, to, limit)
+    }
+
+    fn leaf_version(&self, version: u64, key: &Hash) -> Result<Option<u64>, StateError> {
+        self.leaf_version_in(version, key)
     }
 }
 

@@ -26,7 +26,7 @@ use super::{
 };
 use crate::{contracts::Compiler, observer::Observer};
 
-/// The only way to write to a ledger. There is one writer for each.
+/// The only way to add blocks to a ledger. There is one writer for each.
 pub struct Writer {
     database: Arc<Database>,
     state: Arc<StateCache<Database>>,
@@ -146,7 +146,7 @@ impl Writer {
     pub(crate) fn hand_over(self, network: &Hash) -> Result<(), rocksdb::Error> {
         let mut batch = self.database.batch(0);
         batch.put_cf(handle(&self.database.db, Family::Meta), meta::NETWORK, seal(network));
-        self.database.db.write_opt(batch, &synced())
+        self.database.write(batch, &synced())
     }
 
     fn check_follows(&self, block: &DecidedBlock) -> Result<(), CommitError> {

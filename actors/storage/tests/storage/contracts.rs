@@ -19,7 +19,7 @@ use tempfile::tempdir;
 
 use crate::support::{ADMIN, Network, TRADER};
 
-const QUERY: Mode = Mode::Query { now: Timestamp::from_millis(0) };
+pub const QUERY: Mode = Mode::Query { now: Timestamp::from_millis(0) };
 
 /// A contract that stores its arguments, the latest ones also under `last`. `look` returns the record whose id it is
 /// given.
@@ -65,7 +65,7 @@ pub fn deploy(network: &mut Network, head: &Head) -> Transaction {
     deploy_module(network, head, KEEPER)
 }
 
-fn deploy_module(network: &mut Network, head: &Head, module: &str) -> Transaction {
+pub fn deploy_module(network: &mut Network, head: &Head, module: &str) -> Transaction {
     let deploy = Deploy {
         name: "keeper".parse().unwrap(),
         version: "1".parse().unwrap(),
@@ -78,7 +78,7 @@ fn deploy_module(network: &mut Network, head: &Head, module: &str) -> Transactio
     network.signed(head, ADMIN, Operation::Contract(ContractChange::Deploy(deploy).into()))
 }
 
-fn call(function: &str, arguments: serde_json::Value) -> Invoke {
+pub fn call(function: &str, arguments: serde_json::Value) -> Invoke {
     Invoke {
         contract: "keeper".parse().unwrap(),
         function: function.parse().unwrap(),

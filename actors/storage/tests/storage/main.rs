@@ -7,6 +7,7 @@ mod governance;
 mod index;
 mod keyed;
 mod ledger;
+mod pruning;
 #[path = "../../../tests/support/random.rs"]
 mod random;
 mod recovery;

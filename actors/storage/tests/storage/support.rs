@@ -17,8 +17,8 @@ use minidlt_protocol::{
     governance::{Change, ChangeNode, ChangeUser, EnrolNode},
     merkle,
     registry::{MemberStatus, Node, NodeRole, Organisation, Policy, Registry, Role, User},
-    transaction::{Body, Content, Operation, SignedTransaction, Transaction},
-    types::{Hash, Height, Identity, Name, Round, Timestamp},
+    transaction::{self, Body, Content, Endorsement, Operation, SignedTransaction, Transaction},
+    types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
     vote::{Certificate, CommitSignature, ConsensusMode, Phase, SignedVote, Validator, Vote},
 };
 use minidlt_storage::ledger::{
@@ -37,6 +37,8 @@ pub struct Network {
     pub id: Hash,
     /// The registry after the last known block.
     pub registry: Arc<Registry>,
+    /// Those of the next block.
+    pub rules: RulesVersion,
     nonce: u64,
 }
 
@@ -105,7 +107,7 @@ impl Network {
     }
 
     pub fn of(genesis: Arc<Genesis>) -> Self {
-        Self { id: genesis.id(), registry: Arc::new(genesis.registry()), genesis, nonce: 0 }
+        Self { id: genesis.id(), registry: Arc::new(genesis.registry()), rules: genesis.rules, genesis, nonce: 0 }
     }
 
     pub fn settings(&self, directory: &Path) -> Settings {
@@ -189,6 +191,13 @@ impl Network {
         Transaction::parse((&SignedTransaction::sign(&body, &key(seed))).into(), &self.id).unwrap()
     }
 
+    pub fn endorsed(&self, transaction: &Transaction, (endorser, seed): (&str, u8)) -> Transaction {
+        let (mut signed, _) = transaction::open(transaction.bytes.as_slice()).unwrap();
+        let signature = key(seed).sign(&transaction.statement());
+        signed.endorsements.push(Endorsement { endorser: endorser.parse().unwrap(), signature });
+        Transaction::parse((&signed).into(), &self.id).unwrap()
+    }
+
     /// A prevote of a validator.
     pub fn prevote(&self, node: u8, height: u64, block: Option<u8>) -> SignedVote {
         let (height, block) = (Height::new(height), block.map(|byte| Hash::from_bytes([byte; 32])));
@@ -227,8 +236,7 @@ impl Network {
         let verify = |transaction: Transaction| Arc::new(transaction.verify(&self.registry).unwrap());
         let transactions: Vec<_> = transactions.into_iter().map(verify).collect();
         let proposer = validators.proposer(head.height.next(), Round::ZERO).unwrap().identity.clone();
-        let header =
-            build(head, self.genesis.rules, Round::ZERO, proposer, head.created.plus_millis(10), &transactions).header;
+        let header = build(head, self.rules, Round::ZERO, proposer, head.created.plus_millis(10), &transactions).header;
         let hash = header.hash(&self.id);
         let certificate = self.certify(header.height, hash);
         DecidedBlock::decided(header, hash, certificate, transactions)
@@ -342,7 +350,11 @@ pub struct Ledger {
 
 impl Ledger {
     pub fn new() -> Self {
-        let (dir, network) = (tempdir().unwrap(), Network::new());
+        Self::of(Network::new())
+    }
+
+    pub fn of(network: Network) -> Self {
+        let dir = tempdir().unwrap();
         let (writer, reader) = network.open(dir.path()).unwrap();
         Self { dir, network, writer, reader, blocks: vec![] }
     }
@@ -373,6 +385,10 @@ impl Ledger {
             ledger.blocks.push(block);
         }
         ledger
+    }
+
+    pub fn commit(&mut self, transactions: Vec<Transaction>) {
+        self.blocks.push(self.network.commit(&mut self.writer, &self.reader, transactions));
     }
 
     pub fn registry(&self) -> Arc<Registry> {

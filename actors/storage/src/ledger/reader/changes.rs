@@ -135,7 +135,7 @@ impl Reader {
 
     /// The value of a key in a version of the state, with its proof.
     pub(super) fn proven(&self, key: &str, version: u64) -> Result<ProvenEntry, ReadError> {
-        Ok(ProvenEntry::of(&*self.database, version, key)?)
+        Ok(self.database.proven(version, key)?)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Reads the ledger. There can be any number of readers, on any thread, and they never wait for the writer.
 //!
-//! Entries are only added, and each block is one write. So what one read has found, a later one finds, too. No snapshot
-//! is needed to read whole blocks.
+//! Each block is one write, and only [pages of old versions](super::pruned) are ever removed. So what one read has
+//! found, a later one finds, too. No snapshot is needed to read whole blocks.
 
 mod changes;
 mod membership;

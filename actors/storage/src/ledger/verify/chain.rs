@@ -22,6 +22,7 @@ use super::{
     FirstBad, Options, Progress, ScratchSpace, Stage, Summary, VerifyError, bad,
     indexes::{self, Digests},
     meta::Meta,
+    pruned::PrunedVersions,
     replay::{Replica, replay},
     rows::Rows,
     scratch::Scratch,
@@ -51,6 +52,7 @@ pub struct Chain<'a> {
     registry: Arc<Registry>,
     state: Arc<Scratch>,
     stored: StoredState<'a>,
+    pruned: PrunedVersions<'a>,
     engine: Engine,
     /// All transactions of the ledger, about.
     transactions: u64,
@@ -60,33 +62,36 @@ impl<'a> Chain<'a> {
     /// At the checkpoint, if the scratch space has one. Otherwise at genesis.
     pub fn open(
         rows: &'a Rows<'a>,
-        database: &Arc<Database>,
+        database: &'a Arc<Database>,
         meta: &'a Meta,
         options: &'a Options<'a>,
         stage: Stage,
     ) -> Result<Self, VerifyError> {
         let (lineage, mut state) = (database.lineage.clone(), Scratch::open(database.clone(), options)?);
-        let (at, registry, stored) = match checkpoint(&state, database, meta)? {
+        let (at, registry, stored, pruned) = match checkpoint(&state, database, meta)? {
             Some(at) => {
                 options.tell(Progress::Resumed(at.head.height))?;
                 let registry = state::registry(&state, at.head.state_version, lineage.genesis().consensus);
                 let registry = registry.map_err(|error| failed(&state, at.head.height, error))?;
                 let stored = StoredState::new(rows, Some(&at.head));
-                (at, registry, stored)
+                let pruned = PrunedVersions::new(database, meta, Some(&at.head), at.digests.secret);
+                (at, registry, stored, pruned)
             }
             None => {
                 let (head, update) = genesis_head(lineage.founding()).map_err(|error| bad(Height::GENESIS, error))?;
                 let mut stored = StoredState::new(rows, None);
-                stored.compare(head.height, &update, &[])?;
+                let digests = Digests::new();
+                let mut pruned = PrunedVersions::new(database, meta, None, digests.secret);
+                stored.compare(head.height, &update, &[], |page| pruned.may_lack(page))?;
                 state.apply(update);
-                let at = Position { network: lineage.network(), head, digests: Digests::new() };
-                (at, lineage.founding().registry(), stored)
+                let at = Position { network: lineage.network(), head, digests };
+                (at, lineage.founding().registry(), stored, pruned)
             }
         };
         let (registry, state, engine) =
             (going_on(&lineage, &at.head, registry.into())?, Arc::new(state), Engine::default());
         let transactions = rows.about(Family::Transactions);
-        Ok(Self { rows, meta, lineage, options, stage, at, registry, state, stored, engine, transactions })
+        Ok(Self { rows, meta, lineage, options, stage, at, registry, state, stored, pruned, engine, transactions })
     }
 
     /// Verifies all blocks up to the head of the ledger, which must be the last one.
@@ -117,6 +122,7 @@ impl<'a> Chain<'a> {
         if rules != self.meta.rules {
             return Err(bad(head.height, "the entry 'schema' does not go with the rules of the last block").into());
         }
+        self.pruned.compare(self.rows, self.meta, self.options)?;
         self.save()?;
         Ok(Summary { head, transactions: self.at.digests.rows(Family::Transactions), rules })
     }
@@ -184,7 +190,8 @@ impl Replica for Chain<'_> {
 
         let (history, versions): (Vec<WrittenRow>, Vec<WrittenRow>) =
             history::entries(height, &execution, version).into_iter().partition(|row| row.0 == Family::History);
-        self.stored.compare(height, &update, &versions)?;
+        self.stored.compare(height, &update, &versions, |page| self.pruned.may_lack(page))?;
+        self.pruned.add(&self.state, [before, &head], block, &update).map_err(failed)?;
         for row in indexes::rows_of(block, &execution.outcomes, history) {
             if self.stage == Stage::Search {
                 indexes::look_up(self.rows, height, &row)?;

@@ -53,13 +53,13 @@ fn height_of(family: Family, key: &[u8], value: &[u8]) -> Option<Height> {
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Digest {
+pub struct Digest {
     rows: u64,
     sums: [u64; 2],
 }
 
 impl Digest {
-    fn add(&mut self, secret: &Hash, key: &[u8], value: &[u8]) {
+    pub fn add(&mut self, secret: &Hash, key: &[u8], value: &[u8]) {
         let mut hasher = Sha256::new();
         [secret.as_bytes(), &key.len().to_be_bytes()[..], key, value].into_iter().for_each(|part| hasher.update(part));
         for (sum, part) in self.sums.iter_mut().zip(hasher.finish().as_chunks().0) {
@@ -73,7 +73,7 @@ impl Digest {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Digests {
-    secret: Hash,
+    pub secret: Hash,
     tables: [Digest; FAMILIES.len()],
 }
 

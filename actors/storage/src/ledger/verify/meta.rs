@@ -8,7 +8,10 @@ use minidlt_protocol::{
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{
-    super::schema::{Family, meta, rules_of, unseal},
+    super::{
+        pruned::Position,
+        schema::{Family, meta, rules_of, unseal},
+    },
     FirstBad, bad,
     rows::{Rows, unreadable},
 };
@@ -17,6 +20,7 @@ use super::{
 pub struct Meta {
     pub head: Head,
     pub node: Identity,
+    pub pruned: Position,
     /// The rules that go with the schema.
     pub rules: RulesVersion,
 }
@@ -36,7 +40,9 @@ pub fn check(rows: &Rows<'_>, genesis: &Genesis) -> Result<Meta, FirstBad> {
     }
     // Any identity is accepted. The contents of a ledger do not depend on its node, which may not be in the genesis.
     let node = entry(rows, meta::NODE)?;
-    Ok(Meta { head: entry(rows, meta::HEAD)?, node, rules: rules_of(schema) })
+    let is_pruned = rows.get(Family::Meta, meta::PRUNED, Height::GENESIS)?.is_some();
+    let pruned = if is_pruned { entry(rows, meta::PRUNED)? } else { Position::default() };
+    Ok(Meta { pruned, head: entry(rows, meta::HEAD)?, node, rules: rules_of(schema) })
 }
 
 fn entry<T: DeserializeOwned + Serialize>(rows: &Rows<'_>, key: &[u8]) -> Result<T, FirstBad> {

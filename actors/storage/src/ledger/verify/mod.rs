@@ -13,6 +13,7 @@
 //! | certificates | the hash of the block; every signature; the quorum of the validators |
 //! | transactions, hashes, history | a digest of the rows that the blocks lead to ([`indexes`]) |
 //! | state | the state recomputed from genesis, contracts included, entry by entry in both directions ([`state`]) |
+//! | pruned versions | the pages that later versions replace, and what the pruner makes of them ([`pruned`]) |
 //!
 //! It reads a snapshot, so a node can commit blocks meanwhile. No file of the ledger is changed. Its memory depends on
 //! the number of threads, and neither on the length of the chain nor on the size of the state.
@@ -22,6 +23,7 @@ mod chain;
 mod indexes;
 mod meta;
 mod options;
+mod pruned;
 mod rebuild;
 mod replay;
 mod rows;

@@ -16,7 +16,7 @@ use rocksdb::WriteOptions;
 
 use super::{
     super::{
-        CommitError, OpenError, Settings, Writer,
+        CommitError, OpenError, Pruner, Settings, Writer,
         open::open_with,
         reader::Reader,
         schema::{Family, database_options},
@@ -29,6 +29,8 @@ use super::{
 /// The ledger in the scratch space, and whom it belongs to. No node starts on it.
 const DIRECTORY: &str = "verified-ledger";
 const NOBODY: &str = "verify@minidlt";
+/// It is pruned after so many blocks, so that it needs no more disk than the ledger that it replaces.
+const PRUNE_EVERY: u64 = 32;
 
 /// Why [`Blocks`] cannot be read. It should name the file.
 pub type SourceError = Box<dyn Error + Send + Sync>;
@@ -82,6 +84,7 @@ struct NewLedger<'a> {
     directory: &'a Path,
     writer: Writer,
     reader: Reader,
+    pruner: Pruner,
     unlogged: WriteOptions,
     transactions: u64,
     last: Height,
@@ -102,7 +105,7 @@ impl<'a> NewLedger<'a> {
             OpenError::Damaged { reason, .. } => VerifyError::checkpoint(directory, reason),
             _ => VerifyError::checkpoint(directory, "it is of another network, node or release"),
         })?;
-        Ok(Self { directory, writer, reader, unlogged, transactions: 0, last })
+        Ok(Self { directory, writer, pruner: Pruner::new(reader.clone()), reader, unlogged, transactions: 0, last })
     }
 
     /// The transactions that an earlier run has written.
@@ -142,6 +145,11 @@ impl Replica for NewLedger<'_> {
             error => bad(block.header.height, format_args!("block: {error}")).into(),
         })?;
         self.transactions += block.transactions.len() as u64;
+        let height = block.header.height;
+        if height.get().is_multiple_of(PRUNE_EVERY) {
+            let failed = |error| VerifyError::scratch(self.directory, error);
+            while self.pruner.step_with(height, &self.unlogged).map_err(failed)? < height {}
+        }
         Ok(())
     }
 }

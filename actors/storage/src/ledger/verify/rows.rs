@@ -14,6 +14,7 @@ use super::{
     super::{
         blocks::{Outline, cut, piece_key},
         database::handle,
+        pruned::FIRST_TAG,
         schema::{Family, decode_certificate, decode_height, height_key},
     },
     FirstBad, Options, Progress, Stage, VerifyError, bad,
@@ -22,7 +23,7 @@ use super::{
 /// Bytes to read ahead when a whole column family is read.
 const READ_AHEAD_BYTES: usize = 1 << 20;
 /// A scan tells its progress after so many rows.
-const TELL_EVERY: u64 = 4_096;
+pub const TELL_EVERY: u64 = 4_096;
 
 pub struct Rows<'a> {
     pub db: &'a DB,
@@ -46,12 +47,24 @@ impl<'a> Rows<'a> {
     /// The rows whose keys begin with a higher height or version than this one.
     pub fn after(&self, family: Family, number: Option<u64>) -> DBIterator<'_> {
         let mut options = ReadOptions::default();
+        if family == Family::History {
+            options.set_iterate_upper_bound([FIRST_TAG]);
+        }
+        let from = number.map(|number| number.saturating_add(1).to_be_bytes());
+        self.read(family, from.as_ref().map_or(&[], |from| from), options)
+    }
+
+    /// The rest of the history, which no block wrote.
+    pub fn of_pruned_versions(&self) -> DBIterator<'_> {
+        self.read(Family::History, &[FIRST_TAG], ReadOptions::default())
+    }
+
+    fn read(&self, family: Family, from: &[u8], mut options: ReadOptions) -> DBIterator<'_> {
         // So the cache keeps what the node itself uses.
         options.fill_cache(false);
         options.set_verify_checksums(true);
         options.set_readahead_size(READ_AHEAD_BYTES);
-        let from = number.map(|number| number.saturating_add(1).to_be_bytes());
-        let mode = from.as_ref().map_or(IteratorMode::Start, |from| IteratorMode::From(from, Direction::Forward));
+        let mode = IteratorMode::From(from, Direction::Forward);
         self.snapshot.iterator_cf_opt(handle(self.db, family), options, mode)
     }
 

@@ -1,6 +1,6 @@
 //! Compares the stored state with the recomputed one: it must have exactly the rows that the blocks lead to.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, iter::Peekable};
 
 use minidlt_protocol::{
     block::Head,
@@ -27,7 +27,7 @@ pub fn wrong(family: Family, height: Height, key: &[u8], what: &str) -> FirstBad
 }
 
 /// The tables to which each block adds its rows after all earlier ones. So they are read once, in order.
-pub struct StoredState<'a>(BTreeMap<Family, DBIterator<'a>>);
+pub struct StoredState<'a>(BTreeMap<Family, Peekable<DBIterator<'a>>>);
 
 impl<'a> StoredState<'a> {
     /// The rows of the blocks after this one, or all.
@@ -38,16 +38,26 @@ impl<'a> StoredState<'a> {
             (Family::State(Table::Leaves), version),
             (Family::Versions, height),
         ];
-        Self(tables.map(|(family, number)| (family, rows.after(family, number))).into())
+        Self(tables.map(|(family, number)| (family, rows.after(family, number).peekable())).into())
     }
 
-    /// Checks that what a block writes is stored next.
-    pub fn compare(&mut self, height: Height, update: &StateUpdate, more: &[WrittenRow]) -> Result<(), FirstBad> {
+    /// Checks that what a block writes is stored next. `may_lack` decides on each page that is not.
+    pub fn compare(
+        &mut self,
+        height: Height,
+        update: &StateUpdate,
+        more: &[WrittenRow],
+        mut may_lack: impl FnMut(&[u8]) -> bool,
+    ) -> Result<(), FirstBad> {
         let state = update.entries.iter().map(|(table, key, value)| (Family::State(*table), key, value));
         let mut written: Vec<_> = state.chain(more.iter().map(|(family, key, value)| (*family, key, value))).collect();
         written.sort_unstable();
         for (family, key, right) in written {
             let Some(rows) = self.0.get_mut(&family) else { continue };
+            let is_missing = rows.peek().is_none_or(|row| matches!(row, Ok((found, _)) if **found > **key));
+            if family == Family::State(Table::Pages) && is_missing && may_lack(key) {
+                continue;
+            }
             match rows.next().transpose().map_err(|error| unreadable(height, family, &error))? {
                 Some((found, value)) if *found == **key && *value == **right => {}
                 Some((found, _)) if *found == **key => return Err(wrong(family, height, key, NOT_RIGHT)),

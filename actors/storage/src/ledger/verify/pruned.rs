@@ -1,0 +1,132 @@
+//! Checks that pruning has dropped exactly the stale pages, and left exactly what takes their place.
+//!
+//! A later block decides whether a page may be missing. So both sets of pages are [digested](super::indexes), and
+//! compared at the end. A run that goes on from a checkpoint looks only at the versions after it.
+
+use std::collections::HashMap;
+
+use minidlt_protocol::{
+    block::{DecidedBlock, Head},
+    state::{self, Entry, StateError, StateReader, StateUpdate, Table},
+    types::{Hash, Height},
+};
+
+use super::{
+    super::{
+        database::Database,
+        pruned::{self, FROM_RULES, Position, kept_entries, leaves, paths::Paths},
+        schema::Family,
+    },
+    Options, Progress, Stage, VerifyError, bad,
+    indexes::Digest,
+    meta::Meta,
+    rows::{Rows, TELL_EVERY, unreadable},
+};
+
+pub struct PrunedVersions<'a> {
+    ledger: &'a Database,
+    position: Position,
+    /// The version of the checkpoint.
+    after: Option<u64>,
+    secret: Hash,
+    paths: Paths,
+    /// The rows that pruning must have written, the pages that it must have dropped, and those that are missing.
+    rows: Digest,
+    stale: Digest,
+    missing: Digest,
+}
+
+impl<'a> PrunedVersions<'a> {
+    pub fn new(ledger: &'a Database, meta: &Meta, after: Option<&Head>, secret: Hash) -> Self {
+        let (after, [rows, stale, missing]) = (after.map(|head| head.state_version), Default::default());
+        Self { ledger, position: meta.pruned, after, secret, paths: Paths::default(), rows, stale, missing }
+    }
+
+    /// Notes that a page is missing. Returns whether it is old enough for that.
+    pub fn may_lack(&mut self, page: &[u8]) -> bool {
+        self.missing.add(&self.secret, page, &[]);
+        version_of(page) < Some(self.position.version)
+    }
+
+    /// `state` is that of the head `before` the block, and does not have the block's `update` yet.
+    pub fn add(
+        &mut self,
+        state: &impl StateReader,
+        [before, head]: [&Head; 2],
+        block: &DecidedBlock,
+        update: &StateUpdate,
+    ) -> Result<(), StateError> {
+        if head.height <= self.position.height && Some(before.state_version) > self.after {
+            let signers = block.transactions.iter().flat_map(|transaction| transaction.signed_by());
+            for entry in kept_entries(head.height, signers.cloned().collect()) {
+                if let Some((key, value)) = self.paths.row(self.ledger, state, before.state_version, entry)? {
+                    self.rows.add(&self.secret, &key, &value);
+                }
+            }
+        }
+        if before.state_version < head.state_version && head.state_version <= self.position.version {
+            let pages = update.entries.iter().filter(|(table, ..)| *table == Table::Pages);
+            let both = BothVersions { old: state, new: pages.map(|(_, key, page)| (&**key, page)).collect() };
+            let stale = state::stale(&both, head.state_version)?;
+            for page in stale.pages.iter().filter(|page| version_of(page) > self.after) {
+                self.stale.add(&self.secret, page, &[]);
+            }
+            for (key, value) in stale.leaves.iter().map(|leaf| leaves::row(head.state_version, leaf)) {
+                self.rows.add(&self.secret, &key, &value);
+            }
+        }
+        Ok(())
+    }
+
+    /// After all blocks.
+    pub fn compare(&self, rows: &Rows<'_>, meta: &Meta, options: &Options<'_>) -> Result<(), VerifyError> {
+        let Position { height, version } = self.position;
+        let certified = self.ledger.version_at(height.previous().unwrap_or_default());
+        let is_too_early = meta.rules < FROM_RULES && height != Height::GENESIS;
+        if is_too_early || height > meta.head.height || certified.map_err(|error| bad(height, error))? != version {
+            return Err(bad(Height::GENESIS, "the entry 'pruned' does not go with the blocks").into());
+        }
+        let wrong = |family: Family, what| bad(height, format_args!("{}: up to here, {what}", family.name())).into();
+        if self.missing != self.stale {
+            return Err(wrong(Family::State(Table::Pages), "other pages are missing than those that pruning drops"));
+        }
+        let (family, mut found) = (Family::History, Digest::default());
+        for (row, count) in rows.of_pruned_versions().zip(1..) {
+            let (key, value) = row.map_err(|error| unreadable(height, family, &error))?;
+            if pruned::version_of(&key).is_none_or(|version| Some(version) > self.after) {
+                found.add(&self.secret, &key, &value);
+            }
+            if count % TELL_EVERY == 0 {
+                options.tell(Progress::of(Stage::Table(family.name()), count, rows.about(family)))?;
+            }
+        }
+        if found != self.rows {
+            return Err(wrong(family, "what is kept of pruned versions is not what the blocks lead to"));
+        }
+        Ok(())
+    }
+}
+
+/// The key of a page begins with its version.
+fn version_of(page: &[u8]) -> Option<u64> {
+    page.first_chunk().copied().map(u64::from_be_bytes)
+}
+
+/// A version of the state, and the pages of the next one.
+struct BothVersions<'a, R> {
+    old: &'a R,
+    new: HashMap<&'a [u8], &'a Vec<u8>>,
+}
+
+impl<R: StateReader> StateReader for BothVersions<'_, R> {
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+        match self.new.get(key).filter(|_| table == Table::Pages) {
+            Some(page) => Ok(Some(page.to_vec())),
+            None => self.old.get(table, key),
+        }
+    }
+
+    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        self.old.range(table, from, to, limit)
+    }
+}

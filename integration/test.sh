@@ -226,6 +226,12 @@ quick() {
 # What could not be looked up does not stop the other parts. The script has said NOT RUN then.
 long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
+long_disk() {
+    local modules="$CARGO_TARGET_DIR/tmp/contracts"
+    integration/contracts/build.sh "$modules" settlement
+    TEST_SETTLEMENT="$modules/settlement.wasm" tests --test disk -- --nocapture --test-threads 1
+}
+
 # These tests measure how fast a network recovers, so no more of them run at once than there are cores.
 long_faults() {
     RUST_TEST_THREADS="$(nproc)" TEST_SIGKILLS=60 TEST_PARTITIONS=2 TEST_CUT_SECONDS=60 TEST_PAUSE_SECONDS=60 \

@@ -8,7 +8,7 @@ use thiserror::Error;
 
 use crate::{
     codec,
-    crypto::{CryptoError, Domain, PublicKey, Signature, Statement},
+    crypto::{self, Claim, CryptoError, Domain, PublicKey, Signature, Statement},
     types::{Hash, Height, Identity, Round},
 };
 
@@ -212,6 +212,36 @@ impl Certificate {
     /// Checks the quorum and every signature. A certificate with one bad signature is refused as a whole, because a
     /// correct node never makes one.
     pub fn verify(&self, network: &Hash, validators: &ValidatorSet) -> Result<(), CertificateError> {
+        self.check_quorum(validators)?;
+        let digest = self.vote().statement(network);
+        self.signatures.iter().try_for_each(|commit| verify_one(validators, &commit.voter, &digest, &commit.signature))
+    }
+
+    /// Verifies several certificates, each with its network and validators, with the same results. The signatures are
+    /// checked together, which takes less time for those of Ed25519.
+    pub fn verify_each(certificates: &[(&Self, &Hash, &ValidatorSet)]) -> Vec<Result<(), CertificateError>> {
+        let statements: Vec<_> = certificates.iter().map(|(one, network, _)| one.vote().statement(network)).collect();
+        let mut results: Vec<_> =
+            certificates.iter().map(|(one, _, validators)| one.check_quorum(validators)).collect();
+        let (mut claims, mut owners) = (Vec::new(), Vec::new());
+        for (at, (certificate, _, validators)) in certificates.iter().enumerate().filter(|(at, _)| results[*at].is_ok())
+        {
+            for CommitSignature { voter, signature } in &certificate.signatures {
+                let Some(Validator { key, .. }) = validators.get(voter) else { continue };
+                claims.push(Claim { key: *key, statement: &statements[at], signature: *signature });
+                owners.push((at, voter));
+            }
+        }
+        for ((at, voter), verified) in owners.into_iter().zip(crypto::verify_each(&claims)) {
+            if let (Err(reason), Ok(())) = (verified, &results[at]) {
+                results[at] = Err(CertificateError::Signature { voter: voter.clone(), reason });
+            }
+        }
+        results
+    }
+
+    /// Checks that the signers are a quorum of these validators, in order.
+    fn check_quorum(&self, validators: &ValidatorSet) -> Result<(), CertificateError> {
         let (count, quorum) = (self.signatures.len(), validators.quorum());
         if count < quorum || count == 0 {
             return Err(CertificateError::NoQuorum { count, quorum });
@@ -226,8 +256,7 @@ impl Certificate {
             }
             seen.insert(&commit.voter);
         }
-        let digest = self.vote().statement(network);
-        self.signatures.iter().try_for_each(|commit| verify_one(validators, &commit.voter, &digest, &commit.signature))
+        Ok(())
     }
 
     /// The vote that every signature in the certificate is for.
@@ -259,12 +288,12 @@ pub enum Equivocation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::crypto::SecretKey;
+    use crate::crypto::{KeyKind, SecretKey};
 
     const NETWORK: Hash = Hash::from_bytes([3; 32]);
 
     fn key(node: u8) -> SecretKey {
-        SecretKey::from_bytes(&[node + 1; 32]).unwrap()
+        SecretKey::of_kind(if node == 0 { KeyKind::Secp256k1 } else { KeyKind::Ed25519 }, &[node + 1; 32]).unwrap()
     }
 
     fn identity(node: u8) -> Identity {
@@ -308,6 +337,20 @@ mod tests {
         moved.round = Round::new(1);
         assert!(matches!(moved.verify(&NETWORK, &bft), Err(CertificateError::Signature { .. })));
         assert!(certificate(&[]).verify(&NETWORK, &ValidatorSet::new(ConsensusMode::FullConsent, vec![])).is_err());
+    }
+
+    #[test]
+    fn certificates_verified_together_have_the_same_results_as_alone() {
+        let (bft, good) = (validators(ConsensusMode::Bft), certificate(&[0, 1, 2, 3]));
+        let mut all = vec![good.clone(); 8];
+        all[1].signatures[3].signature = good.signatures[2].signature;
+        all[4].round = Round::new(1);
+        all.splice(2..2, [&[1, 2][..], &[1, 2, 2], &[1, 2, 7]].map(certificate));
+        let mut asked: Vec<_> = all.iter().map(|one| (one, &NETWORK, &bft)).collect();
+        asked.push((&good, &Hash::ZERO, &bft));
+        let alone: Vec<_> = asked.iter().map(|(one, network, validators)| one.verify(network, validators)).collect();
+        assert_eq!(alone.iter().filter(|result| result.is_err()).count(), 6);
+        assert_eq!(Certificate::verify_each(&asked), alone);
     }
 
     #[test]

@@ -12,12 +12,13 @@ use minidlt_protocol::{
     state::ExecutionResult,
     transaction::Transaction,
     types::Hash,
+    vote::{Certificate, CertificateError},
 };
 
 /// Limit: a batch of blocks that one thread of `verify` checks ends with the block with which it has so many
 /// signatures. With Ed25519, a signature costs less the more are checked together.
 const BATCH_SIGNATURES: usize = 2_048;
-/// Limit: or so many bytes. Each thread has at most two batches.
+/// Limit: such a batch also ends with the block with which it has so many bytes. Each thread has at most two.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// A block as its source has it.
@@ -84,12 +85,17 @@ impl Verdict {
 /// One result for each entry.
 fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, String>> {
     let mut all = Vec::with_capacity(entries.iter().map(|entry| entry.certified.block.transactions.len()).sum());
-    let mut parse = |entry: &Entry| {
-        let hash = check_certificate(entry, registry)?;
+    let certificates = entries.iter().map(|Entry { network, certified, .. }| {
+        (&certified.certificate, network, &**registry.validators_at(certified.block.header.height))
+    });
+    let certificates = Certificate::verify_each(&certificates.collect::<Vec<_>>());
+    let parse = |(entry, certificate): (&Entry, Result<(), CertificateError>)| {
+        let hash = certified_hash(entry)?;
+        certificate.map_err(|reason| format!("certificate: {reason}"))?;
         all.extend(entry.certified.block.parse(&entry.network).map_err(wrong)?);
         Ok(hash)
     };
-    let hashes: Vec<Result<Hash, String>> = entries.iter().map(&mut parse).collect();
+    let hashes: Vec<Result<Hash, String>> = entries.iter().zip(certificates).map(parse).collect();
     let mut verified = Transaction::verify_each(all, registry).into_iter();
     let decide = |(entry, hash): (&Entry, Result<Hash, String>)| {
         let (hash, CertifiedBlock { block, certificate }) = (hash?, &entry.certified);
@@ -112,8 +118,8 @@ fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, Str
     entries.iter().zip(hashes).map(decide).collect()
 }
 
-/// Returns the hash of the block.
-fn check_certificate(entry: &Entry, registry: &Registry) -> Result<Hash, String> {
+/// The hash of the block, if its certificate is for it.
+fn certified_hash(entry: &Entry) -> Result<Hash, String> {
     let CertifiedBlock { block, certificate } = &entry.certified;
     let (hash, height) = (block.header.hash(&entry.network), block.header.height);
     if certificate.block != hash {
@@ -122,8 +128,7 @@ fn check_certificate(entry: &Entry, registry: &Registry) -> Result<Hash, String>
     if certificate.height != height {
         return Err(format!("its certificate is for height {}", certificate.height));
     }
-    let verified = certificate.verify(&entry.network, registry.validators_at(height));
-    verified.map(|()| hash).map_err(|reason| format!("certificate: {reason}"))
+    Ok(hash)
 }
 
 pub fn wrong(error: BlockError) -> String {

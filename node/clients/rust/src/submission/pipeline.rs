@@ -353,8 +353,7 @@ impl<'a> Pipeline<'a> {
             self.upload(*id, &problem);
         } else if problem.is(ProblemKind::WrongNetwork) {
             // The network was recovered meanwhile. It may be committed, which the next run finds out.
-            let (url, problem) = (self.node_name(), problem.into());
-            self.outcome.error = Some(ClientError::Refused { url, problem, retry_after: None });
+            self.outcome.error = Some(ClientError::Refused { url: self.node_name(), problem, retry_after: None });
         } else if problem.is_transient() {
             self.say_not_yet(&problem);
             self.ready.push_back(*id);

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     message::{Content, Message, MessageError},
     registry::Registry,
     state::Empty,
-    transaction::{Refusal, Transaction, TransactionBytes},
+    transaction::{Refusal, Transaction, TransactionBytes, id_of, open},
     types::{Hash, Identity, Timestamp},
     verified::Verified,
 };
@@ -123,8 +123,7 @@ impl Verifier {
             Rules::Submitted | Rules::Endorsing => self.members.ledger_clock().now,
         };
         let registry = self.members.registry();
-        let parse = |bytes| Transaction::parse(bytes, &self.network);
-        let parsed: Vec<Result<Transaction, Refusal>> = transactions.iter().cloned().map(parse).collect();
+        let parsed: Vec<Result<Transaction, Refusal>> = transactions.iter().map(|bytes| self.parse(bytes)).collect();
         let ids: Vec<Hash> = parsed.iter().flatten().map(|transaction| transaction.id).collect();
         // If the ledger cannot be read, no answer would be true, so the node stops.
         let mut committed = (self.are_committed)(&ids).unwrap_or_else(|error| fatal::stop(error)).into_iter();
@@ -159,6 +158,19 @@ impl Verifier {
             Ok(transaction)
         };
         each.map(check).collect()
+    }
+
+    /// What was committed before a recovery stays committed, though it is signed for another id.
+    fn parse(&self, bytes: &TransactionBytes) -> Result<Transaction, Refusal> {
+        let parsed = Transaction::parse(bytes.clone(), &self.network);
+        if let Err(Refusal::WrongNetwork { .. }) = parsed {
+            let (signed, body) = open(bytes.as_slice())?;
+            let id = id_of(&body.network, &signed.body);
+            if (self.are_committed)(&[id]).unwrap_or_else(|error| fatal::stop(error)) == [true] {
+                return Err(Refusal::AlreadyCommitted);
+            }
+        }
+        parsed
     }
 
     /// Refuses edits that would fail now.

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_integration::{
     Cluster, Mode,
     commands::{agree, done},
@@ -74,6 +75,7 @@ fn recovered_network_answers_as_before_and_goes_on() {
     let private = run(&cluster, BEFORE).lines().last().expect("an id").to_owned();
     let last = cluster.wait_agreed();
     let before = [0, 1].map(|node| answers(&cluster, node, last, &private));
+    let public = cluster.get(0, "/v1/blocks/1")["content"][0]["id"].clone();
     let export = format!("minidlt export records --to {last} $trader --out");
     run(&cluster, &format!("{export} before.jsonl"));
     for node in 0..4 {
@@ -89,6 +91,9 @@ fn recovered_network_answers_as_before_and_goes_on() {
     assert_eq!((&recovery["height"], recovery["without"].as_array().map(Vec::len)), (&json!(last), Some(2)));
     assert_eq!(&cluster.get(0, &format!("/v1/blocks/{}", last + 1))["recovery"], recovery);
     assert_eq!(answers(&cluster, 0, last, &private), before[0]);
+    let sent = cluster.get(0, &format!("/v1/transactions/{}/receipt", public.as_str().expect("an id")));
+    let sent = STANDARD.decode(sent["transaction"].as_str().expect("base64")).expect("base64");
+    assert_eq!(cluster.post(0, "admin", "", "application/cbor", &sent).json()["status"], "committed");
     run(&cluster, &format!("{export} after.jsonl; cmp before.jsonl after.jsonl"));
 
     // A node with nothing but its vote log fetches the old blocks, and its private records.

@@ -6,6 +6,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use minidlt_protocol::{
     block::Head,
+    genesis::Lineage,
     membership::ProvenMembers,
     registry::{MemberStatus, Registry, VALIDATOR_UPDATE_DELAY},
     types::{Height, Identity, RulesVersion, Timestamp},
@@ -27,8 +28,7 @@ use crate::{
 pub struct Members {
     heads: watch::Receiver<Head>,
     registries: watch::Receiver<Arc<Registry>>,
-    /// The last block before a recovery, and the members after it.
-    recovery: Option<(Height, Arc<Registry>)>,
+    lineage: Option<Lineage>,
     introductions: MemberOverlay,
     clocks: Clocks,
     programs: Programs,
@@ -40,7 +40,7 @@ impl Members {
         Self {
             heads,
             registries,
-            recovery: None,
+            lineage: None,
             introductions: MemberOverlay::default(),
             clocks: Clocks::default(),
             programs: Programs::default(),
@@ -49,9 +49,7 @@ impl Members {
 
     /// Who is enrolled by a ledger.
     pub fn of(ledger: &Reader) -> Self {
-        let lineage = ledger.lineage();
-        let recovery = lineage.recovered_members().map(|members| (lineage.recovered_at(), members.clone()));
-        Self { recovery, ..Self::new(ledger.heads(), ledger.registries()) }
+        Self { lineage: Some(ledger.lineage().clone()), ..Self::new(ledger.heads(), ledger.registries()) }
     }
 
     pub fn registry(&self) -> Arc<Registry> {
@@ -63,7 +61,9 @@ impl Members {
     pub fn newest(&self) -> (Height, Arc<Registry>) {
         // Read the head first. The registry may then be that of a later block, which does no harm.
         let head = self.heads.borrow().height;
-        self.recovery.clone().filter(|(last, _)| head < *last).unwrap_or_else(|| (head, self.registry()))
+        let ahead = self.lineage.as_ref().filter(|lineage| head < lineage.recovered_at());
+        let recovered = ahead.and_then(|lineage| Some((lineage.recovered_at(), lineage.recovered_members()?.clone())));
+        recovered.unwrap_or_else(|| (head, self.registry()))
     }
 
     /// Returns the peers with their keys, CAs and addresses: those of the last block, updated by newer membership
@@ -145,9 +145,16 @@ impl Members {
 
     /// The last validators up to this height that are known, and whether it is certain that they are its own.
     pub fn last_validators_up_to(&self, height: Height) -> (Arc<ValidatorSet>, bool) {
-        let is_old = self.recovery.as_ref().is_some_and(|(last, _)| height <= *last);
+        let is_old = self.lineage.as_ref().is_some_and(|lineage| height <= lineage.recovered_at());
         let (head, registry) = if is_old { (self.head().height, self.registry()) } else { self.newest() };
-        (registry.validators_at(height).clone(), height.get() <= head.get().saturating_add(VALIDATOR_UPDATE_DELAY))
+        (registry.validators_at(height).clone(), height <= self.validators_known_after(head))
+    }
+
+    /// The last height whose validators are certain after this block. Those after a recovery do not follow from it.
+    pub fn validators_known_after(&self, head: Height) -> Height {
+        let recoveries = self.lineage.iter().flat_map(Lineage::recoveries).map(|recovery| recovery.height);
+        let usual = Height::new(head.get().saturating_add(VALIDATOR_UPDATE_DELAY));
+        recoveries.filter(|last| *last > head).fold(usual, Height::min)
     }
 
     /// Whether this node keeps a connection with that node.

@@ -118,6 +118,13 @@ impl Consensus {
                          probably wrong: stop the node, and run 'minidlt verify' ({refused})"
                     );
                 }
+                if refused.is_of_another_chain() && height <= lineage.recovered_at() {
+                    error!(
+                        height = height.get();
+                        "block {height} of a peer does not follow this node's ledger. If all peers' are so, this ledger is \
+                         of the branch that the recovery abandoned: stop the node, move its ledger away, and start it again"
+                    );
+                }
                 reply.send(Err(NotTaken { reason: refused.to_string(), forked: refused.is_of_another_chain() }))
             }
             Ok(block) if lineage.is_abandoned(height, &block.hash) => {

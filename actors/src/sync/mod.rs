@@ -37,7 +37,6 @@ use minidlt_protocol::{
     consensus::Absences,
     message::{Alive, Content, Recipient as To, SyncContent},
     receipt::CertifiedHeader,
-    registry::VALIDATOR_UPDATE_DELAY,
     sync::{BlockId, Chain, Input, Output, Participation, Settings, Synchroniser, TICK_EVERY, VoteRecord},
     types::{Hash, Height, Identity, RulesVersion},
     vote::ValidatorSet,
@@ -441,7 +440,7 @@ impl Sync {
     /// Asks a peer for the highest header that this node can verify. The one that it showed is so far ahead that this
     /// node does not know the validators. The blocks of that peer will tell more.
     fn ask_below(&mut self, peer: Identity, place: BlockId) {
-        let at = Height::new(self.head.get().saturating_add(VALIDATOR_UPDATE_DELAY));
+        let at = Members::of(&self.links.reader).validators_known_after(self.head);
         self.below.insert(peer.clone(), place.height);
         self.asked.insert(peer.clone());
         self.tell(To::One(peer), SyncContent::Synchronise { at: Some(at) });

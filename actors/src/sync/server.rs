@@ -97,7 +97,9 @@ impl Server {
             }
             PeerRequest::Blocks { from, bytes } => {
                 let bytes = usize::try_from(bytes).unwrap_or(MOST_BYTES).min(MOST_BYTES);
-                let blocks = reader.blocks(from, bytes, ANSWER_BLOCKS as usize)?;
+                // Until this node has reached a recovery, its blocks may be of the branch that was abandoned.
+                let is_sure = reader.head().height >= reader.lineage().recovered_at();
+                let blocks = if is_sure { reader.blocks(from, bytes, ANSWER_BLOCKS as usize)? } else { vec![] };
                 Ok(Some(SyncContent::Blocks { from, blocks }))
             }
             PeerRequest::MembershipProof { from } => {

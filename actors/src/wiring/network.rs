@@ -6,7 +6,11 @@ use actix::{Actor, Addr, Arbiter};
 use minidlt_config::KeyFiles;
 use minidlt_protocol::{crypto::SecretKey, sync::VoteRecord, types::Height};
 use minidlt_services::{messages::signer::HeldKeys, tls::Live};
-use minidlt_storage::fork::{self, Fork};
+use minidlt_storage::{
+    fork::{self, Fork},
+    succession,
+    vote_log::VoteLogError,
+};
 
 use super::{Arbiters, Node, StartError};
 use crate::{
@@ -89,6 +93,8 @@ fn open_signer(
 ) -> Result<(Signer, Option<Height>), StartError> {
     let data_dir = &node.data_dir;
     let failed = |error| StartError::VoteLog(data_dir.clone(), error);
+    succession::note_start(data_dir, node.reader.lineage())
+        .map_err(|reason| failed(VoteLogError::Io { path: data_dir.clone(), reason }))?;
     let outgoing = listener.clone().recipient();
     let mut signer = Signer::open(node.me.clone(), node.network, keys, data_dir, outgoing).map_err(failed)?;
     if let Some(from) = vote_from {

@@ -2,7 +2,7 @@
 //! time at any size. A ledger that lacks the last old blocks is taken, too: the node fetches them.
 //!
 //! **The vote log.** Only one thing shows that a node has signed nothing in the new network: its own ledger still
-//! belongs to a former one, and has a vote log beside it. So only the run that changes both may create the vote log of
+//! belongs to a former one, has a vote log beside it, and the node has [never started](note_start) since. So only the run that changes both may create the vote log of
 //! a new node. A copy of the old chain proves nothing: the node may have voted in the new network already.
 //!
 //! ```text
@@ -13,7 +13,7 @@
 //! then creates no vote log, because only the operator can know whether the node has run meanwhile.
 
 use std::{
-    fs,
+    fs, io,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -26,7 +26,7 @@ use minidlt_protocol::{
 };
 
 use crate::{
-    fork,
+    atomic_file, fork,
     ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader, verify::Options},
     restore::{LEDGER, RestoreError, Unfinished, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors},
     vote_log::VoteLog,
@@ -60,7 +60,8 @@ pub fn take_over(
         return Ok(None);
     };
     // A damaged file would keep the node from starting. So this error must come before anything is changed.
-    let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
+    let forked =
+        fork::load(data_dir)?.is_some_and(|fork| lineage.recoveries().iter().any(|one| fork.is_of(&one.before)));
     let open_at = |at: &Path| open(Settings::new(at.to_owned(), Arc::new(its_genesis.clone()), node.clone()));
     let (chain, mut kept, mut is_new) = (kept_at(data_dir, predecessor), None, false);
     let height = match (last, is_own) {
@@ -74,7 +75,7 @@ pub fn take_over(
             let (writer, reader) = open_at(&ledger)?;
             check_end(&reader, genesis, last, forked)?;
             kept = keep(&reader, data_dir, &chain)?;
-            is_new = VoteLog::forget(data_dir)?;
+            is_new = VoteLog::forget(data_dir)? && !data_dir.join(started_file(&lineage)).exists();
             hand_over(writer, genesis, &ledger)?;
             reader.head().height
         }
@@ -97,6 +98,19 @@ pub fn take_over(
         drop(VoteLog::begin_at(data_dir, Height::GENESIS)?);
     }
     Ok(Some(Succession { height, votes: VoteLog::open(data_dir)?.is_some(), kept, fork }))
+}
+
+/// Notes that the node runs in a recovered network. Somebody may put an old ledger back beside its votes.
+pub fn note_start(data_dir: &Path, lineage: &Lineage) -> io::Result<()> {
+    let name = started_file(lineage);
+    if lineage.recoveries().is_empty() || data_dir.join(&name).exists() {
+        return Ok(());
+    }
+    atomic_file::write(data_dir, &name, 0o600, &[])
+}
+
+fn started_file(lineage: &Lineage) -> String {
+    format!("started-{}", lineage.network().short())
 }
 
 /// `last` is the last block of the ledger's network. After a fork, a shorter ledger may be of the other branch.
@@ -123,7 +137,7 @@ fn keep(reader: &Reader, data_dir: &Path, chain: &Path) -> Result<Option<PathBuf
     if !chain.exists() {
         // RocksDB makes it under this name first.
         let _none = fs::remove_dir_all(chain.with_extension("tmp"));
-        reader.backup(chain).map_err(|error| failed(chain)(std::io::Error::other(error)))?;
+        reader.backup(chain).map_err(|error| failed(chain)(io::Error::other(error)))?;
     }
     Ok(Some(chain.to_owned()))
 }

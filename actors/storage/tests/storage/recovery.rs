@@ -18,7 +18,7 @@ use minidlt_storage::{
         verify::{verify_blocks, verify_directory, verify_with},
     },
     restore::RestoreError,
-    succession::{Succession, take_over},
+    succession::{Succession, note_start, take_over},
     vote_log::VoteLog,
 };
 use tempfile::{TempDir, tempdir};
@@ -173,6 +173,14 @@ fn ledger_that_is_shorter_or_a_copy_is_taken_over_and_only_its_owner_votes_at_on
         chain.blocks[height as usize..].iter().for_each(|block| drop(writer.commit(block).unwrap()));
         assert_eq!(**reader.registry().validators_at(LAST.next()), successor.registry().orderers());
     }
+}
+
+#[test]
+fn old_ledger_that_is_put_back_does_not_make_the_node_new_again() {
+    let chain = Chain::halted();
+    let successor = chain.successor(&[3]);
+    note_start(chain.dir.path(), &Lineage::of(&successor)).unwrap();
+    assert!(!take(chain.dir.path(), &successor, &chain.ledger()).unwrap().votes);
 }
 
 #[test]

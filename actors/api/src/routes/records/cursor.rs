@@ -32,7 +32,7 @@ pub struct Pages {
     pub as_of: AsOf,
     /// `None` for the first page.
     pub begin: Option<Place>,
-    /// The network, the path and the parameters.
+    /// The chain, the path and the parameters.
     question: Vec<u8>,
 }
 
@@ -40,7 +40,7 @@ impl Pages {
     pub fn of(state: &State, request: &HttpRequest, asked: RecordQuery, after: Option<&str>) -> Result<Self, Problem> {
         let mut named: Vec<(String, String)> = query(request.query_string())?;
         named.extend(request.match_info().iter().map(|(name, text)| (format!("/{name}"), text.into())));
-        let question = [&state.network.as_bytes()[..], &digest(&named)].concat();
+        let question = [&state.lineage.network_at(Height::GENESIS).as_bytes()[..], &digest(&named)].concat();
         let Some(text) = after else {
             let (moment, height) = moment(state, asked)?;
             return Ok(Self { as_of: AsOf { moment, height }, begin: None, question });

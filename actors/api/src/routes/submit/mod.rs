@@ -228,9 +228,9 @@ async fn submit(
         let outcome = match item {
             Err(refusal) => Err(refusal.into()),
             Ok(Submission { transaction, .. }) => match answers.next() {
-                Some(Err(NotTaken { refusal: Refusal::AlreadyPending, .. })) => id(state, &transaction),
+                Some(Err(NotTaken { refusal: Refusal::AlreadyPending, .. })) => id(&transaction),
                 Some(Err(NotTaken { refusal: Refusal::AlreadyCommitted, .. })) => {
-                    id(state, &transaction).inspect(|id| committed.push(*id))
+                    id(&transaction).inspect(|id| committed.push(*id))
                 }
                 Some(Err(not_taken)) if is_single => Err(diagnosis::named(state, transaction, not_taken).await),
                 Some(answer) => answer,
@@ -245,8 +245,8 @@ async fn submit(
     Ok(Outcomes { outcomes, committed })
 }
 
-fn id(state: &State, bytes: &TransactionBytes) -> Result<Hash, NotTaken> {
-    Ok(open(bytes.as_slice()).map(|(signed, _)| id_of(&state.network, &signed.body))?)
+fn id(bytes: &TransactionBytes) -> Result<Hash, NotTaken> {
+    Ok(open(bytes.as_slice()).map(|(signed, body)| id_of(&body.network, &signed.body))?)
 }
 
 async fn one(state: &web::Data<State>, submitted: Outcomes, time: Option<Duration>) -> Result<HttpResponse, Problem> {

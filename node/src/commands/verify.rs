@@ -11,7 +11,11 @@ use minidlt_actors::store::{
 };
 use minidlt_client::{ClientError, archive::Archive, files::read_text};
 use minidlt_config::{NODE_FILE, RecipientKey, load_genesis, raw::Defaults};
-use minidlt_protocol::{genesis::Genesis, receipt::CertifiedHeader};
+use minidlt_protocol::{
+    genesis::{Genesis, Lineage},
+    receipt::CertifiedHeader,
+    types::Height,
+};
 use serde::Deserialize;
 use thiserror::Error;
 use yaml_serde::{Mapping, Value};
@@ -84,6 +88,7 @@ impl Verify {
             format!("; a former chain, which the network carried on after block {}, {hash}", header.height)
         });
         writeln!(say::out(), "ok: {summary}{former}")?;
+        warn_if_short(own, summary.head.height);
         Ok(())
     }
 
@@ -93,6 +98,7 @@ impl Verify {
         let genesis = given.as_ref().unwrap_or(source.0.genesis());
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
+        warn_if_short(genesis, summary.head.height);
         key.map_or(Ok(()), |key| private::verify(archive, &key))
     }
 
@@ -109,11 +115,20 @@ impl Verify {
     }
 }
 
-/// The genesis of the ledger's network. After a recovery, a node also keeps the ledger of the old network, whose
-/// genesis is part of the new one. For such a ledger, also returns its last block that the new one carries on.
+/// The genesis by which a ledger is checked: a restart has that of the chain before it. For the ledger of a former
+/// network, also returns its last block that was carried on.
 fn of_its_network<'a>(genesis: &'a Genesis, ledger: &Path) -> (&'a Genesis, Option<&'a CertifiedHeader>) {
     let network = genesis.predecessor.as_ref().and_then(|_| network_of(ledger).ok());
-    network.and_then(|network| genesis.of_network(&network)).unwrap_or((genesis, None))
+    let (own, last) = network.and_then(|network| genesis.of_network(&network)).unwrap_or((genesis, None));
+    (if Lineage::of(genesis).has_been(&own.id()) { genesis } else { own }, last)
+}
+
+/// Only the chain shows that a recovery genesis names the true members.
+fn warn_if_short(genesis: &Genesis, end: Height) {
+    if let Some(later) = Lineage::of(genesis).recoveries().iter().find(|recovery| recovery.height > end) {
+        let height = later.height;
+        say::warn(format_args!("this copy ends before the recovery after block {height}, which was not checked"));
+    }
 }
 
 /// The node is running, so nothing was verified. Nothing is known to be wrong with the ledger.

@@ -197,6 +197,7 @@ fn successor_that_the_chain_does_not_lead_to_is_refused() {
         assert_eq!(genesis::check(&untrue), Ok(()), "the file alone cannot tell");
         let refused = take(chain.dir.path(), &untrue, &chain.ledger()).unwrap_err().to_string();
         assert!(refused.contains(words), "{refused}");
+        assert!(verify_directory(&chain.ledger(), &untrue).unwrap_err().to_string().contains(words));
         let fetching = chain.shorter(&untrue.clone().into(), 5);
         let (mut writer, _) = Network::of(untrue.into()).open(&fetching.path().join("ledger")).unwrap();
         assert!(writer.commit(&chain.blocks[5]).unwrap_err().to_string().contains(words));

@@ -2,7 +2,7 @@
 
 use minidlt_protocol::{
     block::Head,
-    genesis::Genesis,
+    genesis::{Genesis, Lineage},
     types::{Hash, Height, Identity, RulesVersion},
 };
 use serde::{Serialize, de::DeserializeOwned};
@@ -35,7 +35,8 @@ pub fn check(rows: &Rows<'_>, genesis: &Genesis) -> Result<Meta, FirstBad> {
     }
     let schema = entry::<u32>(rows, meta::SCHEMA)?;
     let (network, expected) = (entry::<Hash>(rows, meta::NETWORK)?, genesis.id());
-    if network != expected {
+    // A ledger from before a recovery is the beginning of the same chain.
+    if !Lineage::of(genesis).has_been(&network) {
         return Err(wrong(meta::NETWORK, format_args!("is {network}; the genesis file's is {expected}")));
     }
     // Any identity is accepted. The contents of a ledger do not depend on its node, which may not be in the genesis.

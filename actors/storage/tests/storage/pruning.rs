@@ -1,7 +1,9 @@
 //! A pruned ledger gives the same answers, and is smaller.
 
 use std::{
+    cell::Cell,
     fs,
+    ops::ControlFlow,
     path::Path,
     sync::Arc,
     thread,
@@ -22,7 +24,10 @@ use minidlt_protocol::{
 use minidlt_storage::ledger::{
     Pruner, open_copy,
     reader::Reader,
-    verify::{self, Blocks, ScratchSpace, SourceError, verify, verify_blocks, verify_directory, verify_with},
+    verify::{
+        self, Blocks, Progress, ScratchSpace, SourceError, Stage, VerifyError, verify, verify_blocks,
+        verify_directory_with, verify_with,
+    },
 };
 use rocksdb::{DB, IteratorMode, Options};
 use serde_json::json;
@@ -238,8 +243,20 @@ fn verify_finds_what_pruning_must_not_have_done() {
         value.map_or_else(|| db.delete_cf(family, key), |value| db.put_cf(family, key, value)).unwrap();
         db.flush_cf(family).unwrap();
     };
+    // Interrupted after every few blocks, and run again until it has a verdict.
+    let in_pieces = || {
+        let (scratch, told) = (tempdir().unwrap(), Cell::new(0));
+        let progress = |progress| {
+            told.set(told.get() + u64::from(matches!(progress, Progress::At { stage: Stage::Blocks, .. })));
+            if told.get() == 18 && told.replace(0) > 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        let scratch = ScratchSpace::Checkpoint(scratch.path().into());
+        let options = verify::Options { scratch, progress: &progress, ..Default::default() };
+        let runs = (0..BLOCKS).map(|_| verify_directory_with(dir.path(), &network.genesis, &options));
+        runs.into_iter().find(|run| !matches!(run, Err(VerifyError::Interrupted))).unwrap()
+    };
     let is_found = |family: &str| {
-        let error = verify_directory(dir.path(), &network.genesis).unwrap_err().to_string();
+        let error = in_pieces().unwrap_err().to_string();
         assert!(error.contains(&format!("{family}: ")), "{error}");
     };
     let (pages, history) = (rows(dir.path(), "state-pages"), rows(dir.path(), "history"));
@@ -257,7 +274,9 @@ fn verify_finds_what_pruning_must_not_have_done() {
     put("state-pages", stale, Some(page));
     is_found("state-pages");
     put("state-pages", stale, None);
-    verify_directory(dir.path(), &network.genesis).unwrap();
+    in_pieces().unwrap();
+    put("versions", &[&17_u64.to_be_bytes()[..], &[0]].concat(), Some(b"x"));
+    is_found("versions");
 }
 
 #[test]

@@ -22,7 +22,7 @@ use super::{
     FirstBad, Options, Progress, ScratchSpace, Stage, Summary, VerifyError, bad,
     indexes::{self, Digests},
     meta::Meta,
-    pruned::PrunedVersions,
+    pruned::{PrunedVersions, Tally},
     replay::{Replica, replay},
     rows::Rows,
     scratch::Scratch,
@@ -39,6 +39,8 @@ struct Position {
     network: Hash,
     head: Head,
     digests: Digests,
+    /// `None` after a complete run.
+    open: Option<Tally>,
 }
 
 pub struct Chain<'a> {
@@ -74,17 +76,18 @@ impl<'a> Chain<'a> {
                 let registry = state::registry(&state, at.head.state_version, lineage.genesis().consensus);
                 let registry = registry.map_err(|error| failed(&state, at.head.height, error))?;
                 let stored = StoredState::new(rows, Some(&at.head));
-                let pruned = PrunedVersions::new(database, meta, Some(&at.head), at.digests.secret);
+                let tally = at.open.clone().unwrap_or_else(|| Tally::new(meta, Some(&at.head)));
+                let pruned = PrunedVersions::new(database, tally, at.digests.secret);
                 (at, registry, stored, pruned)
             }
             None => {
                 let (head, update) = genesis_head(lineage.founding()).map_err(|error| bad(Height::GENESIS, error))?;
                 let mut stored = StoredState::new(rows, None);
                 let digests = Digests::new();
-                let mut pruned = PrunedVersions::new(database, meta, None, digests.secret);
+                let mut pruned = PrunedVersions::new(database, Tally::new(meta, None), digests.secret);
                 stored.compare(head.height, &update, &[], |page| pruned.may_lack(page))?;
                 state.apply(update);
-                let at = Position { network: lineage.network(), head, digests };
+                let at = Position { network: lineage.network(), head, digests, open: None };
                 (at, lineage.founding().registry(), stored, pruned)
             }
         };
@@ -123,7 +126,10 @@ impl<'a> Chain<'a> {
             return Err(bad(head.height, "the entry 'schema' does not go with the rules of the last block").into());
         }
         self.pruned.compare(self.rows, self.meta, self.options)?;
-        self.save()?;
+        self.at.open = None;
+        if self.has_checkpoint() {
+            self.write_position()?;
+        }
         Ok(Summary { head, transactions: self.at.digests.rows(Family::Transactions), rules })
     }
 
@@ -132,7 +138,18 @@ impl<'a> Chain<'a> {
         Ok(Arc::get_mut(&mut self.state).ok_or_else(|| bad(height, "a contract holds on to the state"))?)
     }
 
+    fn has_checkpoint(&self) -> bool {
+        matches!(self.options.scratch, ScratchSpace::Checkpoint(_))
+    }
+
+    /// A later run does not look back. So nothing up to the head may be left unjudged, unless the position has it.
     fn spill(&mut self) -> Result<(), VerifyError> {
+        self.stored.end_up_to(&self.at.head)?;
+        self.at.open = Some(self.pruned.tally.clone());
+        self.write_position()
+    }
+
+    fn write_position(&mut self) -> Result<(), VerifyError> {
         let position = seal(&self.at);
         self.state_mut()?.save(position)
     }
@@ -159,7 +176,7 @@ impl Replica for Chain<'_> {
     }
 
     fn save(&mut self) -> Result<(), VerifyError> {
-        if matches!(self.options.scratch, ScratchSpace::Checkpoint(_)) { self.spill() } else { Ok(()) }
+        if self.has_checkpoint() { self.spill() } else { Ok(()) }
     }
 
     /// The step from one block to the next.
@@ -225,7 +242,11 @@ fn checkpoint(state: &Scratch, database: &Database, meta: &Meta) -> Result<Optio
     let outline = blocks::outline(&database.db, height).map_err(|error| bad(height, error))?;
     let network = database.lineage.network_at(height);
     match outline.filter(|_| height <= meta.head.height).map(|outline| outline.header.hash(&network)) {
-        Some(hash) if hash == at.head.hash => Ok(Some(at)),
+        Some(hash) if hash == at.head.hash => {
+            let unfinished = || VerifyError::checkpoint(path, "its run did not end, and the ledger was pruned since");
+            let tally = Tally::resume(at.open.clone(), meta, &at.head).ok_or_else(unfinished)?;
+            Ok(Some(Position { open: Some(tally), ..at }))
+        }
         _ => Err(VerifyError::other_chain(path, height)),
     }
 }

@@ -59,6 +59,12 @@ pub struct Digest {
 }
 
 impl Digest {
+    pub fn short(secret: &Hash, key: &[u8]) -> u64 {
+        let mut one = Self::default();
+        one.add(secret, key, &[]);
+        one.sums[0]
+    }
+
     pub fn add(&mut self, secret: &Hash, key: &[u8], value: &[u8]) {
         let mut hasher = Sha256::new();
         [secret.as_bytes(), &key.len().to_be_bytes()[..], key, value].into_iter().for_each(|part| hasher.update(part));

@@ -32,13 +32,9 @@ pub struct StoredState<'a>(BTreeMap<Family, Peekable<DBIterator<'a>>>);
 impl<'a> StoredState<'a> {
     /// The rows of the blocks after this one, or all.
     pub fn new(rows: &'a Rows<'a>, after: Option<&Head>) -> Self {
-        let (version, height) = (after.map(|head| head.state_version), after.map(|head| head.height.get()));
-        let tables = [
-            (Family::State(Table::Pages), version),
-            (Family::State(Table::Leaves), version),
-            (Family::Versions, height),
-        ];
-        Self(tables.map(|(family, number)| (family, rows.after(family, number).peekable())).into())
+        let tables = [Family::State(Table::Pages), Family::State(Table::Leaves), Family::Versions];
+        let rest = |family| rows.after(family, after.map(|head| number_of(family, head))).peekable();
+        Self(tables.map(|family| (family, rest(family))).into())
     }
 
     /// Checks that what a block writes is stored next. `may_lack` decides on each page that is not.
@@ -68,6 +64,16 @@ impl<'a> StoredState<'a> {
         Ok(())
     }
 
+    /// Checks that no row of the blocks up to this one is left over.
+    pub fn end_up_to(&mut self, head: &Head) -> Result<(), FirstBad> {
+        self.0.iter_mut().try_for_each(|(family, rows)| match rows.peek() {
+            Some(Ok((key, _))) if **key < number_of(*family, head).saturating_add(1).to_be_bytes()[..] => {
+                Err(wrong(*family, head.height, key, TOO_MANY))
+            }
+            _ => Ok(()),
+        })
+    }
+
     /// Checks that nothing more is stored than the blocks wrote.
     pub fn end(&mut self, head: Height) -> Result<(), FirstBad> {
         self.0.iter_mut().try_for_each(|(family, rows)| match rows.next() {
@@ -76,6 +82,11 @@ impl<'a> StoredState<'a> {
             Some(Err(error)) => Err(unreadable(head, *family, &error)),
         })
     }
+}
+
+/// What the keys of a block's rows begin with.
+fn number_of(family: Family, head: &Head) -> u64 {
+    if family == Family::Versions { head.height.get() } else { head.state_version }
 }
 
 /// Compares the latest values of all keys. Later blocks replace them, so this is done at the end.

@@ -239,8 +239,8 @@ impl Sign {
                 if successor.restarted().is_some() {
                     return tell_changed(&self.from, &reader, predecessor);
                 }
-                let fits = genesis::succeed(successor, &head, &reader.registry()).map(drop);
-                Ok(fits.map_err(|error| ReviveError::Untrue { path: path(), error })?)
+                let misfit = genesis::succeed(successor, &head, &reader.registry()).err();
+                misfit.map_or(Ok(()), |error| Err(ReviveError::Untrue { path: path(), error }.into()))
             }
             Ordering::Less => {
                 say::warn(format_args!(

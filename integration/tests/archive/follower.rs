@@ -13,6 +13,7 @@ use minidlt_client::{
     follower::{FollowError, Follower, Position, Step},
     wire::CertifiedBlock,
 };
+use minidlt_config::load_genesis;
 use minidlt_integration::{
     Cluster, Mode,
     commands::{done, keygen, refused},
@@ -24,13 +25,14 @@ use minidlt_protocol::{
     types::{Hash, Timestamp},
 };
 use openssl::ssl::{SslAcceptor, SslFiletype, SslMethod};
+use serde_json::{Value, json};
 
-use super::{commit_one, place, read_all};
+use super::{commit_one, make_recovery, place, read_all};
 
 type Lie = fn(&mut Vec<CertifiedBlock>);
 
-/// Answers as node 0 does, with its certificate, but changes the pages of blocks. Returns its URL.
-fn liar(cluster: &Cluster, lie: Arc<Mutex<Lie>>) -> String {
+/// Answers as node 0 does, with its certificate, but `lie` changes the answer for a path. Returns its URL.
+fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static) -> String {
     let mut tls = SslAcceptor::mozilla_modern_v5(SslMethod::tls_server()).unwrap();
     tls.set_certificate_chain_file(cluster.node(0).join("tls.crt")).unwrap();
     tls.set_private_key_file(cluster.node(0).join("tls.key"), SslFiletype::PEM).unwrap();
@@ -45,19 +47,31 @@ fn liar(cluster: &Cluster, lie: Arc<Mutex<Lie>>) -> String {
             let mut curl = Command::new("curl");
             curl.args(["--silent", "--cacert", "../../ca.crt", "--cert", "tls.crt", "--key", "tls.key"]);
             let mut body = curl.arg(format!("{node}{path}")).current_dir(&user).output().unwrap().stdout;
-            if path.starts_with("/v1/certified-blocks") {
-                let mut blocks = Vec::new();
-                while let Ok(length) = codec::first_item(&body) {
-                    blocks.push(codec::decode(body.drain(..length).as_slice(), length).unwrap());
-                }
-                lie.lock().unwrap()(&mut blocks);
-                body = blocks.iter().flat_map(codec::encode).collect();
-            }
+            lie(path, &mut body);
             let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", body.len());
             let _may_be_gone = stream.write_all(&[head.into_bytes(), body].concat());
         }
     });
     format!("https://localhost:{port}")
+}
+
+fn change_page(path: &str, body: &mut Vec<u8>, lie: Lie) {
+    if path.starts_with("/v1/certified-blocks") {
+        let mut blocks = Vec::new();
+        while let Ok(length) = codec::first_item(body) {
+            blocks.push(codec::decode(body.drain(..length).as_slice(), length).unwrap());
+        }
+        lie(&mut blocks);
+        *body = blocks.iter().flat_map(codec::encode).collect();
+    }
+}
+
+fn change_status(path: &str, body: &mut Vec<u8>, lie: impl Fn(&mut Value)) {
+    if path == "/v1/status" {
+        let mut status = serde_json::from_slice(body).unwrap();
+        lie(&mut status);
+        *body = status.to_string().into_bytes();
+    }
 }
 
 type Followed = Vec<(Position, Vec<ExecutionResult>)>;
@@ -102,7 +116,7 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
     fn failed() -> Vec<ExecutionResult> {
         vec![ExecutionResult::Failed { reason: "no".into() }]
     }
-    let lies: [(Lie, &str); 7] = [
+    let lies: [(Lie, &str); 8] = [
         (|page| page[0].block.header.created = Timestamp::default(), "block 1: its certificate is for another block"),
         (|page| page[1].certificate.signatures.clear(), "block 2: its certificate: 0 precommits"),
         (
@@ -113,15 +127,57 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
         (|page| page[0].results = failed(), "block 1: its results do not fit"),
         (|page| page[2].results = failed(), "block 3: its results are not those"),
         (Vec::clear, "says that it has block 1, and does not give it"),
+        (|page| page.truncate(1), "says that it has block 2, and does not give it"),
     ];
     let told = Arc::new(Mutex::new(lies[0].0));
-    let nodes = [liar(&cluster, told.clone()), cluster.api(0)];
+    let lie = told.clone();
+    let nodes = [liar(&cluster, move |path, body| change_page(path, body, *lie.lock().unwrap())), cluster.api(0)];
     for (lie, expected) in lies {
         *told.lock().unwrap() = lie;
         let (followed, warnings) = follow(&cluster, &nodes, None);
         assert_eq!(followed.unwrap(), truth, "{expected}");
         assert!(warnings.contains(&nodes[0]) && warnings.contains(expected), "{expected}: {warnings}");
     }
+}
+
+#[test]
+fn follower_is_not_held_by_a_node_that_claims_a_huge_height() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    commit_one(&cluster, 0, 1);
+    let height = cluster.wait_agreed();
+    let boaster = liar(&cluster, |path, body| change_status(path, body, |status| status["height"] = json!(1 << 30)));
+    let (followed, warnings) = follow(&cluster, &[boaster, cluster.api(0)], None);
+    assert_eq!(followed.unwrap().len() as u64, height);
+    assert!(warnings.contains(&format!("says that it has block {}, and does not", height + 1)), "{warnings}");
+}
+
+#[test]
+fn follower_only_warns_of_a_recovery_while_the_chain_can_go_on() {
+    let mut cluster = Cluster::start(1, Mode::Bft);
+    commit_one(&cluster, 0, 1);
+    let height = cluster.wait_agreed();
+    assert_eq!(cluster.stop_node(0), 0);
+    make_recovery(&cluster);
+    cluster.start_node(0);
+    cluster.wait_ready(0);
+    let genesis = load_genesis(place(&cluster, "next.yaml").as_ref()).unwrap();
+    let recovered = liar(&cluster, move |path, body| match path {
+        "/v1/genesis" => *body = serde_json::to_vec(&genesis).unwrap(),
+        _ => change_status(path, body, |status| status["network"]["id"] = json!(genesis.id())),
+    });
+    let (followed, warnings) = follow(&cluster, &[recovered.clone(), cluster.api(0)], None);
+    assert!(followed.unwrap().len() as u64 >= height);
+    let expected = format!("{recovered} says that the network was recovered after block {height}");
+    assert!(warnings.contains(&expected) && warnings.contains("your own administrators"), "{warnings}");
+
+    let stranded = liar(&cluster, |path, body| {
+        change_status(path, body, |status| {
+            let peer = |state| json!({"name": "node1", "organisation": "Org01", "address": "", "state": state});
+            status["peers"] = json!(["connected", "disconnected", "disconnected"].map(peer));
+        });
+    });
+    let stopped = follow(&cluster, &[recovered, stranded], None).0;
+    assert!(matches!(stopped, Err(FollowError::Outdated { .. })), "{stopped:?}");
 }
 
 #[test]

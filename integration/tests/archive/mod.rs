@@ -66,6 +66,13 @@ fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, part:
     said
 }
 
+/// Writes a recovery genesis, `next.yaml`, from the ledger of node 0, which is stopped.
+fn make_recovery(cluster: &Cluster) {
+    let from = "--from network/node0/data/ledger";
+    expect(cluster, None, &format!("revive make {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
+    expect(cluster, Some("admin"), &format!("revive sign next.yaml {from}"), 0, "");
+}
+
 fn gauge(metrics: &str, name: &str) -> Option<u64> {
     metrics.lines().find_map(|line| line.strip_prefix(&format!("minidlt_archive_{name} "))?.parse().ok())
 }
@@ -114,10 +121,8 @@ fn archive_goes_on_across_a_recovery() {
     commit_one(&cluster, 0, 2);
     let last = cluster.wait_agreed();
     assert_eq!(cluster.stop_node(0), 0);
-    let from = "--from network/node0/data/ledger";
-    expect(&cluster, None, &format!("revive make {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
-    expect(&cluster, Some("admin"), &format!("revive sign next.yaml {from}"), 0, "");
-    expect(&cluster, None, &format!("restore network/node0 {from} --genesis next.yaml"), 0, "");
+    make_recovery(&cluster);
+    expect(&cluster, None, "restore network/node0 --from network/node0/data/ledger --genesis next.yaml", 0, "");
     cluster.start_node_with(0, &["--genesis", &place(&cluster, "next.yaml")]);
     cluster.wait_ready(0);
     save(&cluster, 2, &format!("the network was recovered after block {last}, and its id is now "));

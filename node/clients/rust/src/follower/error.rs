@@ -28,10 +28,10 @@ pub enum FollowError {
     #[error("the results of block {0} wait for the next block, and none comes; minidlt status says why")]
     Uncertified(Height),
     #[error(
-        "the network was recovered after block {after}, and its id is now {network}; replace the user's genesis file \
-         with the recovery genesis"
+        "{url} says that the network was recovered after block {after}, and its id is now {network}; if your own \
+         administrators confirm that, replace the user's genesis file with the one that they give you"
     )]
-    Outdated { after: Height, network: Hash },
+    Outdated { url: String, after: Height, network: Hash },
     #[error(
         "block {0} as it was read earlier is not on this network's chain: that is another network, or has lost blocks. \
          Keep what was read, and begin anew"

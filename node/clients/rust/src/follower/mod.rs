@@ -16,14 +16,22 @@ mod error;
 mod survey;
 mod task;
 
-use std::{collections::VecDeque, mem::take, time::Duration};
+use std::{
+    collections::VecDeque,
+    mem::{replace, take},
+    time::Duration,
+};
 
 use minidlt_protocol::{
+    codec,
     genesis::Recovery,
     membership::MembershipProof,
     types::{Height, Timestamp},
 };
-use minidlt_wire::{CertifiedBlock, CertifiedBlocksQuery, limits::PAGE_BLOCKS};
+use minidlt_wire::{
+    CertifiedBlock, CertifiedBlocksQuery,
+    limits::{PAGE_BLOCKS, PAGE_BYTES},
+};
 use tokio::{task::yield_now, time::Instant};
 
 use self::{chain::Chain, survey::Survey, task::Task};
@@ -76,7 +84,7 @@ pub struct Follower {
 struct Source {
     node: usize,
     page: VecDeque<CertifiedBlock>,
-    next_page: Option<Task<Result<Vec<CertifiedBlock>, ClientError>>>,
+    next_page: Option<Task<Result<Vec<CertifiedBlock>, FollowError>>>,
     is_slow: bool,
     events: Option<Events>,
     announced: Height,
@@ -120,7 +128,7 @@ impl Follower {
                     self.is_current = true;
                     return self.survey.certain_at().map(Step::Current);
                 }
-                Some(goal) if !(self.is_current && self.next_survey.is_finished()) => self.advance(goal).await?,
+                Some(goal) if !self.next_survey.is_finished() => self.advance(goal).await?,
                 _ => {
                     let survey = self.next_survey.output().await;
                     self.adopt(survey)?;
@@ -131,10 +139,10 @@ impl Follower {
 
     fn adopt(&mut self, survey: Survey) -> Result<(), FollowError> {
         let (position, tip) = (self.chain.position(), self.chain.tip().height);
-        let has_waited = !take(&mut self.is_current) && self.survey.highest().is_some();
         self.next_survey = Survey::start(&self.session, position, SURVEY_EVERY);
-        self.survey = survey;
-        if let Some(outdated) = self.survey.outdated() {
+        let before = replace(&mut self.survey, survey);
+        let is_stuck = !take(&mut self.is_current) && tip > position.height && self.survey.still_ends_at(tip, &before);
+        if let Some(outdated) = self.survey.outdated(is_stuck) {
             return Err(outdated);
         }
         for (node, error) in self.survey.suspects() {
@@ -146,7 +154,7 @@ impl Follower {
             Some(height) if height > tip => self.source.events = None,
             Some(_) => {}
         }
-        match has_waited && tip > position.height && self.survey.highest() == Some(tip) {
+        match is_stuck {
             true => Err(FollowError::Uncertified(tip)),
             false => Ok(()),
         }
@@ -185,13 +193,12 @@ impl Follower {
     /// Takes the next page, and asks for the one after it.
     async fn fetch(&mut self, node: &NodeClient, has: Height) -> Result<(), FollowError> {
         let (from, began, source) = (self.chain.tip().height.next(), Instant::now(), &mut self.source);
-        let page = source.next_page.get_or_insert_with(|| page_from(node, from)).output().await;
+        let page = source.next_page.get_or_insert_with(|| page_from(node, from, has)).output().await;
         source.next_page = None;
         source.page = page?.into();
-        let withheld = || FollowError::Withheld { url: node.url().to_string(), height: from };
-        let last = source.page.back().ok_or_else(withheld)?.block.header.height;
+        let last = source.page.back().map_or(has, |last| last.block.header.height);
         source.is_slow = began.elapsed() > SLOW_PAGE;
-        source.next_page = (last < has).then(|| page_from(node, last.next()));
+        source.next_page = (last < has).then(|| page_from(node, last.next(), has));
         Ok(())
     }
 
@@ -227,6 +234,8 @@ impl Follower {
         }
         let (at, said) = (self.source.node, error.to_string());
         self.survey.strike(at, error);
+        // A survey that ended while this node kept us waiting would bring it back at once.
+        self.next_survey = Survey::start(&self.session, self.chain.position(), SURVEY_EVERY);
         self.leave()?;
         warn(&self.session, &mut self.warnings[at], &said);
         Ok(())
@@ -246,9 +255,18 @@ impl Follower {
     }
 }
 
-fn page_from(node: &NodeClient, from: Height) -> Task<Result<Vec<CertifiedBlock>, ClientError>> {
+/// A page is full, or reaches the height that the node `has` by its own word. So no node can give blocks drop by drop.
+fn page_from(node: &NodeClient, from: Height, has: Height) -> Task<Result<Vec<CertifiedBlock>, FollowError>> {
     let (node, query) = (node.clone(), CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) });
-    Task::spawn(async move { node.within(ANSWER_TIME, node.certified_blocks(&query)).await })
+    Task::spawn(async move {
+        let page = node.within(ANSWER_TIME, node.certified_blocks(&query)).await?;
+        let (count, bytes) = (page.len() as u64, page.iter().map(|block| codec::encode(block).len()));
+        let height = Height::new(from.get() + count);
+        match height > has || count >= PAGE_BLOCKS || bytes.sum::<usize>() >= PAGE_BYTES {
+            true => Ok(page),
+            false => Err(FollowError::Withheld { url: node.url().to_string(), height }),
+        }
+    })
 }
 
 fn warn(session: &Session, last: &mut String, error: impl ToString) {

@@ -1,4 +1,5 @@
-//! What all nodes say about their last blocks. Only a recovery is believed, because that comes with its proof.
+//! What all nodes say about their last blocks. None of it is proven, not even a recovery: its genesis names the members
+//! whose signatures count, so anybody can make one up.
 
 use std::{mem::take, time::Duration};
 
@@ -7,6 +8,7 @@ use minidlt_protocol::{
     genesis::{self, Genesis},
     types::{Hash, Height, Timestamp},
 };
+use minidlt_wire::PeerState;
 use tokio::time::sleep;
 
 use super::{ANSWER_TIME, FollowError, Position, task::Task};
@@ -33,6 +35,8 @@ struct Claim {
     height: Height,
     /// Why the network may have more blocks than this node.
     doubt: Option<String>,
+    /// Whether it misses a third of the nodes or more, as one does that a recovery has left behind.
+    is_stranded: bool,
 }
 
 impl Survey {
@@ -80,30 +84,44 @@ impl Survey {
         }
     }
 
+    /// Whether the chain still ends at `tip`, as it did `before`. Nodes that had failed then do not count.
+    pub fn still_ends_at(&self, tip: Height, before: &Self) -> bool {
+        let counted = (0..self.answers.len()).filter(|node| before.height_of(*node).is_some());
+        before.highest() == Some(tip) && counted.filter_map(|node| self.height_of(node)).max() == Some(tip)
+    }
+
     /// The nodes that are passed over for more than being away or behind, if others are left.
-    pub fn suspects(&self) -> impl Iterator<Item = (usize, &ClientError)> {
-        self.answers.iter().enumerate().filter_map(|(node, answer)| match answer {
-            Err(FollowError::Client(error)) if !error.is_transient() && self.highest().is_some() => Some((node, error)),
-            _ => None,
+    pub fn suspects(&self) -> impl Iterator<Item = (usize, &FollowError)> {
+        let errors = self.answers.iter().enumerate().filter_map(|(node, answer)| Some((node, answer.as_ref().err()?)));
+        errors.filter(|(_, error)| {
+            !is_away(error) && !matches!(error, FollowError::Behind { .. }) && self.highest().is_some()
         })
     }
 
-    /// If one node has proven a recovery, the others do not count: they may have missed it.
-    pub fn outdated(&mut self) -> Option<FollowError> {
-        let at = self.answers.iter().position(|answer| matches!(answer, Err(FollowError::Outdated { .. })))?;
+    /// A recovery that a node tells of, if the chain is stuck or no node is left at which it can go on.
+    pub fn outdated(&mut self, is_stuck: bool) -> Option<FollowError> {
+        let is_over = is_stuck || self.claims().all(|claim| claim.is_stranded);
+        let at = self.answers.iter().position(|answer| answer.as_ref().is_err_and(is_outdated)).filter(|_| is_over)?;
         take(&mut self.answers).swap_remove(at).err()
     }
 
-    /// Why no node is left. A node that is away tells least.
+    /// Why no node is left. A node that is away tells least. Whether a recovery counts is left to the next survey.
     pub fn failure(&mut self) -> FollowError {
         let tried = self.answers.len();
-        let is_away = |error: &FollowError| matches!(error, FollowError::Client(error) if error.is_transient());
-        let errors = take(&mut self.answers).into_iter().filter_map(Result::err);
+        let errors = take(&mut self.answers).into_iter().filter_map(Result::err).filter(|error| !is_outdated(error));
         match errors.min_by_key(|error| (error.may_pass(), is_away(error))) {
             Some(one) if tried > 1 => FollowError::NoNode { tried, one: one.into() },
             one => one.unwrap_or_else(|| ClientError::no_node().into()),
         }
     }
+}
+
+fn is_away(error: &FollowError) -> bool {
+    matches!(error, FollowError::Client(error) if error.is_transient())
+}
+
+fn is_outdated(error: &FollowError) -> bool {
+    matches!(error, FollowError::Outdated { .. })
 }
 
 async fn ask(node: &NodeClient, network: Hash, position: Position) -> Result<Claim, FollowError> {
@@ -116,13 +134,14 @@ async fn ask(node: &NodeClient, network: Hash, position: Position) -> Result<Cla
         return Err(FollowError::Behind { url, height: position.height, last: status.height });
     }
     let doubt = lag(node, &status).or_else(|| is_apart(&status).then(|| Notice::Isolation(url).to_string()));
-    Ok(Claim { height: status.height, doubt })
+    let missed = status.peers.iter().filter(|peer| peer.state != PeerState::Connected).count();
+    Ok(Claim { height: status.height, doubt, is_stranded: 3 * missed > status.peers.len() })
 }
 
-/// Whether the node has a genesis by which the members have recovered this network.
+/// Whether the node has a genesis that claims to carry on this network.
 async fn recovery(node: &NodeClient, network: &Hash) -> Option<FollowError> {
     let theirs: Genesis = node.within(ANSWER_TIME, node.get("/v1/genesis")).await.ok()?;
     genesis::check(&theirs).ok()?;
     let after = theirs.of_network(network)?.1?.header.height;
-    Some(FollowError::Outdated { after, network: theirs.id() })
+    Some(FollowError::Outdated { url: node.url().to_string(), after, network: theirs.id() })
 }

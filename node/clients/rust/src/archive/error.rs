@@ -19,6 +19,8 @@ pub enum ArchiveError {
     Damaged { path: PathBuf, what: String },
     #[error("{}: the file with blocks {first} to {last} is missing; put back a copy of it", directory.display())]
     Missing { directory: PathBuf, first: Height, last: Height },
+    #[error("{}: it certifies other blocks than the chain has, perhaps some that a recovery left out; remove it", .0.display())]
+    OtherCertificates(PathBuf),
     #[error("{}: it has version {version} of the format; use a later release of minidlt", path.display())]
     Version { path: PathBuf, version: u32 },
     #[error("{} is no archive, and not empty; give another directory", .0.display())]

@@ -7,6 +7,7 @@ use minidlt_protocol::{
     codec,
     state::ExecutionResult,
     types::{Hash, Height},
+    vote::Certificate,
 };
 use openssl::sha::sha256;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -39,11 +40,17 @@ pub struct EncodedEntry {
     /// With its results.
     pub block: Vec<u8>,
     certificate: Vec<u8>,
+    hash: Hash,
 }
 
 impl EncodedEntry {
     pub fn new(certified: &CertifiedBlock, results: &[ExecutionResult]) -> Self {
-        Self { block: codec::encode(&(&certified.block, results)), certificate: codec::encode(&certified.certificate) }
+        let CertifiedBlock { block, certificate } = certified;
+        Self {
+            block: codec::encode(&(block, results)),
+            certificate: codec::encode(certificate),
+            hash: certificate.block,
+        }
     }
 }
 
@@ -89,8 +96,15 @@ impl Part {
         if !self.is_segment {
             return file::write_once(&path, &encode(&heading, blocks.chain(certificates)));
         }
-        // A segment counts once its blocks are there.
-        file::write_once(&path.with_extension(CERTIFICATES), &encode(&heading, certificates))?;
+        // A segment counts once its blocks are there. So a killed run may have left certificates, which stay.
+        let beside = path.with_extension(CERTIFICATES);
+        if beside.exists() {
+            let found: Vec<Certificate> = Items::read(beside.clone(), &heading)?.take(&heading)?;
+            if !found.iter().map(|one| one.block).eq(entries.iter().map(|one| one.hash)) {
+                return Err(ArchiveError::OtherCertificates(beside));
+            }
+        }
+        file::write_once(&beside, &encode(&heading, certificates))?;
         file::write_once(&path, &encode(&heading, blocks))
     }
 

@@ -104,3 +104,20 @@ fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
     let occupied = Writer::open(&at("segments"), &genesis).err();
     assert!(matches!(occupied, Some(ArchiveError::Occupied(_))), "{occupied:?}");
 }
+
+#[test]
+fn archive_takes_no_certificates_of_other_blocks_for_a_segment() {
+    let (genesis, directory) = (World::new().user.genesis, tempdir().unwrap());
+    made(directory.path(), &genesis, SEGMENT);
+    let (mut last, _) = Archive::open(directory.path()).unwrap().blocks(Height::new(SEGMENT)).next().unwrap().unwrap();
+    // As after a kill between the two files.
+    let segment = directory.path().join(FIRST);
+    fs::remove_file(&segment).unwrap();
+    let mut writer = Writer::open(directory.path(), &genesis).unwrap();
+    grow(&mut writer, SEGMENT - 1, 0);
+    last.certificate.block = Hash::from_bytes([1; 32]);
+    let refused = writer.push(&last, &[]);
+    assert!(matches!(refused, Err(ArchiveError::OtherCertificates(_))) && !segment.exists(), "{refused:?}");
+    made(directory.path(), &genesis, SEGMENT);
+    assert_eq!(count(directory.path(), 1).unwrap(), SEGMENT);
+}

@@ -32,7 +32,7 @@ use super::{commit_one, make_recovery, place, read_all};
 type Lie = fn(&mut Vec<CertifiedBlock>);
 
 /// Answers as node 0 does, with its certificate, but `lie` changes the answer for a path. Returns its URL.
-fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static) -> String {
+pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static) -> String {
     let mut tls = SslAcceptor::mozilla_modern_v5(SslMethod::tls_server()).unwrap();
     tls.set_certificate_chain_file(cluster.node(0).join("tls.crt")).unwrap();
     tls.set_private_key_file(cluster.node(0).join("tls.key"), SslFiletype::PEM).unwrap();
@@ -45,10 +45,21 @@ fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static) ->
             let head: String = head.collect();
             let Some(path) = head.split(' ').nth(1) else { continue };
             let mut curl = Command::new("curl");
-            curl.args(["--silent", "--cacert", "../../ca.crt", "--cert", "tls.crt", "--key", "tls.key"]);
-            let mut body = curl.arg(format!("{node}{path}")).current_dir(&user).output().unwrap().stdout;
+            curl.args([
+                "--silent",
+                "--write-out",
+                "%{stderr}%{http_code}",
+                "--cacert",
+                "../../ca.crt",
+                "--cert",
+                "tls.crt",
+                "--key",
+                "tls.key",
+            ]);
+            let answer = curl.arg(format!("{node}{path}")).current_dir(&user).output().unwrap();
+            let (mut body, code) = (answer.stdout, String::from_utf8(answer.stderr).unwrap());
             lie(path, &mut body);
-            let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", body.len());
+            let head = format!("HTTP/1.1 {code} X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", body.len());
             let _may_be_gone = stream.write_all(&[head.into_bytes(), body].concat());
         }
     });
@@ -66,7 +77,7 @@ fn change_page(path: &str, body: &mut Vec<u8>, lie: Lie) {
     }
 }
 
-fn change_status(path: &str, body: &mut Vec<u8>, lie: impl Fn(&mut Value)) {
+pub fn change_status(path: &str, body: &mut Vec<u8>, lie: impl Fn(&mut Value)) {
     if path == "/v1/status" {
         let mut status = serde_json::from_slice(body).unwrap();
         lie(&mut status);

@@ -2,10 +2,13 @@
 
 use std::{fs, path::Path};
 
-use minidlt_integration::{Cluster, Mode, run, until};
+use minidlt_integration::{Cluster, Mode, free_base_port, run, until};
 use serde_json::json;
 
-use super::expect;
+use super::{
+    expect,
+    follower::{change_status, liar},
+};
 use crate::private::is_somewhere;
 
 const PRICE: &str = "39.81 for the buyer alone";
@@ -40,6 +43,15 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     let expired = submit("expired", " --keep-for 4s");
     let save = "archive backup --private archive.crt";
     as_trader(&cluster, save, 0, "has all blocks");
+    let folder = fs::read_dir(here.join("backup/private")).unwrap().next().unwrap().unwrap().path();
+    for kind in ["secrets", "attachments"] {
+        let file = fs::read_dir(folder.join(kind)).unwrap().next().unwrap().unwrap();
+        fs::remove_file(file.path()).unwrap();
+        let missing = format!("{kind}/{}: it is missing", file.file_name().display());
+        expect(&cluster, None, "verify backup --private-key archive.key", 1, &missing);
+        as_trader(&cluster, save, 0, "has all blocks");
+        assert!(file.path().exists(), "{missing}");
+    }
     as_trader(&cluster, "archive backup --private other.crt", 1, "its setting private.archive_to");
     expect(&cluster, Some("admin"), &format!("private purge {purged}"), 0, " purged in block ");
     until("its term is over", || {
@@ -73,4 +85,42 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     for gone in [purged, expired] {
         as_trader(&cluster, &format!("private show {gone}"), 1, "was destroyed");
     }
+}
+
+#[test]
+fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
+    let network = "organisations: [Org01]\nnodes: [{organisation: Org01}, {organisation: Org01}]\nusers:\n\
+                   - {name: admin, organisation: Org01, roles: [admin]}\n\
+                   - {name: trader, organisation: Org01, roles: [submitter], gateways: [node0, node1]}\n";
+    let mut cluster = Cluster::init_from(network, 2, Mode::Bft);
+    cluster.start_all();
+    make_key(cluster.directory.path(), "archive");
+    fs::write(cluster.directory.path().join("deal.json"), json!({"price": PRICE}).to_string()).unwrap();
+    let said = expect(&cluster, Some("trader"), "submit deal.json --private-to Org01 --wait", 0, "transaction ");
+    let path = format!("/v1/transactions/{}/private", &said.split_once("transaction ").unwrap().1[..64]);
+    cluster.wait_agreed();
+    until("both have it", || cluster.request(1, "trader", &path, &[]).0 == 200);
+    (0..2).for_each(|node| assert_eq!(cluster.stop_node(node), 0));
+    // No peer finds it there, so node 0 does not get the record back.
+    let start_apart = |cluster: &mut Cluster, node| {
+        cluster.start_node_with(node, &["--peers-listen", &format!("127.0.0.1:{}", free_base_port(1))]);
+        cluster.wait_answers(node);
+    };
+    cluster.lose_private_records(0);
+    (0..2).for_each(|node| start_apart(&mut cluster, node));
+    // The follower needs one node that does not say that it is cut off.
+    let sociable = liar(&cluster, |path, body| change_status(path, body, |status| status["peers"] = json!([])));
+    let save = |cluster: &Cluster, name: &str, code, part: &str| {
+        let nodes = format!("--node {} --node {} --node {sociable}", cluster.api(0), cluster.api(1));
+        let command = format!("archive {name} --private archive.crt --without-lost {nodes}");
+        expect(cluster, Some("trader"), &command, code, part)
+    };
+    save(&cluster, "whole", 0, "has all blocks");
+    expect(&cluster, None, "verify whole --private-key archive.key", 0, "ok: 1 private record");
+
+    assert_eq!(cluster.stop_node(1), 0);
+    save(&cluster, "partial", 1, &cluster.api(1));
+    cluster.lose_private_records(1);
+    start_apart(&mut cluster, 1);
+    save(&cluster, "partial", 0, "something is left out");
 }

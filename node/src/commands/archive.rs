@@ -50,7 +50,7 @@ pub struct ArchiveCommand {
     /// A purge does not reach them there.
     #[arg(long, value_name = "CERTIFICATE")]
     private: Option<PathBuf>,
-    /// Leave out private records that the node lacks, and name them; they may be lost for good
+    /// Leave out private records that all nodes of the organisation lack, and name them; they may be lost for good
     #[arg(long, requires = "private", conflicts_with = "follow")]
     without_lost: bool,
     /// Serve /metrics at this loopback address, such as 127.0.0.1:3404

@@ -53,7 +53,7 @@ pub fn verify(archive: &Path, key: &RecipientKey) -> Result<(), Failure> {
     }
     for organisation in organisations {
         let (reader, counts) = checked(archive, &organisation, key)?;
-        reader.check_gaps()?;
+        reader.check_whole()?;
         writeln!(say::out(), "ok: {counts} of {organisation} can be decrypted")?;
     }
     Ok(())

@@ -19,6 +19,8 @@ pub enum ArchiveError {
     Damaged { path: PathBuf, what: String },
     #[error("{}: the file with blocks {first} to {last} is missing; put back a copy of it", directory.display())]
     Missing { directory: PathBuf, first: Height, last: Height },
+    #[error("{}: it is missing; put back a copy, or have minidlt archive --private fetch it again", .0.display())]
+    MissingPrivate(PathBuf),
     #[error("{}: it certifies other blocks than the chain has, perhaps some that a recovery left out; remove it", .0.display())]
     OtherCertificates(PathBuf),
     #[error("{}: it has version {version} of the format; use a later release of minidlt", path.display())]

@@ -47,7 +47,7 @@ impl Run {
         Ok(Self { writer, follower, private: None, began, every, due: None, current_at: None, complete_at: None })
     }
 
-    /// Also saves the private records of the user's organisation. `without_lost` leaves out those that its node lacks.
+    /// Also saves the private records of the user's organisation. `without_lost` leaves out those that all its nodes lack.
     pub fn with_private(
         self,
         session: Session,

@@ -1,6 +1,7 @@
 //! An organisation's private records in an archive, encrypted to a key that neither nodes nor the writer have.
 
 mod cipher;
+mod fetcher;
 mod reader;
 mod writer;
 
@@ -16,6 +17,7 @@ const RECORDS: &str = "records";
 const SECRETS: &str = "secrets";
 const ATTACHMENTS: &str = "attachments";
 const ENDING: &str = ".cms";
+const LIST: &str = "list";
 /// The first item in a file of records.
 const VERSION: u32 = 1;
 /// Limit: most bytes that are encrypted as one message. A file of records ends when it has so many.
@@ -25,6 +27,14 @@ const PIECE_BYTES: usize = 16 << 20;
 type Place = (Height, usize);
 
 const FIRST: Place = (Height::new(1), 0);
+
+fn secret_name(record: &Hash) -> String {
+    format!("{SECRETS}/{record}{ENDING}")
+}
+
+fn attachment_name(record: &Hash, index: usize) -> String {
+    format!("{ATTACHMENTS}/{record}-{index}{ENDING}")
+}
 
 /// The directory of one organisation and one key.
 struct Folder(PathBuf);
@@ -40,12 +50,28 @@ impl Folder {
         self.0.join(RECORDS).join(format!("{}-{}{ENDING}", text(from), text(to)))
     }
 
+    /// Names the secrets and attachments that belong to a file of records, because the writer cannot decrypt that.
+    fn list(&self, range: (Place, Place)) -> PathBuf {
+        self.records(range).with_extension(LIST)
+    }
+
     fn secret(&self, record: &Hash) -> PathBuf {
-        self.0.join(SECRETS).join(format!("{record}{ENDING}"))
+        self.0.join(secret_name(record))
     }
 
     fn attachment(&self, record: &Hash, index: usize) -> PathBuf {
-        self.0.join(ATTACHMENTS).join(format!("{record}-{index}{ENDING}"))
+        self.0.join(attachment_name(record, index))
+    }
+
+    /// The files that are on the list of a range, and not there.
+    fn missing(&self, range: (Place, Place)) -> Result<Vec<PathBuf>, ArchiveError> {
+        let list = self.list(range);
+        let names = if list.exists() { file::read(&list)? } else { Vec::new() };
+        Ok(String::from_utf8_lossy(&names)
+            .lines()
+            .map(|name| self.0.join(name))
+            .filter(|path| !path.exists())
+            .collect())
     }
 
     /// What the files of records cover, in order. They may overlap.

@@ -38,12 +38,17 @@ impl<'a> PrivateReader<'a> {
         Ok(file::names(&archive.join("private"))?.iter().filter_map(is_ours).collect())
     }
 
-    /// Checks that no file of records is missing before the last one.
-    pub fn check_gaps(&self) -> Result<(), ArchiveError> {
-        match self.folder.gaps()?.first() {
-            Some(&(from, Some(to))) => Err(ArchiveError::damaged(&self.folder.records((from, to)), "it is missing")),
-            _ => Ok(()),
+    /// Checks that no file of records is missing before the last one, and no secret or attachment of one.
+    pub fn check_whole(&self) -> Result<(), ArchiveError> {
+        if let Some(&(from, Some(to))) = self.folder.gaps()?.first() {
+            return Err(ArchiveError::MissingPrivate(self.folder.records((from, to))));
         }
+        for range in self.folder.ranges()? {
+            if let Some(path) = self.folder.missing(range)?.pop() {
+                return Err(ArchiveError::MissingPrivate(path));
+            }
+        }
+        Ok(())
     }
 
     /// The secrets and the records, a file at a time. A record may come twice.

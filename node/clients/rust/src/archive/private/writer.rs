@@ -1,19 +1,22 @@
-//! Finds an organisation's private records in the blocks of an archive, fetches them from its nodes, and encrypts them.
+//! Finds an organisation's private records in the blocks of an archive, and saves those that it lacks.
 
-use std::{io::Write as _, path::Path, pin::pin, time::Duration};
+use std::{collections::BTreeSet, io::Write as _, path::Path, pin::pin};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_config::Recipient;
 use minidlt_protocol::{
     codec,
-    private::{CustodyChange, PrivateContent, check_root},
+    private::CustodyChange,
     transaction::{Operation, id_of, open},
     types::{Hash, Height, Name},
 };
-use minidlt_wire::ProblemKind;
 use tokio::task::yield_now;
 
-use super::{ATTACHMENTS, FIRST, Folder, PIECE_BYTES, Place, RECORDS, SECRETS, VERSION, cipher::EncryptedFile};
+use super::{
+    ATTACHMENTS, FIRST, Folder, PIECE_BYTES, Place, RECORDS, SECRETS, VERSION,
+    cipher::EncryptedFile,
+    fetcher::{Batch, Fetcher, Holding, height_from, is_own},
+};
 use crate::{
     archive::{Archive, ArchiveError, file, part::Entry},
     error::ClientError,
@@ -25,27 +28,15 @@ use crate::{
 
 /// Limit: contents that are asked for at the same time.
 const AT_ONCE: usize = 4;
-/// Limit: the time for a node to give one content, or its status.
-const ANSWER_TIME: Duration = Duration::from_secs(60);
 
 pub struct PrivateWriter {
-    session: Session,
-    recipient: Recipient,
-    without_lost: bool,
-    folder: Folder,
+    fetcher: Fetcher,
     /// What is still to be saved, the earliest last. The first one has no end.
     gaps: Vec<(Place, Option<Place>)>,
     /// From the beginning of the earliest gap up to here, the organisation has no records.
     searched: Place,
-}
-
-/// A private record that the ledger gives to the organisation.
-struct Holding {
-    /// Of the transaction that does so.
-    place: Place,
-    record: Hash,
-    root: Hash,
-    is_secret: bool,
+    /// The files of records whose secrets and attachments this run has not looked for yet.
+    unchecked: Vec<(Place, Place)>,
 }
 
 impl PrivateWriter {
@@ -58,7 +49,13 @@ impl PrivateWriter {
         let folder = Folder::of(archive, &session.user.identity.organisation, &recipient.fingerprint);
         [RECORDS, SECRETS, ATTACHMENTS].iter().for_each(|name| file::tidy(&folder.0.join(name), |_| false));
         let gaps = folder.gaps()?.into_iter().rev().collect();
-        Ok(Self { session, recipient, without_lost, folder, gaps, searched: Place::default() })
+        let unchecked = folder.ranges()?;
+        Ok(Self {
+            fetcher: Fetcher { session, recipient, without_lost, folder },
+            gaps,
+            searched: Place::default(),
+            unchecked,
+        })
     }
 
     /// Saves the records of the blocks up to this one, at the first of the organisation's nodes that gives them.
@@ -72,12 +69,11 @@ impl PrivateWriter {
             return Ok(());
         }
         archive.list()?;
-        let own = &self.session.user.identity.organisation;
+        let own = &self.fetcher.session.user.identity.organisation;
         let mut failure =
             ClientError::Usage(format!("--private: only nodes of {own} can give them; name one with --node"));
-        for node in self.session.nodes.clone() {
-            let is_own = async { node.status().await.map(drop).and(node.stranger().await).map(|it| it.is_none()) };
-            let saved = match node.within(ANSWER_TIME, is_own).await {
+        for node in self.fetcher.session.nodes.clone() {
+            let saved = match is_own(&node).await {
                 Ok(true) => self.fill_gaps(&node, archive, progress).await,
                 Ok(false) => continue,
                 Err(error) => Err(error.into()),
@@ -96,22 +92,33 @@ impl PrivateWriter {
         archive: &Archive,
         progress: &mut dyn Progress,
     ) -> Result<(), ArchiveError> {
+        while let Some(range) = self.unchecked.last().copied() {
+            self.fetch_missing(node, archive, range).await?;
+            self.unchecked.pop();
+        }
         let head = (archive.height().next(), 0);
         while let Some((from, end)) = self.gaps.last().copied() {
             let goal = end.map_or(head, |end| end.min(head));
             if from.max(self.searched) >= goal {
                 break;
             }
-            let (to, contents) = self.gather(node, archive, (from.max(self.searched), goal), progress).await?;
+            let (to, Batch { contents, list }) =
+                self.gather(node, archive, (from.max(self.searched), goal), progress).await?;
             self.searched = to;
             // A file without records spares the next run the search, which is worth it once for each segment.
-            if !contents.is_empty() || end.is_some() || from == FIRST || from.0 <= archive.segments_end() {
-                let path = self.folder.records((from, to));
+            let is_empty = contents.is_empty() && list.is_empty();
+            if !is_empty || end.is_some() || from == FIRST || from.0 <= archive.segments_end() {
+                if !list.is_empty() {
+                    file::write_once(&self.fetcher.folder.list((from, to)), (list.join("\n") + "\n").as_bytes())?;
+                }
+                let path = self.fetcher.folder.records((from, to));
                 let write = |mut file: EncryptedFile<'_>| {
                     file.write_all(&[codec::encode(&VERSION), contents].concat())?;
                     file.finish()
                 };
-                EncryptedFile::create(&path, &self.recipient).and_then(write).map_err(ArchiveError::io(&path))?;
+                EncryptedFile::create(&path, &self.fetcher.recipient)
+                    .and_then(write)
+                    .map_err(ArchiveError::io(&path))?;
                 self.gaps.pop();
                 self.gaps.extend((Some(to) != end).then_some((to, end)));
             }
@@ -119,91 +126,71 @@ impl PrivateWriter {
         Ok(())
     }
 
-    /// Fetches the records between two places, or as many as fill a file. Returns where it ended, and them encoded.
+    /// Fetches the secrets and attachments again that a file of records has lost. If that fails, it only warns: the new
+    /// records must still be saved.
+    async fn fetch_missing(
+        &self,
+        node: &NodeClient,
+        archive: &Archive,
+        (from, to): (Place, Place),
+    ) -> Result<(), ArchiveError> {
+        let fetcher @ Fetcher { session, folder, .. } = &self.fetcher;
+        let record_of = |path: &Path| path.file_name()?.to_str()?.split(['-', '.']).next()?.parse().ok();
+        let records: BTreeSet<Hash> = folder.missing((from, to))?.iter().filter_map(|path| record_of(path)).collect();
+        if records.is_empty() {
+            return Ok(());
+        }
+        for (entry, height) in archive.blocks(from.0).zip((from.0.get()..=to.0.get()).map(Height::new)) {
+            yield_now().await;
+            let held = holdings(&entry?, &archive.lineage.network_at(height), &session.user.identity.organisation);
+            for holding in held.iter().filter(|one| records.contains(&one.record)) {
+                let again = async {
+                    fetcher.add(node, holding, fetcher.fetch(node, holding).await?, &mut Batch::default()).await
+                };
+                match again.await {
+                    Err(ArchiveError::Follow(error)) => session.notices.warn(format_args!("{error}")),
+                    saved => saved?,
+                }
+            }
+        }
+        for path in folder.missing((from, to))? {
+            session.notices.warn(format_args!("{} is missing, and no node gave it; put back a copy", path.display()));
+        }
+        Ok(())
+    }
+
+    /// Fetches the records between two places, or as many as fill a file. Also returns where it ended.
     async fn gather(
         &self,
         node: &NodeClient,
         archive: &Archive,
         (from, to): (Place, Place),
         progress: &mut dyn Progress,
-    ) -> Result<(Place, Vec<u8>), ArchiveError> {
-        let (mut contents, mut has) = (Vec::new(), Height::GENESIS);
+    ) -> Result<(Place, Batch), ArchiveError> {
+        let (mut batch, mut has) = (Batch::default(), Height::GENESIS);
         for (entry, height) in archive.blocks(from.0).zip((from.0.get()..=to.0.get()).map(Height::new)) {
             progress.update(height.get(), archive.height().get(), "searched for private records");
             yield_now().await;
-            let mut held =
-                holdings(&entry?, &archive.lineage.network_at(height), &self.session.user.identity.organisation);
+            let mut held = holdings(
+                &entry?,
+                &archive.lineage.network_at(height),
+                &self.fetcher.session.user.identity.organisation,
+            );
             held.retain(|one| (from..to).contains(&one.place));
             if !held.is_empty() && has < height {
-                has = node.within(ANSWER_TIME, node.status()).await?.height;
+                has = height_from(node, height).await?;
             }
-            // Its "not found" would be taken for a purge.
-            if !held.is_empty() && has < height {
-                return Err(node.unreachable(format_args!("it does not have block {height} yet")).into());
-            }
-            let mut fetched =
-                pin!(stream::iter(&held).map(|one| self.fetch(node, one)).buffered(AT_ONCE).zip(stream::iter(&held)));
-            while let Some((content, Holding { place, record, .. })) = fetched.next().await {
-                if let Some(content) = content? {
-                    self.save_attachments(node, record, &content).await?;
-                    contents.extend([codec::encode(record), codec::encode(&content)].concat());
-                }
-                if contents.len() >= PIECE_BYTES {
-                    return Ok(((place.0, place.1 + 1), contents));
+            let mut fetched = pin!(
+                stream::iter(&held).map(|one| self.fetcher.fetch(node, one)).buffered(AT_ONCE).zip(stream::iter(&held))
+            );
+            while let Some((content, holding)) = fetched.next().await {
+                self.fetcher.add(node, holding, content?, &mut batch).await?;
+                if batch.contents.len() >= PIECE_BYTES {
+                    return Ok(((height, holding.place.1 + 1), batch));
                 }
             }
         }
-        Ok((to, contents))
-    }
-
-    /// A content, unless it is gone. A secret is saved at once: the node has encrypted it.
-    async fn fetch(&self, node: &NodeClient, holding: &Holding) -> Result<Option<PrivateContent>, ArchiveError> {
-        let Holding { record, root, .. } = holding;
-        if holding.is_secret {
-            let secret = node.within(ANSWER_TIME, node.encrypted_secret(record, self.recipient.fingerprint)).await;
-            let saved =
-                self.unless_gone(secret, record)?.map(|secret| file::write_once(&self.folder.secret(record), &secret));
-            return saved.transpose().map(|_| None);
-        }
-        let content = self.unless_gone(node.within(ANSWER_TIME, node.private(record)).await, record)?;
-        match content.map(|shown| shown.content) {
-            Some(content) if check_root(root, &content).is_err() => {
-                Err(node.unexpected(&format!("a content that is not that of private record {record}")).into())
-            }
-            content => Ok(content),
-        }
-    }
-
-    async fn save_attachments(
-        &self,
-        node: &NodeClient,
-        record: &Hash,
-        content: &PrivateContent,
-    ) -> Result<(), ArchiveError> {
-        for (index, attachment) in content.attachments.iter().enumerate() {
-            let path = self.folder.attachment(record, index);
-            if path.exists() {
-                continue;
-            }
-            let mut file = EncryptedFile::create(&path, &self.recipient).map_err(ArchiveError::io(&path))?;
-            let fetched = node.within(NodeClient::TRANSFER, node.write_attachment(record, attachment, &mut file)).await;
-            if self.unless_gone(fetched, record)?.is_some() {
-                file.finish().map_err(ArchiveError::io(&path))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// `None` for what was purged or is past its term and, if the user says so, for what the node cannot give.
-    fn unless_gone<T>(&self, answer: Result<T, ClientError>, record: &Hash) -> Result<Option<T>, ClientError> {
-        match answer {
-            Err(error) if error.is(ProblemKind::NotFound) => Ok(None),
-            Err(error) if self.without_lost && error.is(ProblemKind::NotReady) => {
-                self.session.notices.warn(format_args!("of private record {record}, something is left out: {error}"));
-                Ok(None)
-            }
-            answer => answer.map(Some),
-        }
+        Ok((to, batch))
     }
 }
 

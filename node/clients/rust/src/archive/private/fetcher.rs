@@ -1,0 +1,149 @@
+//! Fetches a private record from the nodes of its holder, and saves its secret or attachments.
+
+use std::time::Duration;
+
+use minidlt_config::Recipient;
+use minidlt_protocol::{
+    codec,
+    private::{PrivateContent, check_root},
+    types::{Hash, Height},
+};
+use minidlt_wire::ProblemKind;
+
+use super::{Folder, Place, attachment_name, cipher::EncryptedFile, secret_name};
+use crate::{
+    archive::{ArchiveError, file},
+    error::ClientError,
+    session::Session,
+    transport::node::NodeClient,
+};
+
+/// Limit: the time for a node to give one content, or its status.
+const ANSWER_TIME: Duration = Duration::from_secs(60);
+
+pub(super) struct Fetcher {
+    pub session: Session,
+    pub recipient: Recipient,
+    pub without_lost: bool,
+    pub folder: Folder,
+}
+
+/// What goes into a file of records, and into its list.
+#[derive(Default)]
+pub struct Batch {
+    pub contents: Vec<u8>,
+    pub list: Vec<String>,
+}
+
+/// A private record that the ledger gives to the organisation.
+pub struct Holding {
+    /// Of the transaction that does so.
+    pub place: Place,
+    pub record: Hash,
+    pub root: Hash,
+    pub is_secret: bool,
+}
+
+impl Fetcher {
+    /// A content, unless it is gone. A secret is saved at once: the node has encrypted it.
+    pub async fn fetch(&self, node: &NodeClient, holding: &Holding) -> Result<Option<PrivateContent>, ArchiveError> {
+        let Holding { record, root, .. } = holding;
+        if holding.is_secret {
+            let to = self.recipient.fingerprint;
+            let secret = async |node: &NodeClient| node.within(ANSWER_TIME, node.encrypted_secret(record, to)).await;
+            let saved = self
+                .ask(node, holding, secret)
+                .await?
+                .map(|secret| file::write_once(&self.folder.secret(record), &secret));
+            return saved.transpose().map(|_| None);
+        }
+        let content = async |node: &NodeClient| {
+            let content = node.within(ANSWER_TIME, node.private(record)).await?.content;
+            match check_root(root, &content) {
+                Ok(_) => Ok(content),
+                Err(_) => Err(node.unexpected(&format!("a content that is not that of private record {record}"))),
+            }
+        };
+        Ok(self.ask(node, holding, content).await?)
+    }
+
+    /// Adds what was fetched to a batch, and saves its attachments.
+    pub async fn add(
+        &self,
+        node: &NodeClient,
+        holding: &Holding,
+        content: Option<PrivateContent>,
+        batch: &mut Batch,
+    ) -> Result<(), ArchiveError> {
+        let record = &holding.record;
+        // Also one that was left out: it is never purged, and its keys are of no use without it.
+        batch.list.extend(holding.is_secret.then(|| secret_name(record)));
+        let Some(content) = content else { return Ok(()) };
+        for (index, attachment) in content.attachments.iter().enumerate() {
+            let path = self.folder.attachment(record, index);
+            let download = async |node: &NodeClient| {
+                let failed = |reason| ClientError::File { path: path.clone(), action: "be written", reason };
+                let mut file = EncryptedFile::create(&path, &self.recipient).map_err(failed)?;
+                node.within(NodeClient::TRANSFER, node.write_attachment(record, attachment, &mut file)).await?;
+                Ok(file)
+            };
+            if !path.exists() {
+                let Some(file) = self.ask(node, holding, download).await? else { continue };
+                file.finish().map_err(ArchiveError::io(&path))?;
+            }
+            batch.list.push(attachment_name(record, index));
+        }
+        batch.contents.extend([codec::encode(record), codec::encode(&content)].concat());
+        Ok(())
+    }
+
+    /// Asks this node and, if it lacks the thing, the organisation's others. `None` for what was purged or is past its
+    /// term and, if the user says so, for what each of them says that it lacks.
+    async fn ask<T>(
+        &self,
+        node: &NodeClient,
+        Holding { place, record, .. }: &Holding,
+        request: impl AsyncFn(&NodeClient) -> Result<T, ClientError>,
+    ) -> Result<Option<T>, ClientError> {
+        let is_lacking = |error: &ClientError| error.is(ProblemKind::NotReady);
+        let (mut answer, mut failure) = (request(node).await, None);
+        for other in self.session.nodes.iter().filter(|other| other.url() != node.url()) {
+            if !answer.as_ref().is_err_and(is_lacking) {
+                break;
+            }
+            let can_tell = async {
+                Ok::<_, ClientError>(is_own(other).await? && height_from(other, place.0).await.map(|_| true)?)
+            };
+            match can_tell.await {
+                Ok(false) => {}
+                Ok(true) => match request(other).await {
+                    Err(error) if !is_lacking(&error) && !error.is(ProblemKind::NotFound) => failure = Some(error),
+                    given => answer = given,
+                },
+                Err(error) => failure = Some(error),
+            }
+        }
+        match (answer, failure) {
+            (Err(error), _) if error.is(ProblemKind::NotFound) => Ok(None),
+            (Err(_), Some(failure)) if self.without_lost => Err(failure),
+            (Err(error), None) if self.without_lost && is_lacking(&error) => {
+                self.session.notices.warn(format_args!("of private record {record}, something is left out: {error}"));
+                Ok(None)
+            }
+            (answer, _) => answer.map(Some),
+        }
+    }
+}
+
+pub async fn is_own(node: &NodeClient) -> Result<bool, ClientError> {
+    let is_own = async { node.status().await.map(drop).and(node.stranger().await).map(|it| it.is_none()) };
+    node.within(ANSWER_TIME, is_own).await
+}
+
+/// The node's height, which must be at least this one. Otherwise its "not found" would be taken for a purge.
+pub async fn height_from(node: &NodeClient, height: Height) -> Result<Height, ClientError> {
+    match node.within(ANSWER_TIME, node.status()).await?.height {
+        has if has < height => Err(node.unreachable(format_args!("it does not have block {height} yet"))),
+        has => Ok(has),
+    }
+}

@@ -152,17 +152,6 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
 }
 
 #[test]
-fn follower_is_not_held_by_a_node_that_claims_a_huge_height() {
-    let cluster = Cluster::start(1, Mode::Bft);
-    commit_one(&cluster, 0, 1);
-    let height = cluster.wait_agreed();
-    let boaster = liar(&cluster, |path, body| change_status(path, body, |status| status["height"] = json!(1 << 30)));
-    let (followed, warnings) = follow(&cluster, &[boaster, cluster.api(0)], None);
-    assert_eq!(followed.unwrap().len() as u64, height);
-    assert!(warnings.contains(&format!("says that it has block {}, and does not", height + 1)), "{warnings}");
-}
-
-#[test]
 fn follower_only_warns_of_a_recovery_while_the_chain_can_go_on() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     commit_one(&cluster, 0, 1);

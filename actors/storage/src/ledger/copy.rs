@@ -14,7 +14,7 @@ use std::{
 };
 
 use minidlt_protocol::types::Identity;
-use rocksdb::{DB, FlushOptions, WriteBatch};
+use rocksdb::{BottommostLevelCompaction, CompactOptions, DB, FlushOptions, WriteBatch};
 use thiserror::Error;
 
 use super::{
@@ -103,6 +103,18 @@ fn adopt(directory: &Path, node: &Identity) -> Result<(), CopyError> {
     batch.put_log_data(&mark);
     batch.put_cf(handle(&db, Family::Meta), meta::NODE, seal(node));
     db.write_opt(batch, &synced()).map_err(|error| refused(directory, &error))?;
+    flush(directory, &db)
+}
+
+/// Writes the tables of a verified copy anew. The check has read their rows, but not their Bloom filters, with which
+/// whoever made the copy could hide a row from this node alone.
+pub fn renew_filters(directory: &Path) -> Result<(), CopyError> {
+    let (db, mut options) = (open_to_write(directory)?, CompactOptions::default());
+    options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+    for family in Family::WITH_FILTER {
+        db.compact_range_cf_opt(handle(&db, family), None::<&[u8]>, None::<&[u8]>, &options);
+    }
+    // A compaction returns no error, but the next write to the database does.
     flush(directory, &db)
 }
 

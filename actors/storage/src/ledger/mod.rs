@@ -35,7 +35,7 @@ mod writer;
 
 pub use self::{
     blocks::{Outline, Piece, Pieces},
-    copy::{CopyError, copy_as, describe_copy},
+    copy::{CopyError, copy_as, describe_copy, renew_filters},
     history::{ChangePosition, events_of},
     manifest::Trouble,
     open::{OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy},

@@ -76,6 +76,9 @@ impl Family {
         Self::History,
     ];
 
+    /// Lookups in these often find nothing, so they have Bloom filters.
+    pub const WITH_FILTER: [Self; 3] = [Self::Transactions, Self::Hashes, Self::State(Table::Current)];
+
     pub const fn name(self) -> &'static str {
         match self {
             Self::Meta => "default",
@@ -205,8 +208,7 @@ pub fn table_options(cache: &Cache) -> BlockBasedOptions {
 
 fn family_options(family: Family, cache: &Cache) -> Options {
     let (mut table, mut options) = (table_options(cache), Options::default());
-    // Lookups in these families often find nothing.
-    if matches!(family, Family::Transactions | Family::Hashes | Family::State(Table::Current)) {
+    if Family::WITH_FILTER.contains(&family) {
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         options.set_memtable_whole_key_filtering(true);
         options.set_memtable_prefix_bloom_ratio(BLOOM_SHARE);

@@ -19,7 +19,7 @@ use super::{DIRECTORY_MODE, LEDGER, RestoreError, failed, put};
 use crate::{
     atomic_file,
     ledger::{
-        copy_as, describe_copy,
+        copy_as, describe_copy, renew_filters,
         verify::{Blocks, Options, ScratchSpace, Summary, VerifyError, rebuild, verify_directory_with},
     },
 };
@@ -46,7 +46,10 @@ impl Unfinished {
         let source = format!("a copy for {node} of\n{}", describe_copy(from)?);
         let options = Options { scratch: ScratchSpace::Checkpoint(data_dir.join(DIRECTORY)), ..*options };
         let copy = |ledger: &Path| Ok(copy_as(from, ledger, node, &options)?);
-        Self::make(data_dir, &source, copy, |ledger| verify_directory_with(ledger, genesis, &options))
+        let (this, summary) =
+            Self::make(data_dir, &source, copy, |ledger| verify_directory_with(ledger, genesis, &options))?;
+        renew_filters(&this.directory.join(LEDGER))?;
+        Ok((this, summary))
     }
 
     /// A ledger of these blocks, which are verified.

@@ -21,7 +21,7 @@ use minidlt_actors::{
     store::{
         OpenError, open_copy,
         reader::{ReadError, Reader},
-        verify::{VerifyError, verify_directory},
+        verify::{Options, Summary, VerifyError, verify_directory_with},
     },
 };
 use minidlt_client::time::rfc3339;
@@ -37,7 +37,7 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-use crate::{failure::Failure, flags::keys::signing_key, output::write_file, say};
+use crate::{check, failure::Failure, flags::keys::signing_key, output::write_file, say};
 
 /// How long to wait while others sign the same file, and the pause between two tries.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -125,7 +125,7 @@ enum ReviveError {
     #[error("{}: block {height} of it is another than the successor's: sign nothing, and find out who signed both", path.display())]
     Fork { path: PathBuf, height: Height },
     #[error("{}: the successor is not what this chain led to ({error}): sign nothing, and make one of this copy", path.display())]
-    Untrue { path: PathBuf, error: RecoveryGenesisError },
+    Untrue { path: PathBuf, error: Box<RecoveryGenesisError> },
     #[error(
         "{}: created {}, more than {} s ahead of this machine's clock ({}): sign nothing before both clocks are right",
         path.display(), rfc3339(*created), CLOCK_WINDOW_MILLIS / 1000, rfc3339(*now)
@@ -168,7 +168,7 @@ impl Make {
         }
         let genesis = load_genesis(&self.genesis)?;
         let from = || self.from.clone();
-        verify_directory(&self.from, &genesis).map_err(|error| copy(&self.from, error))?;
+        verify(&self.from, &genesis)?;
         let reader = open_copy(&self.from, genesis.clone().into()).map_err(|error| copy(&self.from, error.into()))?;
         let end = reader.end().map_err(|error| ReviveError::Read { path: from(), error })?;
         let end = end.ok_or_else(|| ReviveError::NoBlock(from()))?;
@@ -218,7 +218,7 @@ impl Sign {
     /// Checks that the chain ended there, and led to what the file says.
     fn compare(&self, successor: &Genesis, predecessor: &Predecessor) -> Result<(), Failure> {
         let path = || self.from.clone();
-        let summary = verify_directory(&self.from, &predecessor.genesis).map_err(|error| copy(&self.from, error))?;
+        let summary = verify(&self.from, &predecessor.genesis)?;
         let (head, last) = (summary.head, &predecessor.last);
         if let Some(fork) = self.from.parent().map(|data| data.join(FORK_FILE)).filter(|fork| fork.exists()) {
             say::warn(format_args!(
@@ -239,8 +239,8 @@ impl Sign {
                 if successor.restarted().is_some() {
                     return tell_changed(&self.from, &reader, predecessor);
                 }
-                let misfit = genesis::succeed(successor, &head, &reader.registry()).err();
-                misfit.map_or(Ok(()), |error| Err(ReviveError::Untrue { path: path(), error }.into()))
+                let fits = genesis::succeed(successor, &head, &reader.registry()).map(drop);
+                Ok(fits.map_err(|error| ReviveError::Untrue { path: path(), error: error.into() })?)
             }
             Ordering::Less => {
                 say::warn(format_args!(
@@ -296,6 +296,11 @@ fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Resu
         ));
     }
     Ok(())
+}
+
+fn verify(from: &Path, genesis: &Genesis) -> Result<Summary, Failure> {
+    let work = |options: &Options<'_>| verify_directory_with(from, genesis, options);
+    check::run(Options::default().scratch, work, |error| copy(from, error).into())
 }
 
 fn copy(path: &Path, error: VerifyError) -> ReviveError {

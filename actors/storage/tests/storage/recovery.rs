@@ -89,7 +89,7 @@ impl Chain {
     fn shorter(&self, genesis: &Arc<Genesis>, blocks: usize) -> TempDir {
         let dir = tempdir().unwrap();
         let (mut writer, _) = Network::of(genesis.clone()).open(&dir.path().join("ledger")).unwrap();
-        self.blocks[..blocks].iter().for_each(|block| drop(writer.commit(block).unwrap()));
+        self.blocks[..blocks].iter().for_each(|block| assert_eq!(writer.commit(block).unwrap().hash, block.hash));
         dir
     }
 }
@@ -170,7 +170,9 @@ fn ledger_that_is_shorter_or_a_copy_is_taken_over_and_only_its_owner_votes_at_on
         assert_eq!(verify_directory(&taken.kept.unwrap(), &chain.network.genesis).unwrap().head.height.get(), height);
         assert_eq!(take(data.path(), &successor, &ledger).unwrap().votes, votes, "once more changes nothing");
         let (mut writer, reader) = Network::of(successor.clone()).open(&ledger).unwrap();
-        chain.blocks[height as usize..].iter().for_each(|block| drop(writer.commit(block).unwrap()));
+        chain.blocks[height as usize..]
+            .iter()
+            .for_each(|block| assert_eq!(writer.commit(block).unwrap().hash, block.hash));
         assert_eq!(**reader.registry().validators_at(LAST.next()), successor.registry().orderers());
     }
 }

@@ -96,7 +96,10 @@ pub fn run<T>(scratch: &ScratchSpace, stop: Option<u64>, check: impl FnOnce(&Opt
     let progress = &|progress| match progress {
         Progress::At { stage: Stage::Blocks, done, .. } if Some(done) == stop => ControlFlow::Break(()),
         Progress::At { .. } => ControlFlow::Continue(()),
-        Progress::Resumed(height) => ControlFlow::Continue(resumed.set(Some(height.get()))),
+        Progress::Resumed(height) => {
+            resumed.set(Some(height.get()));
+            ControlFlow::Continue(())
+        }
     };
     (check(&Options { scratch: scratch.clone(), progress, ..Options::default() }), resumed.get())
 }
@@ -381,7 +384,10 @@ fn restore_from_blocks_goes_on_after_a_kill() {
         let (directory, genesis) = (Path::new(&directory), Network::new().genesis);
         let blocks = Listed::of(&open_copy(&directory.join("copy"), genesis.clone()).unwrap());
         let progress = &|progress| match progress {
-            Progress::At { done, .. } if done == BLOCKS - 1 => ControlFlow::Break(raise(Signal::SIGKILL).unwrap()),
+            Progress::At { done, .. } if done == BLOCKS - 1 => {
+                raise(Signal::SIGKILL).unwrap();
+                ControlFlow::Break(())
+            }
             _ => ControlFlow::Continue(()),
         };
         let options = Options { progress, ..Options::default() };

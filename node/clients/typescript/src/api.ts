@@ -1116,6 +1116,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/transactions/{id}/secret": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Its secret for private keys, for an archive
+         * @description It is encrypted to the certificate that the node's setting `private.archive_to` names.
+         */
+        get: operations["getEncryptedSecret"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/users": {
         parameters: {
             query?: {
@@ -1246,6 +1266,8 @@ export interface components {
             height: number;
             previous: components["schemas"]["Hash"];
             proposer: components["schemas"]["Identity"];
+            /** @description Only in the first block after a recovery of the network. */
+            recovery?: components["schemas"]["Recovery"];
             results_root: components["schemas"]["Hash"];
             round: number;
             /** @description Left out in the first version. */
@@ -1266,6 +1288,8 @@ export interface components {
             ids: components["schemas"]["Hash"][];
             /** @description Null for the genesis. */
             proposer: components["schemas"]["Identity"] | null;
+            /** @description Only in the first block after a recovery of the network. */
+            recovery?: components["schemas"]["Recovery"];
         };
         /** @description A page of blocks. */
         Blocks: {
@@ -1562,6 +1586,15 @@ export interface components {
         DisableContract: {
             name: components["schemas"]["Name"];
         };
+        /** @description The disk of a node's data directory. */
+        Disk: {
+            /** @description What the data directory takes of it. */
+            data_bytes: number;
+            free_bytes: number;
+            /** @description Whether it is time to make room: the node stops when the disk is full. */
+            short: boolean;
+            total_bytes: number;
+        };
         /** @description It expired before a block held it, and never will be in one. */
         Dumped: {
             /** @description Only if it had not expired by this node's clock. */
@@ -1754,7 +1787,7 @@ export interface components {
             policies: {
                 [key: string]: components["schemas"]["Policy"];
             };
-            /** @description Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state. */
+            /** @description Only in a recovery genesis: the network that it carries on. The lists above are then as that one left them. */
             predecessor?: Record<string, unknown>;
             /** @description The record types with which the network begins. From version 3 of the rules on. */
             record_types?: {
@@ -1850,6 +1883,8 @@ export interface components {
             links: components["schemas"]["RecordId"][];
             /** @description What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common. */
             name: string;
+            /** @description If it was asked for by its key alone: the other organisations that have a record with that key. */
+            other_owners?: components["schemas"]["Name"][];
             /** @description The organisation that created it. */
             owner: components["schemas"]["Name"];
             /** @description The first is 1. */
@@ -1954,6 +1989,8 @@ export interface components {
             links: components["schemas"]["RecordId"][];
             /** @description What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common. */
             name: string;
+            /** @description If it was asked for by its key alone: the other organisations that have a record with that key. */
+            other_owners?: components["schemas"]["Name"][];
             /** @description The organisation that created it. */
             owner: components["schemas"]["Name"];
             /** @description The first is 1. */
@@ -2453,6 +2490,17 @@ export interface components {
             /** @description The type of all of them. */
             type?: components["schemas"]["Name"];
         };
+        /** @description A recovery of the network: the chain goes on under another id. */
+        Recovery: {
+            /** @description The id of the network after it. */
+            after: components["schemas"]["Hash"];
+            /** @description The id of the network up to that block. */
+            before: components["schemas"]["Hash"];
+            /** @description The last block before it. */
+            height: number;
+            /** @description The validators that were gone, and were suspended. */
+            without: components["schemas"]["Identity"][];
+        };
         /** @description Why a transaction would be refused if it were submitted now. */
         Refusal: {
             detail: string;
@@ -2511,11 +2559,11 @@ export interface components {
         Rows: {
             /** @description The rows name records that are to be cancelled. Those that can be are `changed`. */
             cancel?: boolean;
-            /** @description The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a row is the whole content. */
+            /** @description The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content. */
             fields?: string[];
             /** @description Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no key. */
             holders?: components["schemas"]["Name"][];
-            /** @description Allow a row to bring an earlier revision back. */
+            /** @description Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private record with its key. */
             insist: boolean;
             rows: components["schemas"]["SheetRow"][];
         };
@@ -2679,6 +2727,8 @@ export interface components {
             consensus: components["schemas"]["ConsensusStatus"];
             /** @description The time of its last block. */
             created: components["schemas"]["Time"];
+            /** @description Left out if the node cannot measure it. */
+            disk?: components["schemas"]["Disk"];
             /** @description The equivocations of validators that the ledger has recorded: of each the first 16, the oldest first. */
             evidence: components["schemas"]["RecordedEvidence"][];
             /** @description Null while it has seen none. */
@@ -2696,6 +2746,8 @@ export interface components {
             predecessor: components["schemas"]["Origin"] | null;
             /** @description Private records that the node should hold and has not got yet, counted up to 10,000. */
             private_lacking: number;
+            /** @description Where this chain went on under another id, the oldest first. */
+            recoveries?: components["schemas"]["Recovery"][];
             rules: components["schemas"]["RulesStatus"];
             uptime_s: number;
             /** @description The version of its program. */
@@ -3022,6 +3074,7 @@ export type Copied = components['schemas']['Copied'];
 export type CustodyChange = components['schemas']['CustodyChange'];
 export type DeployContract = components['schemas']['DeployContract'];
 export type DisableContract = components['schemas']['DisableContract'];
+export type Disk = components['schemas']['Disk'];
 export type Dumped = components['schemas']['Dumped'];
 export type Edit = components['schemas']['Edit'];
 export type EnableContract = components['schemas']['EnableContract'];
@@ -3114,6 +3167,7 @@ export type RecordTypeAtHeight = components['schemas']['RecordTypeAtHeight'];
 export type RecordTypes = components['schemas']['RecordTypes'];
 export type RecordedEvidence = components['schemas']['RecordedEvidence'];
 export type Records = components['schemas']['Records'];
+export type Recovery = components['schemas']['Recovery'];
 export type Refusal = components['schemas']['Refusal'];
 export type RefusedTransaction = components['schemas']['RefusedTransaction'];
 export type Rejected = components['schemas']['Rejected'];
@@ -4775,7 +4829,7 @@ export interface operations {
                 owner?: components["schemas"]["Name"];
                 /** @description As they were at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
-                /** @description `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. */
+                /** @description `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. On a reference, `eq` with `KEY` finds that key of any owner, and with `KEY@OWNER` that record, however it is written. */
                 where?: string[];
             };
             header?: never;
@@ -5250,7 +5304,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -5576,6 +5630,52 @@ export interface operations {
                 headers: {
                     /** @description Seconds after which to try again. */
                     "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getEncryptedSecret: {
+        parameters: {
+            query?: {
+                /** @description The SHA-256 of the public key, in DER, that the caller expects. If the node has another one, it refuses. */
+                to?: components["schemas"]["Hash"];
+            };
+            header?: never;
+            path: {
+                /** @description The transaction's id. */
+                id: components["schemas"]["Hash"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The content in CBOR, in a message of CMS. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
                     [name: string]: unknown;
                 };
                 content: {

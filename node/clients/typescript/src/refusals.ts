@@ -277,6 +277,11 @@ export class EarlierRevision extends Refused {
   static override readonly kind = "earlier-revision";
 }
 
+/** A row would be public, and its organisation holds a private record with its key. Name the holders. To publish it for ever, insist. */
+export class HeldPrivately extends Refused {
+  static override readonly kind = "held-privately";
+}
+
 /** An amendment changes a field that the type fixes. Leave it as it is, or cancel the record and make a new one. */
 export class FixedField extends Refused {
   static override readonly kind = "fixed-field";

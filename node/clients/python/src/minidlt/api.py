@@ -51,6 +51,17 @@ class Copied(TypedDict):
     """On the node's machine."""
 
 
+class Disk(TypedDict):
+    """The disk of a node's data directory."""
+
+    data_bytes: int
+    """What the data directory takes of it."""
+    free_bytes: int
+    short: bool
+    """Whether it is time to make room: the node stops when the disk is full."""
+    total_bytes: int
+
+
 FieldChange = TypedDict(
     "FieldChange",
     {
@@ -558,6 +569,8 @@ class KeyedRecord(TypedDict):
     """The records that its references name."""
     name: str
     """What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common."""
+    other_owners: NotRequired[list[Name]]
+    """If it was asked for by its key alone: the other organisations that have a record with that key."""
     owner: Name
     """The organisation that created it."""
     revision: int
@@ -855,6 +868,19 @@ class RecordedEvidence(TypedDict):
     voter: Identity
 
 
+class Recovery(TypedDict):
+    """A recovery of the network: the chain goes on under another id."""
+
+    after: Hash
+    """The id of the network after it."""
+    before: Hash
+    """The id of the network up to that block."""
+    height: int
+    """The last block before it."""
+    without: list[Identity]
+    """The validators that were gone, and were suspended."""
+
+
 class Result(TypedDict):
     """The execution result of a committed transaction."""
 
@@ -880,11 +906,11 @@ class Rows(TypedDict):
     cancel: NotRequired[bool]
     """The rows name records that are to be cancelled. Those that can be are `changed`."""
     fields: NotRequired[list[str]]
-    """The sheet's columns. A record then keeps the fields that are neither among these nor in its row. If left out, a row is the whole content."""
+    """The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content."""
     holders: NotRequired[list[Name]]
     """Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no key."""
     insist: bool
-    """Allow a row to bring an earlier revision back."""
+    """Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private record with its key."""
     rows: list[SheetRow]
 
 
@@ -1049,6 +1075,8 @@ class BlockIds(TypedDict):
     """Of its transactions."""
     proposer: Identity | None
     """Null for the genesis."""
+    recovery: NotRequired[Recovery]
+    """Only in the first block after a recovery of the network."""
 
 
 class Call(TypedDict):
@@ -1370,6 +1398,8 @@ class HistoricRecord(TypedDict):
     """The records that its references name."""
     name: str
     """What finds it for everybody: `KEY@OWNER`, or the key if the type's keys are common."""
+    other_owners: NotRequired[list[Name]]
+    """If it was asked for by its key alone: the other organisations that have a record with that key."""
     owner: Name
     """The organisation that created it."""
     revision: int
@@ -1625,6 +1655,8 @@ class Status(TypedDict):
     consensus: ConsensusStatus
     created: Time
     """The time of its last block."""
+    disk: NotRequired[Disk]
+    """Left out if the node cannot measure it."""
     evidence: list[RecordedEvidence]
     """The equivocations of validators that the ledger has recorded: of each the first 16, the oldest first."""
     fork: Fork | None
@@ -1642,6 +1674,8 @@ class Status(TypedDict):
     """After a recovery: the network that this one carries on."""
     private_lacking: int
     """Private records that the node should hold and has not got yet, counted up to 10,000."""
+    recoveries: NotRequired[list[Recovery]]
+    """Where this chain went on under another id, the oldest first."""
     rules: RulesStatus
     uptime_s: int
     version: str
@@ -1697,7 +1731,7 @@ class Genesis(TypedDict):
     organisations: list[Organisation]
     policies: dict[str, Policy]
     predecessor: NotRequired[dict[str, Any]]
-    """Only in a recovery genesis: the network whose state it carries on. The lists above then repeat that state."""
+    """Only in a recovery genesis: the network that it carries on. The lists above are then as that one left them."""
     record_types: NotRequired[dict[str, TypeDefinition]]
     """The record types with which the network begins. From version 3 of the rules on."""
     rules: NotRequired[int]
@@ -1909,6 +1943,8 @@ class Block(TypedDict):
     height: int
     previous: Hash
     proposer: Identity
+    recovery: NotRequired[Recovery]
+    """Only in the first block after a recovery of the network."""
     results_root: Hash
     round: int
     rules: NotRequired[int]

@@ -391,6 +391,13 @@ class EarlierRevision(Refused, kind="earlier-revision"):
     """
 
 
+class HeldPrivately(Refused, kind="held-privately"):
+    """A row would be public, and its organisation holds a private record with its key.
+
+    Name the holders. To publish it for ever, insist.
+    """
+
+
 class FixedField(Refused, kind="fixed-field"):
     """An amendment changes a field that the type fixes.
 

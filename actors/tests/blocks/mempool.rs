@@ -113,6 +113,8 @@ impl World {
         let (directory, network) = (tempdir().unwrap(), Network::new());
         let (writer, reader) = network.open(directory.path()).unwrap();
         let members = Members::new(reader.heads(), members.unwrap_or_else(|| reader.registries()));
+        // The Verifier's thread may end after `main`, and RocksDB aborts if a database is closed then.
+        Box::leak(Box::new(reader.clone()));
         let meanwhile = Meanwhile::default();
         let (look, then) = (are_committed(reader.clone()), meanwhile.clone());
         let are_committed = Arc::new(move |ids: &[Hash]| {

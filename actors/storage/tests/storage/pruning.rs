@@ -151,9 +151,13 @@ fn prune(reader: &Reader, to: u64) {
     while pruner.step(to).unwrap() < to {}
 }
 
-fn rows(directory: &Path, family: &str) -> Vec<(Box<[u8]>, Box<[u8]>)> {
+type Row = (Box<[u8]>, Box<[u8]>);
+
+fn rows(directory: &Path, family: &str) -> Vec<Row> {
     let options = Options::default();
-    let db = DB::open_cf_for_read_only(&options, directory, DB::list_cf(&options, directory).unwrap(), false).unwrap();
+    // A compaction in the open ledger may remove a file meanwhile. Once it is open here, that does no harm.
+    let open = || DB::open_cf_for_read_only(&options, directory, DB::list_cf(&options, directory)?, false);
+    let db = (0..20).find_map(|_| open().ok()).unwrap_or_else(|| open().unwrap());
     db.iterator_cf(db.cf_handle(family).unwrap(), IteratorMode::Start).map(Result::unwrap).collect()
 }
 

@@ -335,7 +335,9 @@ mod tests {
 
     #[test]
     fn problem_kinds_are_those_of_the_protocols_refusals() {
-        let mut names = BTreeSet::from([minidlt_protocol::private::PrivateRefused::ATTACHMENTS.to_owned()]);
+        // Only a node's vault can tell these.
+        let of_nodes = [minidlt_protocol::private::PrivateRefused::ATTACHMENTS, ProblemKind::HeldPrivately.name()];
+        let mut names = BTreeSet::from(of_nodes.map(str::to_owned));
         names_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/rules/src")), &mut names);
         let kinds = ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());
         assert_eq!(kinds.collect::<BTreeSet<_>>(), names);

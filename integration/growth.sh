@@ -63,7 +63,7 @@ questions() {
         get "records/bench-trade?height=$last&limit=200" | jq -c .records
         get "records/bench-basket/T1-00000007/links?height=$last" | jq -c .links
     else
-        get "contracts/settlement/state?height=$last&limit=200" | jq -c .entries
+        get "contracts/settlement/state?height=$last" | jq -c .entries
     fi
 }
 

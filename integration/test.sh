@@ -247,6 +247,8 @@ long_fault_points() {
 
 long_fuzzing() { TEST_FUZZ_SECONDS=60 integration/faults.sh fuzzing; }
 
+long_growth() { integration/growth.sh "$CARGO_TARGET_DIR/release/minidlt" "${TEST_GROWTH_TRANSACTIONS:-1000000}"; }
+
 long_install() { integration/install.sh; }
 
 # Also the limits that take minutes to meet, or thousands of connections.

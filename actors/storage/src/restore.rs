@@ -43,7 +43,7 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-pub(crate) use self::unfinished::Unfinished;
+pub(crate) use self::unfinished::PartialLedger;
 use crate::{
     fork::{self, FORK_FILE, ForkError},
     ledger::{
@@ -160,7 +160,7 @@ pub fn restore_with(
     {
         return keep_predecessor(data_dir, predecessor, node, from, options);
     }
-    make_ledger(data_dir, || Unfinished::copy(data_dir, genesis, node, from, options))
+    make_ledger(data_dir, || PartialLedger::copy(data_dir, genesis, node, from, options))
 }
 
 /// Makes the ledger of `node` in `data_dir` from blocks. They are checked as by [`crate::ledger::verify::verify_blocks`].
@@ -172,12 +172,12 @@ pub fn restore_blocks(
     options: &Options<'_>,
 ) -> Result<Restoration, RestoreError> {
     let _lock = lock(data_dir)?;
-    make_ledger(data_dir, || Unfinished::of_blocks(data_dir, genesis, node, blocks, options))
+    make_ledger(data_dir, || PartialLedger::of_blocks(data_dir, genesis, node, blocks, options))
 }
 
 fn make_ledger(
     data_dir: &Path,
-    make: impl FnOnce() -> Result<(Unfinished, Summary), RestoreError>,
+    make: impl FnOnce() -> Result<(PartialLedger, Summary), RestoreError>,
 ) -> Result<Restoration, RestoreError> {
     let ledger = none_yet(data_dir)?;
     let (unfinished, summary) = make()?;
@@ -241,7 +241,7 @@ fn keep_predecessor(
             // An earlier run got this far, and the node may have run since.
             (verify(&chain)?, false)
         } else {
-            let (unfinished, summary) = Unfinished::copy(data_dir, &predecessor.genesis, node, from, options)?;
+            let (unfinished, summary) = PartialLedger::copy(data_dir, &predecessor.genesis, node, from, options)?;
             let summary = check_end(summary, predecessor)?;
             let forgot_votes = VoteLog::forget(data_dir)?;
             unfinished.put(&chain)?;

@@ -28,7 +28,7 @@ use minidlt_protocol::{
 use crate::{
     atomic_file, fork,
     ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader, verify::Options},
-    restore::{LEDGER, RestoreError, Unfinished, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors},
+    restore::{LEDGER, PartialLedger, RestoreError, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors},
     vote_log::VoteLog,
 };
 
@@ -81,7 +81,7 @@ pub fn take_over(
         }
         (Some(last), false) => {
             none_yet(data_dir)?;
-            let (unfinished, summary) = Unfinished::copy(data_dir, its_genesis, node, from, options)?;
+            let (unfinished, summary) = PartialLedger::copy(data_dir, its_genesis, node, from, options)?;
             let copy = unfinished.for_change()?;
             let (writer, reader) = open_at(&copy)?;
             check_end(&reader, genesis, last, false)?;

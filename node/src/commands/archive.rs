@@ -10,7 +10,7 @@ use std::{
 use minidlt_actors::api::health;
 use minidlt_client::{
     Progress,
-    archive::{Run, Saved},
+    archive::{Coverage, Run},
     block_on,
     time::parse_duration,
 };
@@ -158,7 +158,7 @@ impl Progress for PacedMeter {
 }
 
 /// In the text format of Prometheus.
-fn metrics(saved: Saved) -> String {
+fn metrics(saved: Coverage) -> String {
     let gauge = |name: &str, help: &str, value: u64| {
         let name = format!("minidlt_archive_{name}");
         format!("# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n")

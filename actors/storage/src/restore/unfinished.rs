@@ -29,12 +29,12 @@ const SOURCE: &str = "source";
 const FILE_MODE: u32 = 0o600;
 
 /// It is removed when this is dropped, unless it is worth going on with.
-pub struct Unfinished {
+pub struct PartialLedger {
     directory: PathBuf,
     stays: bool,
 }
 
-impl Unfinished {
+impl PartialLedger {
     /// A verified copy of the ledger in `from`.
     pub fn copy(
         data_dir: &Path,
@@ -119,7 +119,7 @@ impl Unfinished {
     }
 }
 
-impl Drop for Unfinished {
+impl Drop for PartialLedger {
     fn drop(&mut self) {
         if !self.stays {
             // If this fails, the next run removes it.

@@ -51,9 +51,9 @@ fn scattered(n: u64, bound: u64) -> u64 {
 }
 
 #[derive(Debug, Default)]
-struct Pruned(Mutex<Height>, Condvar);
+struct PrunerWatch(Mutex<Height>, Condvar);
 
-impl Observer for Pruned {
+impl Observer for PrunerWatch {
     fn pruned(&self, height: Height) {
         *self.0.lock().unwrap() = height;
         self.1.notify_all();
@@ -98,7 +98,7 @@ impl Site {
         make: impl Fn(&mut Self, &Reader, u64) -> Transaction,
     ) -> (f64, BTreeMap<String, f64>) {
         let (mut writer, reader) = self.network.open(self.dir.path()).unwrap();
-        let (pruned, mut bytes) = (Arc::new(Pruned::default()), 0);
+        let (pruned, mut bytes) = (Arc::new(PrunerWatch::default()), 0);
         let pruner = Pruner::new(reader.clone()).start(Duration::from_millis(200), pruned.clone()).unwrap();
         for first in (0..count).step_by(in_block as usize) {
             let block: Vec<_> = (first..count.min(first + in_block)).map(|n| make(self, &reader, n)).collect();

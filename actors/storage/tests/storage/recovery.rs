@@ -24,7 +24,7 @@ use minidlt_storage::{
 use tempfile::{TempDir, tempdir};
 
 use crate::{
-    replay::{self, Listed},
+    replay::{self, BlockList},
     support::{self, ADMIN, BROKER, Network, identity},
 };
 
@@ -141,7 +141,8 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
     let (_directory, scratch) = replay::checkpoint();
     for (stop, expected) in [(Some(LAST.get()), (None, None)), (None, (Some(head.clone()), Some(LAST.get())))] {
         let of_ledger = replay::run(&scratch, stop, |options| verify_with(&reader, options));
-        let of_blocks = replay::run(&scratch, stop, |options| verify_blocks(&Listed::of(&reader), &genesis, options));
+        let of_blocks =
+            replay::run(&scratch, stop, |options| verify_blocks(&BlockList::of(&reader), &genesis, options));
         for (verified, resumed) in [of_ledger, of_blocks] {
             assert_eq!((verified.ok().map(|summary| summary.head), resumed), expected);
         }

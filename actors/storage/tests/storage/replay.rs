@@ -185,7 +185,7 @@ fn checkpoint_of_another_chain_is_refused() {
     for as_blocks in [false, true] {
         let check = |ledger: &Ledger| {
             run(&scratch, None, |options| match as_blocks {
-                true => verify_blocks(&Listed::of(&ledger.reader), &ledger.network.genesis, options),
+                true => verify_blocks(&BlockList::of(&ledger.reader), &ledger.network.genesis, options),
                 false => verify_with(&ledger.reader, options),
             })
         };
@@ -215,7 +215,7 @@ fn signatures_count_only_with_the_keys_of_their_height() {
     assert!(bad.height.get() == 3 && bad.what.starts_with("transaction 0: the author's signature"), "{bad}");
 
     let ledger = Ledger::with_two_changes_of_voters();
-    let mut blocks = Listed::of(&ledger.reader);
+    let mut blocks = BlockList::of(&ledger.reader);
     // Nodes 1 to 3, of which the last was suspended.
     blocks.0[7].0 = Network::new().collude(ledger.blocks[7].block());
     let bad = first_bad(verify_blocks(&blocks, &ledger.network.genesis, &Options::default()));
@@ -261,9 +261,9 @@ fn row_that_misleads_a_contract_is_named_and_not_its_effect() {
 
 /// Blocks as an archive has them, and the height at which it cannot be read.
 #[derive(Clone)]
-pub struct Listed(Vec<(CertifiedBlock, Vec<ExecutionResult>)>, Option<u64>);
+pub struct BlockList(Vec<(CertifiedBlock, Vec<ExecutionResult>)>, Option<u64>);
 
-impl Listed {
+impl BlockList {
     pub fn of(reader: &Reader) -> Self {
         let with_results = |certified: CertifiedBlock| {
             let network = reader.lineage().network_at(certified.block.header.height);
@@ -275,7 +275,7 @@ impl Listed {
     }
 }
 
-impl Blocks for Listed {
+impl Blocks for BlockList {
     fn last(&self) -> Height {
         Height::new(self.0.len() as u64)
     }
@@ -294,7 +294,7 @@ impl Blocks for Listed {
 fn blocks_from_elsewhere_are_verified_with_their_results() {
     let mut ledger = varied();
     ledger.add(|_, _| vec![]);
-    let (sound, genesis) = (Listed::of(&ledger.reader), &ledger.network.genesis);
+    let (sound, genesis) = (BlockList::of(&ledger.reader), &ledger.network.genesis);
     assert_eq!(verify_blocks(&sound, genesis, &Options::default()).unwrap(), ledger.summary());
     type Change = fn(&mut Vec<(CertifiedBlock, Vec<ExecutionResult>)>);
     let changes: [(Change, u64, &str); 6] = [
@@ -314,7 +314,7 @@ fn blocks_from_elsewhere_are_verified_with_their_results() {
         }
     }
 
-    let mut twice = Listed::of(&ledger.reader);
+    let mut twice = BlockList::of(&ledger.reader);
     let mut block = ledger.network.next(&ledger.reader.head(), 0).block();
     block.transactions = ledger.blocks[0].block().transactions;
     twice.0.push((ledger.network.collude(block), vec![ExecutionResult::Ok]));
@@ -337,7 +337,7 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
     let from_copy = |copy: &TempDir, stop| {
         run(&unused, stop, |options| restore_with(data, genesis, &identity(1), copy.path(), options))
     };
-    let from_blocks = |blocks: &Listed, stop| {
+    let from_blocks = |blocks: &BlockList, stop| {
         run(&unused, stop, |options| restore_blocks(data, genesis, &identity(1), blocks, options))
     };
     let stopped = |(restored, resumed): (Result<Restoration, RestoreError>, Option<u64>)| {
@@ -351,13 +351,13 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
         fs::remove_dir_all(data.join("ledger")).unwrap();
         resumed
     };
-    let (sound, blocks) = (ledger.copy(|_| ()), Listed::of(&ledger.reader));
+    let (sound, blocks) = (ledger.copy(|_| ()), BlockList::of(&ledger.reader));
     let damaged_at = |height: u64| ledger.copy(|db| remove(db, "certificates", height.to_be_bytes()));
 
     assert_eq!(stopped(from_copy(&sound, Some(6))), None);
     assert_eq!(done(from_copy(&sound, None)), Some(6));
     assert_eq!(stopped(from_blocks(&blocks, Some(4))), None);
-    assert_eq!(stopped(from_blocks(&Listed(blocks.0.clone(), Some(12)), None)), Some(4));
+    assert_eq!(stopped(from_blocks(&BlockList(blocks.0.clone(), Some(12)), None)), Some(4));
     assert_eq!(done(from_blocks(&blocks, None)), Some(11));
 
     stopped(from_copy(&sound, Some(6)));
@@ -369,7 +369,7 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
 
     let mut fork = Ledger::new();
     fork.network.grow(&mut fork.writer, &fork.reader, 5, 3);
-    stopped(from_blocks(&Listed::of(&fork.reader), Some(4)));
+    stopped(from_blocks(&BlockList::of(&fork.reader), Some(4)));
     assert_eq!(done(from_blocks(&blocks, None)), None);
 }
 
@@ -382,7 +382,7 @@ fn restore_from_blocks_goes_on_after_a_kill() {
     const BLOCKS: u64 = 40;
     if let Some(directory) = env::var_os(KILLED_IN) {
         let (directory, genesis) = (Path::new(&directory), Network::new().genesis);
-        let blocks = Listed::of(&open_copy(&directory.join("copy"), genesis.clone()).unwrap());
+        let blocks = BlockList::of(&open_copy(&directory.join("copy"), genesis.clone()).unwrap());
         let progress = &|progress| match progress {
             Progress::At { done, .. } if done == BLOCKS - 1 => {
                 raise(Signal::SIGKILL).unwrap();
@@ -401,7 +401,7 @@ fn restore_from_blocks_goes_on_after_a_kill() {
     let output = restoring.output().unwrap();
     assert_eq!(output.status.signal(), Some(Signal::SIGKILL as i32), "{output:?}");
 
-    let (data, blocks) = (directory.path().join("data"), Listed::of(&ledger.reader));
+    let (data, blocks) = (directory.path().join("data"), BlockList::of(&ledger.reader));
     assert_eq!(names(&data), [".ledger.unfinished"]);
     let restore =
         |options: &Options<'_>| restore_blocks(&data, &ledger.network.genesis, &identity(1), &blocks, options);

@@ -17,6 +17,6 @@ pub use self::{
     error::ArchiveError,
     private::PrivateReader,
     reader::{Archive, Blocks},
-    run::{Run, Saved},
+    run::{Coverage, Run},
     writer::Writer,
 };

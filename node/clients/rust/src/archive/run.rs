@@ -18,7 +18,7 @@ use crate::{
 
 /// What an archive has on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Saved {
+pub struct Coverage {
     pub height: Height,
     /// The last time at which the network had no more, as far as this run knows.
     pub complete_at: Option<Timestamp>,
@@ -58,8 +58,8 @@ impl Run {
         Ok(Self { private: Some(private), ..self })
     }
 
-    pub fn saved(&self) -> Saved {
-        Saved { height: self.writer.saved(), complete_at: self.complete_at }
+    pub fn saved(&self) -> Coverage {
+        Coverage { height: self.writer.saved(), complete_at: self.complete_at }
     }
 
     /// Goes on until [`Self::saved`] may have changed. Nothing is lost if the future is dropped. It can be called again

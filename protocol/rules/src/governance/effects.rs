@@ -33,7 +33,8 @@ pub fn apply(change: &Change, registry: &mut Registry, created: Timestamp) -> Re
     Ok(keys)
 }
 
-fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
+/// The entries as a change leaves them. For one that is known to have succeeded: it checks no invariants.
+pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
     Ok(match change {
         Change::EnrolUser(enrol) => vec![Entry::User(enrol_user(enrol, registry)?)],
         Change::ChangeUser(change) => vec![Entry::User(change_user(change, registry)?)],

@@ -19,7 +19,7 @@ pub use self::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser, FirstAdmin,
         FormerKeyFor, RemoveOrganisation, SetPolicy, SetRecordType,
     },
-    effects::apply,
+    effects::{apply, entries},
     refusal::ChangeRefused,
     rules::{RULES, Rule, explain, operations, permit, roles_for},
 };

@@ -7,7 +7,7 @@ use super::{
     edit::{Edit, keyed_type},
     entry::{Entry, digest, entry_of},
     id::RecordId,
-    links::{Kept, references, resolve},
+    links::{EarlierLinks, references, resolve},
     refusal::{EditRefusal, EditRefused},
     revision::{Moment, Revision},
     table::RecordTable,
@@ -104,7 +104,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         // References come last, so the order of the edits does not matter.
         for (at, id, rules, revision) in referring {
             let named = references(rules, &revision.content).map_err(|error| error.of(at, &id))?;
-            let kept = Kept::of(rules, &edits[at], &revision.links);
+            let kept = EarlierLinks::of(rules, &edits[at], &revision.links);
             let links = resolve(&self.table(), named, &revision.owner, &kept, registry)?;
             self.put_current(&id, &Revision { links: links.map_err(|error| error.of(at, &id))?, ..revision });
         }

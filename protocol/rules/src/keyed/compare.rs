@@ -10,7 +10,7 @@ use super::{
     consent::{Demand, check_parties, demands},
     edit::{Edit, check_size, keyed_type},
     id::RecordId,
-    links::{Kept, Reference, references, resolve},
+    links::{EarlierLinks, Reference, references, resolve},
     refusal::EditRefusal,
     revision::Revision,
     table::{RecordTable, split_name},
@@ -71,7 +71,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, StateError> {
         let rules = keyed_type(&edit.record_type, registry);
-        let kept = rules.map(|(_, rules)| Kept::of(rules, edit, links)).unwrap_or_default();
+        let kept = rules.map(|(_, rules)| EarlierLinks::of(rules, edit, links)).unwrap_or_default();
         Ok(resolve(self, named, owner, &kept, registry)?.map(drop))
     }
 }

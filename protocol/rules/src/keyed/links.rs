@@ -19,7 +19,7 @@ pub const MAX_LINKS: usize = 5_000;
 pub type Reference<'a> = (&'a String, &'a Name, String);
 
 /// The names in a content's references. An empty field names nothing.
-pub(crate) fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
+pub fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
     let (content, mut named) = (in_place(content)?, BTreeSet::new());
     for (field, target) in &rules.references {
         for value in content.at(field).into_iter().flat_map(Json::flattened) {
@@ -41,7 +41,7 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
     table: &RecordTable<'_, R>,
     named: impl IntoIterator<Item = Reference<'a>>,
     owner: &Name,
-    kept: &Kept<'_>,
+    kept: &EarlierLinks<'_>,
     registry: &Registry,
 ) -> Result<Result<Vec<RecordId>, EditRefusal>, StateError> {
     let mut links = BTreeSet::new();
@@ -74,20 +74,21 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
 /// What an amended record named before. These links stay what they were, even if their records have been cancelled since,
 /// or their keys have become ambiguous.
 #[derive(Default)]
-pub(crate) struct Kept<'a> {
+pub struct EarlierLinks<'a> {
     /// Sorted.
     links: &'a [RecordId],
     names: BTreeSet<(&'a Name, String)>,
 }
 
-impl<'a> Kept<'a> {
+impl<'a> EarlierLinks<'a> {
     /// `links` are those of the revision that the edit replaces.
     pub fn of(rules: &'a KeyRules, edit: &Edit, links: &'a [RecordId]) -> Self {
         let named = edit.before.iter().flat_map(|before| references(rules, before).unwrap_or_default());
         Self { links, names: named.map(|(_, target, name)| (target, name)).collect() }
     }
 
-    fn link(&self, record_type: &Name, name: &str, (key, owner): (&str, Option<Name>)) -> Option<&'a RecordId> {
+    /// The record that a name goes on to mean. The last argument is what [`split_name`] makes of it.
+    pub fn link(&self, record_type: &Name, name: &str, (key, owner): (&str, Option<Name>)) -> Option<&'a RecordId> {
         let place = |link: &RecordId| (&link.record_type, link.key.as_str()).cmp(&(record_type, key));
         let from = self.links.partition_point(|link| place(link).is_lt());
         let same = &self.links[from..self.links.partition_point(|link| place(link).is_le())];

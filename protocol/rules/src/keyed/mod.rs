@@ -34,12 +34,7 @@ mod revision;
 mod spelling;
 mod table;
 
-pub(crate) use self::{
-    apply::are_same,
-    edit::check_size,
-    id::TAGS,
-    links::{Kept, references, resolve},
-};
+pub(crate) use self::{apply::are_same, edit::check_size, id::TAGS, links::resolve};
 pub use self::{
     apply::{Origin, apply},
     changes::{FieldChange, changes, is_same},
@@ -48,7 +43,7 @@ pub use self::{
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
     entry::entry_of,
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
-    links::{MAX_LINKS, Reference},
+    links::{EarlierLinks, MAX_LINKS, Reference, references},
     refusal::{EditRefusal, EditRefused},
     revision::{Moment, Revision},
     spelling::{Misspelling, check_spelling},

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     keyed::{
-        Demand, Edit, EditRefusal, Kept, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions,
+        Demand, EarlierLinks, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions,
         are_same, check_size, demands, keyed_type, references, resolve, split_name,
     },
     private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused},
@@ -227,7 +227,7 @@ impl<R: StateReader + ?Sized> Revisions for Holdings<'_, R> {
         let kept = rules.zip(edit.before.as_ref()).and_then(|(rules, before)| references(rules, before).ok());
         let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, self.moment));
         for reference in named.iter().filter(|reference| !kept.contains(reference)) {
-            if let Err(refusal) = resolve(&public, [reference.clone()], owner, &Kept::default(), registry)?
+            if let Err(refusal) = resolve(&public, [reference.clone()], owner, &EarlierLinks::default(), registry)?
                 && !self.has_target(reference, owner, registry)?
             {
                 return Ok(Err(refusal));

@@ -15,6 +15,7 @@ mod failure;
 mod fixture;
 mod flags;
 mod from_archive;
+mod health;
 mod lines;
 mod logging;
 mod manual;

@@ -10,6 +10,7 @@ use minidlt_client::Progress;
 use minidlt_wire::BlockIds;
 
 use crate::{
+    check::time_left,
     lines::ids_line,
     say::{self, one_line},
 };
@@ -79,5 +80,36 @@ impl Progress for Meter {
         if let Self::Bar(bar) = self {
             bar.finish_and_clear();
         }
+    }
+}
+
+/// Adds the time that is left.
+pub struct PacedMeter {
+    meter: Meter,
+    /// What is being done, since when, and from which share on.
+    began: Option<(String, Instant, f64)>,
+}
+
+impl PacedMeter {
+    pub fn new(unit: &'static str) -> Self {
+        Self { meter: Meter::new(unit), began: None }
+    }
+}
+
+impl Progress for PacedMeter {
+    fn update(&mut self, done: u64, known: u64, what: &str) {
+        let share = done as f64 / known.max(1) as f64;
+        self.began.take_if(|(before, ..)| before != what);
+        let (_, since, from) = self.began.get_or_insert_with(|| (what.into(), Instant::now(), share));
+        let left = time_left(since.elapsed(), *from, share).map(|left| format!(", {left} left"));
+        self.meter.update(done, known, &format!("{what}{}", left.unwrap_or_default()));
+    }
+
+    fn note(&self, text: &str) {
+        self.meter.note(text);
+    }
+
+    fn finish(&self) {
+        self.meter.finish();
     }
 }

@@ -1,15 +1,9 @@
 //! `minidlt archive`: saves the chain in a directory, and keeps that up.
 
-use std::{
-    io::{self, Write as _},
-    net::{SocketAddr, TcpListener},
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::{io::Write as _, net::SocketAddr, path::PathBuf, time::Duration};
 
-use minidlt_actors::api::health;
 use minidlt_client::{
-    Progress,
+    Progress as _,
     archive::{Coverage, Run},
     block_on,
     time::parse_duration,
@@ -20,7 +14,14 @@ use minidlt_protocol::types::Height;
 use thiserror::Error;
 use tokio::sync::watch;
 
-use crate::{check::time_left, failure::Failure, flags::connect::Connect, output::write_file, progress::Meter, say};
+use crate::{
+    failure::Failure,
+    flags::connect::Connect,
+    health::{self, Report, gauge},
+    output::write_file,
+    progress::PacedMeter,
+    say,
+};
 
 /// Limit: the longest `--every`.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
@@ -53,7 +54,7 @@ pub struct ArchiveCommand {
     /// Leave out private records that all nodes of the organisation lack, and name them; they may be lost for good
     #[arg(long, requires = "private", conflicts_with = "follow")]
     without_lost: bool,
-    /// Serve /metrics at this loopback address, such as 127.0.0.1:3404
+    /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]
     health_listen: Option<SocketAddr>,
     /// Write the metrics to this file whenever the archive is complete, for the textfile collector of Prometheus
@@ -67,12 +68,8 @@ fn every(text: &str) -> Result<Duration, String> {
 }
 
 #[derive(Debug, Error)]
-enum NotArchived {
-    #[error("--health-listen {0}: {1}")]
-    Listen(SocketAddr, io::Error),
-    #[error("interrupted by {0} at block {1}; the same command goes on")]
-    Interrupted(Signal, Height),
-}
+#[error("interrupted by {0} at block {1}; the same command goes on")]
+struct Interruption(Signal, Height);
 
 impl ArchiveCommand {
     pub fn run(self) -> Result<(), Failure> {
@@ -91,21 +88,20 @@ impl ArchiveCommand {
                 Ok(ended) => ended.and(saved.map_err(Failure::from)),
                 Err(signal) => {
                     saved?;
-                    Err(Failure::interrupted(signal, NotArchived::Interrupted(signal, run.saved().height)))
+                    Err(Failure::interrupted(signal, Interruption(signal, run.saved().height)))
                 }
             }
         })
     }
 
     async fn keep_up(&self, run: &mut Run) -> Result<(), Failure> {
-        let (mut told, shown) = (run.saved(), watch::Sender::new(run.saved()));
-        if let Some(address) = self.health_listen {
-            let saved = shown.subscribe();
-            let start = |listener| health::start_metrics(move || metrics(*saved.borrow()), listener);
-            let started = TcpListener::bind(address).and_then(start);
-            started.map_err(|error| Failure::usage(NotArchived::Listen(address, error)))?;
-        }
-        let (mut progress, mut trouble) = (PacedMeter { meter: Meter::new("blocks"), began: None }, None);
+        let (mut told, shown) = (run.saved(), watch::Sender::new((run.saved(), None)));
+        let seen = shown.subscribe();
+        health::serve(self.health_listen, move || {
+            let (saved, trouble) = seen.borrow().clone();
+            Report { metrics: metrics(saved), trouble }
+        })?;
+        let (mut progress, mut trouble) = (PacedMeter::new("blocks"), None);
         loop {
             match run.advance(&mut progress).await {
                 Err(error) if self.follow && error.may_pass() => {
@@ -116,15 +112,16 @@ impl ArchiveCommand {
                 advanced => advanced?,
             }
             let saved = run.saved();
-            shown.send_replace(saved);
-            if saved.complete_at == told.complete_at {
+            let is_incomplete = saved.complete_at == told.complete_at;
+            shown.send_replace((saved, trouble.clone().filter(|_| is_incomplete)));
+            if is_incomplete {
                 continue;
             }
             if let Some(path) = &self.metrics_file {
                 write_file(path, metrics(saved))?;
             }
             if trouble.take().is_some() || told.complete_at.is_none() {
-                progress.meter.finish();
+                progress.finish();
                 let (height, new) = (saved.height, saved.height.get() - told.height.get());
                 writeln!(say::out(), "{} has all blocks up to {height}, {new} of them new", self.directory.display())?;
             }
@@ -136,34 +133,12 @@ impl ArchiveCommand {
     }
 }
 
-/// Adds the time that is left.
-struct PacedMeter {
-    meter: Meter,
-    /// What is being done, since when, and from which share on.
-    began: Option<(String, Instant, f64)>,
-}
-
-impl Progress for PacedMeter {
-    fn update(&mut self, done: u64, known: u64, what: &str) {
-        let share = done as f64 / known.max(1) as f64;
-        self.began.take_if(|(before, ..)| before != what);
-        let (_, since, from) = self.began.get_or_insert_with(|| (what.into(), Instant::now(), share));
-        let left = time_left(since.elapsed(), *from, share).map(|left| format!(", {left} left"));
-        self.meter.update(done, known, &format!("{what}{}", left.unwrap_or_default()));
-    }
-
-    fn note(&self, text: &str) {
-        self.meter.note(text);
-    }
-}
-
-/// In the text format of Prometheus.
 fn metrics(saved: Coverage) -> String {
-    let gauge = |name: &str, help: &str, value: u64| {
-        let name = format!("minidlt_archive_{name}");
-        format!("# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n")
-    };
     let seconds = saved.complete_at.map_or(0, |time| time.millis() / 1_000);
-    gauge("height", "The last block in the archive.", saved.height.get())
-        + &gauge("last_success_timestamp_seconds", "When the archive last had all that the network had.", seconds)
+    gauge("archive_height", "The last block in the archive.", saved.height.get())
+        + &gauge(
+            "archive_last_success_timestamp_seconds",
+            "When the archive last had all that the network had.",
+            seconds,
+        )
 }

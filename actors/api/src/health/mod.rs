@@ -48,15 +48,26 @@ pub fn start(health: Health, listener: TcpListener) -> io::Result<HealthServer> 
     })
 }
 
-/// The same for a program that is no node. `text` gives its metrics in the text format of Prometheus.
-pub fn start_metrics(
-    text: impl Fn() -> String + Clone + Send + 'static,
+/// How a program that is no node is.
+pub struct Report {
+    /// In the text format of Prometheus.
+    pub metrics: String,
+    /// Why it cannot do its work now.
+    pub trouble: Option<String>,
+}
+
+/// The same for such a program.
+pub fn start_reports(
+    report: impl Fn() -> Report + Clone + Send + 'static,
     listener: TcpListener,
 ) -> io::Result<HealthServer> {
     serve(listener, move |routes| {
-        let text = text.clone();
-        let answer = move || future::ready(HttpResponse::Ok().content_type("text/plain; version=0.0.4").body(text()));
-        routes.route("/metrics", web::get().to(answer));
+        let (of_metrics, of_readiness) = (report.clone(), report.clone());
+        let metrics = move || {
+            future::ready(HttpResponse::Ok().content_type("text/plain; version=0.0.4").body(of_metrics().metrics))
+        };
+        routes.route("/metrics", web::get().to(metrics));
+        routes.route("/readyz", web::get().to(move || future::ready(readiness(of_readiness().trouble, None))));
     })
 }
 
@@ -95,12 +106,12 @@ fn serve(
 
 async fn ready(health: web::Data<Health>) -> HttpResponse {
     let unready = health.readiness.check().await.err();
-    let mut response = if unready.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
-    response.json(minidlt_wire::Readiness {
-        ready: unready.is_none(),
-        reasons: unready.iter().map(ToString::to_string).collect(),
-        started: unready.map(|unready| unready.has_started()),
-    })
+    readiness(unready.as_ref().map(ToString::to_string), unready.map(|unready| unready.has_started()))
+}
+
+fn readiness(reason: Option<String>, started: Option<bool>) -> HttpResponse {
+    let mut response = if reason.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
+    response.json(minidlt_wire::Readiness { ready: reason.is_none(), reasons: Vec::from_iter(reason), started })
 }
 
 async fn metrics(health: web::Data<Health>) -> HttpResponse {

@@ -113,7 +113,8 @@ impl Follower {
 
     /// The height of the last block, as far as nodes have said. For showing progress.
     pub fn head(&self) -> Height {
-        self.survey.highest().unwrap_or_default().max(self.chain.tip().height)
+        let read = self.source.page.back().map_or(self.chain.tip().height, |last| last.block.header.height);
+        self.survey.highest().unwrap_or_default().max(read)
     }
 
     /// The next step; it waits for new blocks. Nothing is lost if the future is dropped. After an error that

@@ -1,0 +1,28 @@
+//! Health and metrics of the commands that follow the chain.
+
+use std::{
+    io,
+    net::{SocketAddr, TcpListener},
+};
+
+pub use minidlt_actors::api::health::Report;
+use minidlt_actors::api::health::start_reports;
+use thiserror::Error;
+
+use crate::failure::Failure;
+
+#[derive(Debug, Error)]
+#[error("--health-listen {0}: {1}")]
+struct ListenError(SocketAddr, io::Error);
+
+/// Serves `/healthz`, `/readyz` and `/metrics`, if an address was given.
+pub fn serve(address: Option<SocketAddr>, report: impl Fn() -> Report + Clone + Send + 'static) -> Result<(), Failure> {
+    let Some(address) = address else { return Ok(()) };
+    let started = TcpListener::bind(address).and_then(|listener| start_reports(report, listener));
+    started.map(drop).map_err(|error| Failure::usage(ListenError(address, error)))
+}
+
+/// In the text format of Prometheus.
+pub fn gauge(name: &str, help: &str, value: u64) -> String {
+    format!("# HELP minidlt_{name} {help}\n# TYPE minidlt_{name} gauge\nminidlt_{name} {value}\n")
+}

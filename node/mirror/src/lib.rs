@@ -1,0 +1,1 @@
+//! Copies a ledger into PostgreSQL or SQLite.

@@ -20,6 +20,7 @@
 
 mod admin;
 mod blocks;
+pub mod conditions;
 mod contracts;
 mod endpoint;
 mod events;

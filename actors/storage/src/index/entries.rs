@@ -13,11 +13,12 @@ use minidlt_protocol::{
     transaction::{Body, Kind, Operation},
     types::{Height, Identity, Name},
 };
+use minidlt_wire::conditions::{Scalar, values_of};
 use thiserror::Error;
 
 use super::{
-    query::{contents, traits, values_of},
-    scalar::{MANY, Scalar},
+    query::{contents, traits},
+    scalar::{IndexKey as _, MANY},
     subject::{ALWAYS, Subject, may_link},
     table::{
         Batch, IndexError, IndexProgress, PLACE_BYTES, Table, TransactionPosition, in_part, links_key, part_key,

@@ -10,13 +10,14 @@ use minidlt_protocol::{
     state::{RECORDS, RecordReader},
     types::{Height, Name},
 };
+use minidlt_wire::conditions::{Condition, Scalar, Test, bounds, equalities, meets};
 use rocksdb::DBRawIterator;
 
 use super::{
     Chain, Progress,
     page::{COST, LOOK_BYTES, PAGE_BYTES, SearchError},
-    query::{Condition, Test, bounds, equalities, key_range, meets},
-    scalar::{MANY, Scalar},
+    query::key_range,
+    scalar::{IndexKey as _, MANY},
     subject::sole_key,
     table::{IndexError, Table, records_key},
 };

@@ -1,4 +1,4 @@
-//! Values that can be searched for, and their keys in the index.
+//! The keys of values in the index.
 //!
 //! | value | key | order |
 //! |---|---|---|
@@ -12,11 +12,8 @@
 //! No key is the beginning of another one. If a key does not contain the whole value, the transaction itself is
 //! checked.
 
-use std::borrow::Cow;
-
-use minidlt_protocol::keyed::check_key;
+use minidlt_wire::conditions::Scalar;
 use openssl::sha::sha256;
-use serde_json::{Number, Value};
 
 /// Limit: most bytes of a text in its key. A hash stands for the rest, and the ledger decides.
 pub const KEY_TEXT_BYTES: usize = 96;
@@ -29,59 +26,26 @@ const BOOL: u8 = 2;
 const NUMBER: u8 = 3;
 const TEXT: u8 = 4;
 
-/// A number as bytes that sort like numbers.
-pub type NumberKey = [u8; 10];
-
-/// A value that can be searched for. Queries compare only values of the same kind.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Scalar<'a> {
-    Null,
-    Bool(bool),
-    Number(NumberKey),
-    Text(Cow<'a, str>),
+/// A value in the keys of the index.
+pub trait IndexKey {
+    /// Whether no other value has the same key.
+    fn has_whole_key(&self) -> bool;
+    fn put_key(&self, key: &mut Vec<u8>);
+    fn key(&self) -> Vec<u8>;
+    /// The key from which all values that are not below this one begin. If the key does not contain the whole value,
+    /// some values below it may follow, too.
+    fn least_key(&self) -> Vec<u8>;
+    /// The range of all keys of this kind: the first one, and the first one after it.
+    fn kind_keys(&self) -> [Vec<u8>; 2];
 }
 
-impl<'a> Scalar<'a> {
-    /// `None` for lists and objects, which cannot be searched for.
-    pub fn of(value: &'a Value) -> Option<Self> {
-        match value {
-            Value::Null => Some(Self::Null),
-            Value::Bool(value) => Some(Self::Bool(*value)),
-            Value::Number(number) => Some(Self::Number(number_key(number))),
-            Value::String(text) => Some(Self::Text(Cow::Borrowed(text))),
-            Value::Array(_) | Value::Object(_) => None,
-        }
-    }
-
-    pub fn into_owned(self) -> Scalar<'static> {
-        match self {
-            Self::Null => Scalar::Null,
-            Self::Bool(value) => Scalar::Bool(value),
-            Self::Number(number) => Scalar::Number(number),
-            Self::Text(text) => Scalar::Text(text.into_owned().into()),
-        }
-    }
-
-    fn kind(&self) -> u8 {
-        match self {
-            Self::Null => NULL,
-            Self::Bool(_) => BOOL,
-            Self::Number(_) => NUMBER,
-            Self::Text(_) => TEXT,
-        }
-    }
-
-    pub fn is_of_kind(&self, other: &Scalar<'_>) -> bool {
-        self.kind() == other.kind()
-    }
-
-    /// Whether no other value has the same key.
-    pub fn has_whole_key(&self) -> bool {
+impl IndexKey for Scalar<'_> {
+    fn has_whole_key(&self) -> bool {
         !matches!(self, Self::Text(text) if text.len() > KEY_TEXT_BYTES)
     }
 
-    pub fn put_key(&self, key: &mut Vec<u8>) {
-        key.push(self.kind());
+    fn put_key(&self, key: &mut Vec<u8>) {
+        key.push(kind(self));
         match self {
             Self::Null => {}
             Self::Bool(value) => key.push(u8::from(*value)),
@@ -97,15 +61,13 @@ impl<'a> Scalar<'a> {
         }
     }
 
-    pub fn key(&self) -> Vec<u8> {
+    fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();
         self.put_key(&mut key);
         key
     }
 
-    /// The key from which all values that are not below this one begin. If the key does not contain the whole value,
-    /// some values below it may follow, too.
-    pub fn least_key(&self) -> Vec<u8> {
+    fn least_key(&self) -> Vec<u8> {
         match self {
             Self::Text(text) if !self.has_whole_key() => {
                 let mut key = vec![TEXT];
@@ -116,23 +78,17 @@ impl<'a> Scalar<'a> {
         }
     }
 
-    /// The key of a record whose key has one field, with this value. `None` if no record can have it there.
-    pub fn record_key(&self) -> Option<String> {
-        match self {
-            Self::Text(text) => check_key(text).ok().map(|()| text.to_string()),
-            Self::Number([float @ .., high, low]) => {
-                let ordered = u64::from_be_bytes(*float);
-                let float = f64::from_bits(if ordered >> 63 == 1 { ordered ^ 1 << 63 } else { !ordered });
-                let whole = (float as i128).saturating_add(u16::from_be_bytes([*high, *low]).into());
-                (float.fract() == 0.0).then(|| whole.to_string())
-            }
-            Self::Null | Self::Bool(_) => None,
-        }
+    fn kind_keys(&self) -> [Vec<u8>; 2] {
+        [vec![kind(self)], vec![kind(self) + 1]]
     }
+}
 
-    /// The range of all keys of this kind: the first one, and the first one after it.
-    pub fn kind_keys(&self) -> [Vec<u8>; 2] {
-        [vec![self.kind()], vec![self.kind() + 1]]
+fn kind(value: &Scalar<'_>) -> u8 {
+    match value {
+        Scalar::Null => NULL,
+        Scalar::Bool(_) => BOOL,
+        Scalar::Number(_) => NUMBER,
+        Scalar::Text(_) => TEXT,
     }
 }
 
@@ -150,37 +106,13 @@ fn put_cut(key: &mut Vec<u8>, text: &str) {
     key.extend_from_slice(&[0, 1]);
 }
 
-/// The key of a number. Nodes store each JSON number as a 64-bit integer or as a float. In the range of 64-bit
-/// integers, neighbouring floats differ by at most 2,048, so the difference fits into its 2 bytes.
-pub fn number_key(number: &Number) -> NumberKey {
-    let (float, rest) = match (number.as_u64(), number.as_i64()) {
-        (Some(integer), _) => split(i128::from(integer)),
-        (None, Some(integer)) => split(i128::from(integer)),
-        // Converts -0.0 to 0.0, so that both have the same key.
-        (None, None) => (number.as_f64().unwrap_or_default() + 0.0, 0),
-    };
-    let bits = float.to_bits();
-    let ordered = if float.is_sign_negative() { !bits } else { bits | 1 << 63 };
-    let mut key = [0; 10];
-    key[..8].copy_from_slice(&ordered.to_be_bytes());
-    key[8..].copy_from_slice(&rest.to_be_bytes());
-    key
-}
-
-/// The greatest float that is not above an integer, and the difference.
-fn split(integer: i128) -> (f64, u16) {
-    let nearest = integer as f64;
-    let float = if nearest as i128 > integer { nearest.next_down() } else { nearest };
-    let rest = integer - float as i128;
-    (float, u16::try_from(rest).unwrap_or(u16::MAX))
-}
-
 #[cfg(test)]
 mod tests {
     use std::cmp::Ordering;
 
+    use minidlt_wire::conditions::number_key;
     use proptest::prelude::*;
-    use serde_json::json;
+    use serde_json::{Number, Value, json};
 
     use super::*;
 

@@ -27,14 +27,15 @@ use minidlt_protocol::{
     types::{Hash, Height, Name, Timestamp},
     view::TransactionView,
 };
+use minidlt_wire::conditions::{Scalar, equalities};
 
 use super::{
     Chain, Pieces, Progress,
     lists::{List, Rows, SearchOutcome, in_all, next_block},
     page::{COST, LOOK_BYTES, PAGE_BYTES, SCANNED_TRANSACTIONS, SearchError},
-    query::{Attribute, Order, PRIVATE, TransactionQuery, contents, equalities, key_range},
+    query::{Attribute, Order, PRIVATE, TransactionQuery, contents, key_range},
     records::with_key,
-    scalar::{MANY, Scalar},
+    scalar::{IndexKey as _, MANY},
     subject::sole_key,
     table::{Blocks, IndexError, Table, TransactionPosition, places_key, trait_key},
 };

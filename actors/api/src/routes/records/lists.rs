@@ -4,11 +4,11 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::types::Name;
 use minidlt_storage::index::{
     links::{self, Link, LinkQuery},
-    query::Condition,
     records,
 };
 use minidlt_wire::{
     Direction, Directions, LinksQuery, Record, RecordLink, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
+    conditions::Condition,
     limits::{DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS, WALKED_RECORDS},
 };
 

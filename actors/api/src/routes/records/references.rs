@@ -6,10 +6,7 @@ use minidlt_protocol::{
     keyed::{RecordId, Revision, keyed_type, split_name},
     registry::{KeyRules, Registry},
 };
-use minidlt_storage::index::{
-    query::{Condition, Test, meets},
-    scalar::{Scalar, number_key},
-};
+use minidlt_wire::conditions::{Condition, Scalar, Test, meets, number_key};
 
 /// The conditions that name an owner, as they were written, each with the record that it means.
 pub struct Names(Vec<(Condition, RecordId)>);

@@ -2,20 +2,19 @@
 //! repeated, and a cursor is bound to the parameters as they were written.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use minidlt_config::MAX_FIELD_BYTES;
-use minidlt_import::exact::{self, ExactError};
 use minidlt_protocol::{
     governance::operations,
     types::{Height, Identity, Name, Timestamp},
 };
 use minidlt_storage::index::{
     TransactionPosition,
-    query::{Attribute, Condition, Order, Test, TransactionQuery},
-    scalar::{Scalar, number_key},
+    query::{Attribute, Order, TransactionQuery},
 };
-use minidlt_wire::limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS, VALUE_BYTES};
+use minidlt_wire::{
+    conditions::{Condition, ConditionError, Test, field_name},
+    limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS},
+};
 use openssl::sha::sha256;
-use serde_json::Value;
 
 use crate::server::{
     parameters::{part, wrong},
@@ -75,7 +74,7 @@ impl PagedQuery {
             }
         }
         match (field, value) {
-            (Some(field), Some(value)) => question.conditions.push(equal("field", field, "value", value)?),
+            (Some(field), Some(value)) => question.conditions.push(equal(field, value)?),
             (Some(field), None) => return Err(wrong("field", field, "it needs a 'value'")),
             (None, Some(value)) => return Err(wrong("value", value, "it needs a 'field'")),
             (None, None) => {}
@@ -135,74 +134,16 @@ pub fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
 }
 
 pub fn condition(text: &str) -> Result<Condition, Problem> {
-    let found = text.match_indices(':').find_map(|(at, _)| {
-        let (operator, value) = text[at + 1..].split_once(':')?;
-        let known = matches!(operator, "eq" | "ge" | "gt" | "le" | "lt");
-        known.then(|| (&text[..at], operator, value))
-    });
-    let written = "write FIELD:OP:VALUE, with eq, ge, gt, le or lt for OP, such as ISIN:eq:US0378331005";
-    let (field, operator, value) = found.ok_or_else(|| wrong("where", text, written))?;
-    match operator {
-        "eq" => equal("where", field, "where", value),
-        _ => {
-            let (field, bound, inclusive) = (named("where", field)?, bound("where", value)?, operator.ends_with('e'));
-            let test = match operator.starts_with('g') {
-                true => Test::AtLeast { least: bound, inclusive },
-                false => Test::AtMost { most: bound, inclusive },
-            };
-            Ok(Condition { field, test })
-        }
-    }
+    text.parse().map_err(wrong_in("where"))
 }
 
-fn equal(field_in: &str, field: &str, value_in: &str, value: &str) -> Result<Condition, Problem> {
-    Ok(Condition { field: named(field_in, field)?, test: Test::Equals(equals(value_in, value)?) })
+fn equal(field: &str, value: &str) -> Result<Condition, Problem> {
+    let field = field_name(field).map_err(wrong_in("field"))?;
+    Ok(Condition { field, test: Test::equal_to(value).map_err(wrong_in("value"))? })
 }
 
-fn named(name: &str, field: &str) -> Result<String, Problem> {
-    match field.is_empty() || field.len() > MAX_FIELD_BYTES || field.chars().any(char::is_control) {
-        true => Err(wrong(name, field, format_args!("a field has 1 to {MAX_FIELD_BYTES} bytes"))),
-        false => Ok(field.to_owned()),
-    }
-}
-
-/// Parses a value as JSON. The inner error means that it is not JSON.
-fn read(name: &str, value: &str) -> Result<Result<Value, ExactError>, Problem> {
-    if value.len() > VALUE_BYTES {
-        return Err(wrong(name, value, format_args!("a value has at most {VALUE_BYTES} bytes")));
-    }
-    match exact::parse(value.as_bytes()) {
-        Err(ExactError::Syntax(error)) if value.starts_with('"') => {
-            Err(wrong(name, value, format_args!("what begins with a quotation mark is a JSON string: {error}")))
-        }
-        read => Ok(read),
-    }
-}
-
-fn text(text: &str) -> Scalar<'static> {
-    Scalar::Text(text.to_owned().into())
-}
-
-/// All values that the text may stand for.
-fn equals(name: &str, value: &str) -> Result<Vec<Scalar<'static>>, Problem> {
-    Ok(match read(name, value)? {
-        Ok(Value::Number(number)) => vec![Scalar::Number(number_key(&number)), text(value)],
-        Ok(Value::Bool(truth)) => vec![Scalar::Bool(truth), text(value)],
-        Ok(Value::Null) => vec![Scalar::Null, text(value)],
-        Ok(Value::String(quoted)) => vec![text(&quoted)],
-        // The ledger cannot hold such a number, so only text can match.
-        Ok(Value::Array(_) | Value::Object(_)) | Err(_) => vec![text(value)],
-    })
-}
-
-/// The bound of a range.
-fn bound(name: &str, value: &str) -> Result<Scalar<'static>, Problem> {
-    match read(name, value)? {
-        Ok(Value::Number(number)) => Ok(Scalar::Number(number_key(&number))),
-        Ok(Value::String(quoted)) => Ok(text(&quoted)),
-        Err(error @ (ExactError::Integer(_) | ExactError::Float(_))) => Err(wrong(name, value, error)),
-        Ok(_) | Err(ExactError::Syntax(_)) => Ok(text(value)),
-    }
+fn wrong_in(parameter: &'static str) -> impl Fn(ConditionError) -> Problem {
+    move |ConditionError { part, why }| wrong(parameter, &part, why)
 }
 
 /// A digest of all parameters except those of the page.
@@ -234,13 +175,21 @@ fn read_cursor(text: &str, digest: &[u8; DIGEST_BYTES]) -> Result<TransactionPos
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use minidlt_wire::{
+        conditions::{Scalar, number_key},
+        limits::VALUE_BYTES,
+    };
+    use serde_json::{Value, json};
 
     use super::*;
 
     fn parse(query: &str) -> Result<PagedQuery, Problem> {
         let pairs = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('=').unwrap());
         PagedQuery::parse(&pairs.map(|(name, text)| (name.to_owned(), text.to_owned())).collect::<Vec<_>>())
+    }
+
+    fn text(text: &str) -> Scalar<'static> {
+        Scalar::Text(text.to_owned().into())
     }
 
     fn key(value: Value) -> Scalar<'static> {

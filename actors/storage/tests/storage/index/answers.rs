@@ -10,8 +10,9 @@ use minidlt_protocol::{
 };
 use minidlt_storage::index::{
     Index, TransactionPosition,
-    query::{Attribute, Condition, Order, Test, TransactionQuery},
+    query::{Attribute, Order, TransactionQuery},
 };
+use minidlt_wire::conditions::{Condition, Test};
 use serde_json::{Value, json};
 
 use super::{Answer, World, ask_as, everything, finish, scalar, with};

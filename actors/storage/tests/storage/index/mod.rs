@@ -19,12 +19,12 @@ use minidlt_protocol::{
 use minidlt_storage::{
     index::{
         self, Index, Indexer, Page, SearchError, Settings, TransactionPosition,
-        query::{Condition, Order, Test, TransactionQuery},
-        scalar::Scalar,
+        query::{Order, TransactionQuery},
     },
     ledger::{Writer, reader::Reader},
     vault::{Limits, MemberView, New, Vault},
 };
+use minidlt_wire::conditions::{Condition, Scalar, Test};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
 

@@ -14,9 +14,10 @@ use minidlt_protocol::{
 use minidlt_storage::index::{
     COST, Index, MAX_INDEXED_VALUES, SearchError, TransactionPosition,
     links::{Direction, Link, LinkQuery},
-    query::{Attribute, Condition, TransactionQuery},
+    query::{Attribute, TransactionQuery},
     records::{AsOf, RecordQuery},
 };
+use minidlt_wire::conditions::Condition;
 use serde_json::{Value, json};
 
 use super::{

@@ -1,0 +1,120 @@
+//! Conditions on records, and the check whether one meets them: the same for searches, streams and webhooks.
+//!
+//! A field is the name of a member at the top level of a record. If there is no such member, a name with dots is the
+//! path to a member of nested objects. A list stands for each of its items, on the way and at the end. Only text,
+//! numbers, `true`, `false` and `null` can be found.
+
+mod scalar;
+mod syntax;
+
+use minidlt_protocol::{codec::Json, transaction::Content};
+
+pub use self::{
+    scalar::{NumberKey, Scalar, number_key},
+    syntax::{ConditionError, field_name},
+};
+
+/// What the value of a field must be.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Test {
+    /// Equal to one of these values.
+    Equals(Vec<Scalar<'static>>),
+    /// Of the same kind, and greater than this; or equal, if `inclusive`.
+    AtLeast { least: Scalar<'static>, inclusive: bool },
+    /// Of the same kind, and less than this; or equal, if `inclusive`.
+    AtMost { most: Scalar<'static>, inclusive: bool },
+}
+
+impl Test {
+    fn holds(&self, found: &Scalar<'_>) -> bool {
+        match self {
+            Self::Equals(these) => these.contains(found),
+            Self::AtLeast { least, inclusive } => {
+                found.is_of_kind(least) && if *inclusive { found >= least } else { found > least }
+            }
+            Self::AtMost { most, inclusive } => {
+                found.is_of_kind(most) && if *inclusive { found <= most } else { found < most }
+            }
+        }
+    }
+}
+
+/// A condition on a record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Condition {
+    pub field: String,
+    pub test: Test,
+}
+
+/// Whether a record meets all conditions. Each equality may hold for another value of a field. Its bounds must hold for
+/// one, so that they mean a range.
+pub fn meets(conditions: &[Condition], content: &Content) -> bool {
+    let holds = |content, Condition { field, test }: &Condition| {
+        values_of(content, field).any(|value| match test {
+            Test::Equals(_) => test.holds(&value),
+            _ => bounds(conditions, field).all(|bound| bound.holds(&value)),
+        })
+    };
+    conditions.is_empty() || content.in_place().is_ok_and(|content| conditions.iter().all(|one| holds(content, one)))
+}
+
+fn tests<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a Test> {
+    conditions.iter().filter(move |condition| condition.field == field).map(|condition| &condition.test)
+}
+
+/// The values of each equality on a field.
+pub fn equalities<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a [Scalar<'static>]> {
+    tests(conditions, field).filter_map(|test| if let Test::Equals(values) = test { Some(&values[..]) } else { None })
+}
+
+pub fn bounds<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<Item = &'a Test> {
+    tests(conditions, field).filter(|test| !matches!(test, Test::Equals(_)))
+}
+
+/// The values of a field in a record that can be found.
+pub fn values_of<'a>(content: Json<'a>, field: &str) -> impl Iterator<Item = Scalar<'static>> + use<'a> {
+    let values = content.at(field).into_iter().flat_map(Json::flattened);
+    values.filter_map(|value| Scalar::of(&value.scalar()?).map(Scalar::into_owned))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn scalar(value: &Value) -> Scalar<'static> {
+        Scalar::of(value).unwrap().into_owned()
+    }
+
+    fn value_of(content: &Value, field: &str) -> Option<Scalar<'static>> {
+        values_of(Content::from_json(content).in_place().unwrap(), field).next()
+    }
+
+    #[test]
+    fn query_field_is_a_name_or_a_path() {
+        let content = json!({"a": 1, "b": {"c": "x", "d": {"e": true}}, "b.c": "whole", "l": [1], "o": {"p.q": 2}});
+        let found = |field| value_of(&content, field);
+        assert_eq!(found("a"), Some(scalar(&json!(1))));
+        assert_eq!(found("b.c"), Some(scalar(&json!("whole"))), "a whole name goes before a path");
+        assert_eq!(found("b.d.e"), Some(Scalar::Bool(true)));
+        assert_eq!(found("l"), Some(scalar(&json!(1))));
+        for none in ["", "b", "l.0", "a.b", "b.d.f", "o.p.q", ".a", "a."] {
+            assert_eq!(found(none), None, "{none}");
+        }
+        assert_eq!(value_of(&json!("text"), "a"), None);
+    }
+
+    #[test]
+    fn query_compares_only_values_of_the_same_kind() {
+        let (nine, ten) = (scalar(&json!(9)), scalar(&json!(10)));
+        let at_least = |inclusive| Test::AtLeast { least: ten.clone(), inclusive };
+        let at_most = |inclusive| Test::AtMost { most: ten.clone(), inclusive };
+        assert!(!at_least(true).holds(&nine) && at_least(true).holds(&ten) && !at_least(false).holds(&ten));
+        assert!(at_most(false).holds(&nine) && at_most(true).holds(&ten) && !at_most(false).holds(&ten));
+        let text = scalar(&json!("9"));
+        assert!(!at_least(true).holds(&text) && !at_most(true).holds(&text), "text is no number");
+        let equals = Test::Equals(vec![nine.clone(), text.clone()]);
+        assert!(equals.holds(&nine) && equals.holds(&text) && !equals.holds(&ten));
+    }
+}

@@ -1,0 +1,92 @@
+//! Reads `FIELD:OP:VALUE`, as [`crate::TransactionsQuery`] describes it.
+
+use std::str::FromStr;
+
+use minidlt_import::exact::{self, ExactError};
+use minidlt_protocol::registry::MAX_FIELD_BYTES;
+use serde_json::Value;
+use thiserror::Error;
+
+use super::{Condition, Scalar, Test, number_key};
+use crate::limits::VALUE_BYTES;
+
+#[derive(Debug, Error)]
+#[error("{why}")]
+pub struct ConditionError {
+    /// What is wrong: the field, the value, or all of it.
+    pub part: String,
+    pub why: String,
+}
+
+fn wrong(part: &str, why: impl ToString) -> ConditionError {
+    ConditionError { part: part.into(), why: why.to_string() }
+}
+
+impl FromStr for Condition {
+    type Err = ConditionError;
+
+    fn from_str(text: &str) -> Result<Self, ConditionError> {
+        let found = text.match_indices(':').find_map(|(at, _)| {
+            let (operator, value) = text[at + 1..].split_once(':')?;
+            let known = matches!(operator, "eq" | "ge" | "gt" | "le" | "lt");
+            known.then(|| (&text[..at], operator, value))
+        });
+        let written = "write FIELD:OP:VALUE, with eq, ge, gt, le or lt for OP, such as ISIN:eq:US0378331005";
+        let (field, operator, value) = found.ok_or_else(|| wrong(text, written))?;
+        let (field, inclusive) = (field_name(field)?, operator.ends_with('e'));
+        let test = match operator {
+            "eq" => Test::equal_to(value)?,
+            "ge" | "gt" => Test::AtLeast { least: bound(value)?, inclusive },
+            _ => Test::AtMost { most: bound(value)?, inclusive },
+        };
+        Ok(Self { field, test })
+    }
+}
+
+pub fn field_name(field: &str) -> Result<String, ConditionError> {
+    match field.is_empty() || field.len() > MAX_FIELD_BYTES || field.chars().any(char::is_control) {
+        true => Err(wrong(field, format_args!("a field has 1 to {MAX_FIELD_BYTES} bytes"))),
+        false => Ok(field.to_owned()),
+    }
+}
+
+impl Test {
+    /// Equal to any value that the text may stand for.
+    pub fn equal_to(value: &str) -> Result<Self, ConditionError> {
+        Ok(Self::Equals(match read(value)? {
+            Ok(Value::Number(number)) => vec![Scalar::Number(number_key(&number)), text(value)],
+            Ok(Value::Bool(truth)) => vec![Scalar::Bool(truth), text(value)],
+            Ok(Value::Null) => vec![Scalar::Null, text(value)],
+            Ok(Value::String(quoted)) => vec![text(&quoted)],
+            // The ledger cannot hold such a number, so only text can match.
+            Ok(Value::Array(_) | Value::Object(_)) | Err(_) => vec![text(value)],
+        }))
+    }
+}
+
+/// The bound of a range.
+fn bound(value: &str) -> Result<Scalar<'static>, ConditionError> {
+    match read(value)? {
+        Ok(Value::Number(number)) => Ok(Scalar::Number(number_key(&number))),
+        Ok(Value::String(quoted)) => Ok(text(&quoted)),
+        Err(error @ (ExactError::Integer(_) | ExactError::Float(_))) => Err(wrong(value, error)),
+        Ok(_) | Err(ExactError::Syntax(_)) => Ok(text(value)),
+    }
+}
+
+/// Parses a value as JSON. The inner error means that it is not JSON.
+fn read(value: &str) -> Result<Result<Value, ExactError>, ConditionError> {
+    if value.len() > VALUE_BYTES {
+        return Err(wrong(value, format_args!("a value has at most {VALUE_BYTES} bytes")));
+    }
+    match exact::parse(value.as_bytes()) {
+        Err(ExactError::Syntax(error)) if value.starts_with('"') => {
+            Err(wrong(value, format_args!("what begins with a quotation mark is a JSON string: {error}")))
+        }
+        read => Ok(read),
+    }
+}
+
+fn text(text: &str) -> Scalar<'static> {
+    Scalar::Text(text.to_owned().into())
+}

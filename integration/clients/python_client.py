@@ -5,6 +5,7 @@ usage: python_client.py submit USER COUNT      submits records while nodes come 
        python_client.py call ADMIN USER WAT    deploys a contract that returns what it is given, and calls it
        python_client.py values USER            gives values of many types to nodes, and reads them back
        python_client.py follow USER            prints blocks and revisions, and resumes submissions after a recovery
+       python_client.py filter USER HEIGHT     prints the heavy lots of each block up to this one
        python_client.py verify GENESIS FILE…   says of each proof whether it holds
 """
 
@@ -13,6 +14,7 @@ import runpy
 import sys
 import threading
 from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 
 from wasmtime import wat2wasm
@@ -143,7 +145,16 @@ def follow_recovery(user):
             say(f"block {block.height}.")
 
 
-if sys.argv[1] == "submit":
+def heavy_lots(user, last):
+    """Print how many transactions of each block have a lot of 500 kg to 600 kg."""
+    with Ledger.open(user) as ledger:
+        blocks = ledger.blocks(1, record_type="lot", where=[("kg", "ge", 500), ("kg", "le", 600)])
+        print(*(len(block.transactions) for block in islice(blocks, last)))
+
+
+if sys.argv[1] == "filter":
+    heavy_lots(sys.argv[2], int(sys.argv[3]))
+elif sys.argv[1] == "submit":
     submit(sys.argv[2], int(sys.argv[3]))
 elif sys.argv[1] == "private":
     private(sys.argv[2], sys.argv[3])

@@ -2,6 +2,7 @@
 //
 // usage: typescript_client.mjs submit USER COUNT      submits records while nodes come and go, and follows the blocks
 //        typescript_client.mjs follow USER            prints blocks and revisions, and resumes submissions after a recovery
+//        typescript_client.mjs filter USER HEIGHT     prints the heavy lots of each block up to this one
 //        typescript_client.mjs verify GENESIS FILE…   says of each proof whether it holds
 
 import { readFile } from "node:fs/promises";
@@ -58,6 +59,21 @@ async function follow(user) {
   }
 }
 
+/** Prints how many transactions of each block have a lot of 500 kg to 600 kg. */
+async function heavyLots(user, last) {
+  const ledger = await Ledger.open(user);
+  const where = [
+    ["kg", "ge", 500],
+    ["kg", "le", 600],
+  ];
+  const counts = [];
+  for await (const block of ledger.blocks({ start: 1, recordType: "lot", where })) {
+    if (counts.push(block.transactions.length) === Number(last)) break;
+  }
+  await ledger.close();
+  console.log(counts.join(" "));
+}
+
 /** Prints a line for each file. */
 async function check(genesis, files) {
   const text = await readFile(genesis, "utf8");
@@ -73,4 +89,5 @@ async function check(genesis, files) {
 
 const [what, first, ...rest] = process.argv.slice(2);
 if (what === "follow") await follow(first);
+else if (what === "filter") await heavyLots(first, ...rest);
 else await (what === "submit" ? submit(first, ...rest) : check(first, rest));

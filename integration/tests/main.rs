@@ -19,6 +19,7 @@ mod equivocation;
 mod failures;
 mod fault_points;
 mod fifth_organisation;
+mod filters;
 mod full_mempool;
 mod generated_clients;
 mod hostile_clients;

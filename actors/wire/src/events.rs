@@ -3,14 +3,15 @@
 use minidlt_protocol::{
     contract::Event,
     genesis::Recovery,
-    keyed::FieldChange,
-    transaction::Content,
+    keyed::{Edit, FieldChange, changes},
+    registry::KeyRules,
+    transaction::{Body, Content},
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{Endpoint, ProblemKind, tagged};
+use crate::{Endpoint, ProblemKind, limits::CONDITIONS, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let stream = Endpoint::new(
@@ -44,9 +45,18 @@ pub struct EventsQuery {
     pub contract: Option<Name>,
     /// Only its events of this name.
     pub event: Option<Name>,
-    /// Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from`.
+    /// Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from`
+    /// and `where`.
+    pub revisions: Option<Name>,
+    /// Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and
+    /// purges name no type, and are all kept. Not with `view=ids` or `contract`.
     #[serde(rename = "type")]
     pub record_type: Option<Name>,
+    /// The same for a record that meets these conditions, written as in `GET /v1/transactions`. A private record whose
+    /// content the frame does not show is kept, whatever it holds.
+    #[serde(rename = "where")]
+    #[schemars(length(max = CONDITIONS))]
+    pub conditions: Option<Vec<String>>,
     /// Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`.
     pub proposals: Option<bool>,
 }
@@ -129,6 +139,30 @@ pub struct RecordEvent {
     pub content: Content,
     /// What an amendment changed.
     pub changes: Vec<FieldChange>,
+}
+
+impl RecordEvent {
+    /// What an edit did, if it took effect. `None` for one that no ledger would take.
+    pub fn of(edit: &Edit, rules: &KeyRules, (transaction, position, body): (Hash, u64, &Body)) -> Option<Self> {
+        let (own, json) = (&body.author.organisation, |content: &Content| content.to_json().ok());
+        let id = edit.id(rules, own).ok()?;
+        let changes = match edit.before.as_ref().zip(edit.content.as_ref()) {
+            Some((before, after)) => changes(&json(before)?, &json(after)?),
+            None => Vec::new(),
+        };
+        Some(Self {
+            transaction,
+            position,
+            author: body.author.clone(),
+            name: id.name(),
+            key: id.key,
+            owner: edit.owner(own).clone(),
+            revision: edit.replaces.unwrap_or_default() + 1,
+            cancelled: edit.content.is_none(),
+            content: edit.content.as_ref().or(edit.before.as_ref())?.clone(),
+            changes,
+        })
+    }
 }
 
 /// A frame which says that `GET /v1/proposals` has changed.

@@ -4,12 +4,18 @@ use std::io::Write as _;
 
 use minidlt_client::{
     ClientError, Session,
-    api::events::{Event, Events, View},
+    api::{
+        blocks::RawBlock,
+        events::{Event, Events, View},
+        record_types::existing_type,
+    },
     block_on,
     keyed::{Keys, listed},
     with_notice,
 };
-use minidlt_protocol::types::Height;
+use minidlt_protocol::types::{Height, Name};
+use minidlt_wire::conditions::{Condition, ConditionError};
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use crate::{
@@ -31,9 +37,20 @@ pub struct Watch {
     /// Begin at this height [default: the next block]
     #[arg(long, value_name = "HEIGHT")]
     from: Option<u64>,
+    /// Show only transactions with a record of this type, and only blocks that have some
+    #[arg(long = "type", value_name = "NAME")]
+    record_type: Option<Name>,
+    /// The same for a record that meets this condition, as in minidlt transactions; may be repeated
+    #[arg(long = "where", value_name = "FIELD:OP:VALUE", value_parser = condition)]
+    conditions: Vec<String>,
     /// Print each block as one line of JSON
     #[arg(long)]
     json: bool,
+}
+
+/// Checked here: the client cannot read why a node refuses a stream.
+fn condition(text: &str) -> Result<String, ConditionError> {
+    text.parse::<Condition>().map(|_| text.into())
 }
 
 impl Watch {
@@ -41,6 +58,11 @@ impl Watch {
         block_on(async {
             let session = self.connect.session()?;
             let events = Events::new(session.nodes.clone(), View::Blocks, self.from.map(Height::new));
+            let is_filtered = self.record_type.is_some() || !self.conditions.is_empty();
+            if let Some(name) = &self.record_type {
+                existing_type(&session.first_answering().await?.0, name).await?;
+            }
+            let events = events.with_filter(self.record_type, self.conditions);
             let mut events = events.with_notice(|text| say::note(format_args!("minidlt: {text}")));
             let notices = say::notices();
             loop {
@@ -48,6 +70,9 @@ impl Watch {
                     event = with_notice(events.next(), async { "a block".into() }, &notices) => event?,
                     () = nobody_reads() => return Ok(()),
                 };
+                if is_filtered && event.read::<RawBlock<IgnoredAny>>()?.content.is_empty() {
+                    continue;
+                }
                 if self.json {
                     writeln!(say::out(), "{}", event.text)?;
                     continue;

@@ -56,7 +56,7 @@ fn genesis(state: &State) -> GenesisBlock<&Genesis> {
     GenesisBlock { height, hash, previous, created, content: Vec::new(), genesis, certificate: None }
 }
 
-fn view(
+pub fn view(
     state: &State,
     height: Height,
     results: Results,

@@ -109,7 +109,7 @@ async fn records_are_listed_recalled_searched_and_followed() {
         assert!(answer.status == status && answer.text.contains(said), "{path}: {}", answer.text);
     }
 
-    let mut stream = try_watch(&ledger.node, "?type=lot&from=2").await.unwrap();
+    let mut stream = try_watch(&ledger.node, "?revisions=lot&from=2").await.unwrap();
     let frame = block(&mut stream).await;
     fits("RecordEvents", &frame);
     let told =
@@ -117,7 +117,29 @@ async fn records_are_listed_recalled_searched_and_followed() {
     let expected =
         json!([["L-1@Org01", 2, false, 5, [{"field": "kg", "from": 1, "to": 5}]], ["L-3@Org01", 2, true, 3, []]]);
     assert_eq!(frame["revisions"].as_array().unwrap().iter().map(told).collect::<Value>(), expected);
-    for refused in ["?type=note", "?type=lot&view=ids"] {
+    let mut light = try_watch(&ledger.node, "?revisions=lot&where=kg:lt:4&from=2").await.unwrap();
+    assert_eq!(
+        block(&mut light).await["revisions"].as_array().unwrap().iter().map(told).collect::<Vec<_>>(),
+        [expected[1].clone()]
+    );
+    for (filter, counts) in [
+        ("type=lot", [0, 1, 0, 1]),
+        ("type=box&where=kg:ge:1", [0, 0, 0, 0]),
+        ("where=kg:ge:2&where=kg:lt:3", [0, 1, 0, 0]),
+        ("where=kg:eq:6", [0, 0, 0, 0]),
+    ] {
+        let mut filtered = try_watch(&ledger.node, &format!("?from=0&{filter}")).await.unwrap();
+        for (height, count) in counts.into_iter().enumerate() {
+            let (frame, whole) = (block(&mut filtered).await, ledger.found(&format!("/v1/blocks/{height}")).await);
+            assert_eq!((&frame["hash"], &frame["previous"]), (&whole["hash"], &whole["previous"]));
+            assert_eq!(
+                frame["content"].as_array().unwrap()[..],
+                whole["content"].as_array().unwrap()[..count],
+                "{filter}"
+            );
+        }
+    }
+    for refused in ["?revisions=note", "?revisions=lot&type=lot", "?type=nothing", "?type=lot&view=ids", "?where=kg"] {
         assert!(try_watch(&ledger.node, refused).await.is_err(), "{refused}");
     }
 

@@ -7,7 +7,7 @@
 mod scalar;
 mod syntax;
 
-use minidlt_protocol::{codec::Json, transaction::Content};
+use minidlt_protocol::{codec::Json, transaction::Content, types::Name};
 
 pub use self::{
     scalar::{NumberKey, Scalar, number_key},
@@ -44,6 +44,22 @@ impl Test {
 pub struct Condition {
     pub field: String,
     pub test: Test,
+}
+
+/// Selects records by type and conditions, for those who follow the ledger.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Filter {
+    pub record_type: Option<Name>,
+    pub conditions: Vec<Condition>,
+}
+
+impl Filter {
+    /// A private record whose content the reader is not shown passes by its type alone. So a filter tells nothing about
+    /// that content, and loses no record that the reader can get elsewhere.
+    pub fn passes(&self, record_type: Option<&Name>, content: Option<&Content>) -> bool {
+        (self.record_type.is_none() || self.record_type.as_ref() == record_type)
+            && content.is_none_or(|content| meets(&self.conditions, content))
+    }
 }
 
 /// Whether a record meets all conditions. Each equality may hold for another value of a field. Its bounds must hold for

@@ -96,7 +96,7 @@ impl Client {
     }
 
     /// The blocks from a height on, or the new ones: each once and in order, also across broken connections and
-    /// recoveries. The first block after a recovery has a field `recovery`.
+    /// recoveries. The first block after a recovery has a field `recovery`. See also [`Events::with_filter`].
     pub fn follow(&self, from: Option<Height>) -> Events {
         Events::new(self.session.nodes.clone(), View::Blocks, from)
     }

@@ -45,7 +45,7 @@ import {
   transactionOf,
 } from "./queries/model.js";
 import { networkCheck } from "./queries/network-check.js";
-import { type Search, find } from "./queries/search.js";
+import { type Search, conditionsOf, find } from "./queries/search.js";
 import { type StreamOptions, follow } from "./queries/stream.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
 import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
@@ -478,12 +478,14 @@ export class Ledger {
    * of the last block that you stored: `blocks({ start: height + 1, previous: hash })`.
    */
   blocks(options: BlocksOptions = {}): AsyncGenerator<Block, void> {
-    const { start, previous, withoutLost, signal } = known(options, BLOCKS_OPTIONS);
+    const { start, previous, withoutLost, recordType, where = [], signal } = known(options, BLOCKS_OPTIONS);
     if (previous && start === undefined)
       throw new TypeError("previous is the hash of the block before start: give both");
+    const filter = { type: recordType, where: conditionsOf(where) };
     const frames = followChain(
       this.#connection,
       this.#from(start),
+      filter,
       () => this.#network(),
       previous,
       this.#streamOptions(signal),

@@ -2,6 +2,7 @@
 
 import type { Member } from "./encoding/transaction.js";
 import type { Attachable } from "./platform.js";
+import type { Condition } from "./queries/search.js";
 import type { SubmitAllOptions } from "./submissions/bulk.js";
 import type { KeepOptions } from "./submissions/submission.js";
 import type { Names } from "./support/option-names.js";
@@ -75,6 +76,16 @@ export interface BlocksOptions extends FollowOptions {
    * Default: end with an error.
    */
   readonly withoutLost?: boolean;
+  /** Each block still comes, but only with the transactions that have a record of this type, and shares and purges. */
+  readonly recordType?: string;
+  /** The same for a record that meets all conditions. Private ones that the node does not show pass by their type. */
+  readonly where?: readonly Condition[];
 }
 
-export const BLOCKS_OPTIONS: Names<BlocksOptions> = { ...FOLLOW_OPTIONS, previous: true, withoutLost: true };
+export const BLOCKS_OPTIONS: Names<BlocksOptions> = {
+  ...FOLLOW_OPTIONS,
+  previous: true,
+  withoutLost: true,
+  recordType: true,
+  where: true,
+};

@@ -14,10 +14,11 @@
 //! which it does only after it has written its buffer to the socket. So a reader that stops reading holds one frame in
 //! memory. After [`crate::Limits::frame_time`] its stream is closed, with the height to resume from. The queue of
 //! actix-ws is not enough for this: it limits only the number of frames, and they are moved from it into an unbounded
-//! buffer. Frames of old blocks, with private records, and of events or revisions are not shared between streams. So a
+//! buffer. Frames of old or filtered blocks, with private records, and of events or revisions are not shared. So a
 //! stream makes one of them when it has a turn, and only a few of them are in memory at a time.
 
 mod contract;
+mod filter;
 mod frames;
 mod records;
 
@@ -39,6 +40,7 @@ use minidlt_protocol::types::{Height, Identity, Name};
 use minidlt_services::metrics;
 use minidlt_wire::{
     ChangeCount, EventsQuery, ProposalsNotice, View,
+    conditions::{self, Condition},
     limits::{EVENT_MESSAGE_BYTES, SMALL_ANSWER_BYTES},
 };
 use serde::Serialize;
@@ -53,12 +55,14 @@ use self::{
 };
 use crate::{
     State, blocking,
-    routes::records::type_named,
+    routes::{
+        records::{no_type, type_named},
+        search::query::with_conditions,
+    },
     server::{
         auth::{self, By, Client},
         integers::{self, Integers},
         json::encode,
-        parameters::Query,
         problem::Problem,
         quota::{Full, Reservation, organisation_full},
     },
@@ -66,14 +70,23 @@ use crate::{
 
 pub use self::frames::Frames;
 
-fn subject(query: EventsQuery) -> Result<Subject, Problem> {
+fn subject(query: EventsQuery, conditions: Vec<Condition>) -> Result<Subject, Problem> {
+    let is_filtered = query.record_type.is_some() || !conditions.is_empty();
     match query {
-        EventsQuery { record_type: Some(name), view: None, contract: None, event: None, proposals: None, .. } => {
-            Ok(Subject::Revisions(name))
+        EventsQuery {
+            revisions: Some(name),
+            record_type: None,
+            view: None,
+            contract: None,
+            event: None,
+            proposals: None,
+            ..
+        } => Ok(Subject::Revisions(name, conditions)),
+        EventsQuery { revisions: Some(_), .. } => Err(Problem::bad_request("revisions goes only with from and where")),
+        EventsQuery { record_type, view: None | Some(View::Full), contract: None, event: None, .. } if is_filtered => {
+            Ok(Subject::Matches(conditions::Filter { record_type, conditions }))
         }
-        EventsQuery { record_type: Some(_), .. } => {
-            Err(Problem::bad_request("type with view, contract, event or proposals: a frame has revisions alone"))
-        }
+        _ if is_filtered => Err(Problem::bad_request("type or where with view=ids, contract or event")),
         EventsQuery { view, contract: None, event: None, .. } => Ok(Subject::Blocks(view.unwrap_or_default())),
         EventsQuery { view: None, contract: Some(contract), event, proposals: None, .. } => {
             Ok(Subject::Events(Filter { contract, event }))
@@ -88,25 +101,30 @@ fn subject(query: EventsQuery) -> Result<Subject, Problem> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Subject {
     Blocks(View),
+    Matches(conditions::Filter),
     Events(Filter),
-    Revisions(Name),
+    Revisions(Name, Vec<Condition>),
 }
 
 pub async fn get(
     state: web::Data<State>,
     By(caller): By,
     request: HttpRequest,
-    Query(query): Query<EventsQuery>,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
+    let (query, conditions) = with_conditions::<EventsQuery>(request.query_string())?;
     let from = query.from;
     let mut proposals = (query.proposals == Some(true)).then(|| state.api.proposals.store.changes());
     // The first frame, when the stream has reached the head, tells where the reader begins.
     proposals.iter_mut().for_each(watch::Receiver::mark_changed);
-    let subject = subject(query)?;
-    if let Subject::Revisions(name) = &subject {
-        type_named(name, &state.api.members.registry())?;
+    let registry = state.api.members.registry();
+    if let Some(name) = &query.revisions {
+        type_named(name, &registry)?;
     }
+    if let Some(name) = query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name)) {
+        return Err(no_type(name));
+    }
+    let subject = subject(query, conditions)?;
     let place = place(&state, &caller.identity)?;
     let (response, session, incoming) = actix_ws::handle(&request, payload)
         .map_err(|error| Problem::bad_request(format!("a websocket over HTTP/1.1 is expected here: {error}")))?;
@@ -306,14 +324,20 @@ impl Stream {
                 let frame = state.frames.get(&state, self.next, *view, &self.reader.identity).await;
                 frame.map(|frame| (self.next, Some(frame)))
             }
+            Subject::Matches(filter) => {
+                let (node, filter, height) = (state.clone(), filter.clone(), self.next);
+                let access = private_access(&state, height, View::Full, &self.reader.identity);
+                let frame = blocking(move || filter::frame(&node, height, &filter, access.as_ref())).await;
+                frame.map(|frame| (height, Some(frame.into())))
+            }
             Subject::Events(filter) => {
                 let (node, filter, from) = (state.clone(), filter.clone(), self.next);
                 let found = blocking(move || contract::next(&node, &filter, from, head)).await;
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
-            Subject::Revisions(name) => {
-                let (node, name, from) = (state.clone(), name.clone(), self.next);
-                let found = blocking(move || records::next(&node, &name, from, head)).await;
+            Subject::Revisions(name, conditions) => {
+                let (node, name, conditions, from) = (state.clone(), name.clone(), conditions.clone(), self.next);
+                let found = blocking(move || records::next(&node, &name, &conditions, from, head)).await;
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
         };
@@ -350,7 +374,7 @@ impl Stream {
     fn shares_frame(&self) -> bool {
         match self.subject {
             Subject::Blocks(view) => private_access(&self.state, self.next, view, &self.reader.identity).is_none(),
-            Subject::Events(_) | Subject::Revisions(_) => false,
+            Subject::Matches(_) | Subject::Events(_) | Subject::Revisions(..) => false,
         }
     }
 
@@ -367,9 +391,9 @@ impl Stream {
         let upto = self.next.previous().filter(|upto| self.reported < Some(*upto));
         let Some(upto) = upto else { return Ok(false) };
         match &self.subject {
-            Subject::Blocks(_) => return Ok(false),
+            Subject::Blocks(_) | Subject::Matches(_) => return Ok(false),
             Subject::Events(filter) => self.say(&contract::mark(filter, upto)).await?,
-            Subject::Revisions(name) => self.say(&records::mark(name, upto)).await?,
+            Subject::Revisions(name, _) => self.say(&records::mark(name, upto)).await?,
         }
         self.reported = Some(upto);
         Ok(true)

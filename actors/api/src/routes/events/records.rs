@@ -1,13 +1,15 @@
 //! The revisions of the records of one type, block by block, as frames of an event stream.
 
 use minidlt_protocol::{
-    keyed::{Edit, changes},
-    registry::KeyRules,
-    transaction::{Body, Content, Operation, id_of, open},
-    types::{Hash, Height, Name},
+    keyed::Edit,
+    transaction::{Operation, id_of, open},
+    types::{Height, Name},
 };
 use minidlt_storage::ledger::reader::ReadError;
-use minidlt_wire::{RecordEvent, RecordEvents};
+use minidlt_wire::{
+    RecordEvent, RecordEvents,
+    conditions::{Condition, meets},
+};
 
 use super::contract::Scan;
 use crate::{
@@ -22,7 +24,13 @@ pub fn mark(record_type: &Name, height: Height) -> RecordEvents {
 }
 
 /// Looks at the first block in `from..=head` that may have revisions.
-pub fn next(state: &State, record_type: &Name, from: Height, head: Height) -> Result<Scan, Problem> {
+pub fn next(
+    state: &State,
+    record_type: &Name,
+    conditions: &[Condition],
+    from: Height,
+    head: Height,
+) -> Result<Scan, Problem> {
     let height = state.api.index.next_block_of(record_type, from)?;
     if height > head {
         return Ok(Scan { upto: head, frame: None });
@@ -47,30 +55,11 @@ pub fn next(state: &State, record_type: &Name, from: Height, head: Height) -> Re
             continue;
         }
         for edit in edits {
-            revisions.push(event(edit, rules, (id, position, &body)).ok_or_else(|| broken(&"an edit does not read"))?);
+            let made =
+                RecordEvent::of(edit, rules, (id, position, &body)).ok_or_else(|| broken(&"an edit does not read"))?;
+            revisions.extend(meets(conditions, &made.content).then_some(made));
         }
     }
     let frame = RecordEvents { created: Some(block.header.created), revisions, ..mark(record_type, height) };
     Ok(Scan { upto: height, frame: (!frame.revisions.is_empty()).then(|| encode(&frame)).transpose()? })
-}
-
-fn event(edit: &Edit, rules: &KeyRules, (transaction, position, body): (Hash, u64, &Body)) -> Option<RecordEvent> {
-    let (own, json) = (&body.author.organisation, |content: &Content| content.to_json().ok());
-    let id = edit.id(rules, own).ok()?;
-    let changes = match edit.before.as_ref().zip(edit.content.as_ref()) {
-        Some((before, after)) => changes(&json(before)?, &json(after)?),
-        None => Vec::new(),
-    };
-    Some(RecordEvent {
-        transaction,
-        position,
-        author: body.author.clone(),
-        name: id.name(),
-        key: id.key,
-        owner: edit.owner(own).clone(),
-        revision: edit.replaces.unwrap_or_default() + 1,
-        cancelled: edit.content.is_none(),
-        content: edit.content.as_ref().or(edit.before.as_ref())?.clone(),
-        changes,
-    })
 }

@@ -8,18 +8,17 @@ use minidlt_storage::index::{
 };
 use minidlt_wire::{
     Direction, Directions, LinksQuery, Record, RecordLink, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
-    conditions::Condition,
     limits::{DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS, WALKED_RECORDS},
 };
 
 use super::{Target, cursor::Pages, references::Names, type_named};
 use crate::{
     State,
-    routes::search::query::{check_count, condition},
+    routes::search::query::with_conditions,
     server::{
         auth::By,
         json::encode,
-        parameters::{Query, page_limit, part, query, wrong},
+        parameters::{Query, page_limit, part, wrong},
         problem::Problem,
         turns::in_turn,
     },
@@ -33,7 +32,7 @@ pub async fn of_type(
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
     let (RecordsQuery { owner, cancelled, height, time, limit, after, .. }, mut conditions) =
-        parse(request.query_string())?;
+        with_conditions(request.query_string())?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
@@ -50,15 +49,6 @@ pub async fn of_type(
         encode(&RecordPage { height: as_of.height, records, next: page.next.map(|id| pages.cursor((id, false))) })
     })
     .await
-}
-
-/// The conditions are read apart, because `where` may be repeated.
-fn parse(text: &str) -> Result<(RecordsQuery, Vec<Condition>), Problem> {
-    let (conditions, others): (Vec<_>, Vec<_>) = text.split('&').partition(|pair| pair.starts_with("where="));
-    let conditions: Vec<(String, String)> = query(&conditions.join("&"))?;
-    let conditions = conditions.iter().map(|(_, text)| condition(text)).collect::<Result<Vec<_>, _>>()?;
-    check_count(&conditions)?;
-    Ok((query(&others.join("&"))?, conditions))
 }
 
 pub async fn links(

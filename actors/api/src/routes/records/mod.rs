@@ -38,8 +38,12 @@ use crate::{
 pub fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
     keyed_type(name, registry).map_err(|refused| match registry.record_types.contains_key(name) {
         true => Problem::refused(&Refusal::from(refused)),
-        false => Problem::not_found(format!("there is no record type '{name}'")),
+        false => no_type(name),
     })
+}
+
+pub fn no_type(name: &Name) -> Problem {
+    Problem::not_found(format!("there is no record type '{name}'"))
 }
 
 /// The moment that was asked for, or else that of the head; and the last block that can count.

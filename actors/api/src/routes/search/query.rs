@@ -15,9 +15,10 @@ use minidlt_wire::{
     limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS},
 };
 use openssl::sha::sha256;
+use serde::de::DeserializeOwned;
 
 use crate::server::{
-    parameters::{part, wrong},
+    parameters::{part, query, wrong},
     problem::Problem,
 };
 
@@ -126,14 +127,23 @@ fn operation(text: &str) -> Result<String, Problem> {
     Err(wrong("operation", text, format_args!("one of {}", operations().collect::<Vec<_>>().join(", "))))
 }
 
-pub fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
+/// Parses the query of another route. Its conditions are read apart, because `where` may be repeated.
+pub fn with_conditions<T: DeserializeOwned>(text: &str) -> Result<(T, Vec<Condition>), Problem> {
+    let (conditions, others): (Vec<_>, Vec<_>) = text.split('&').partition(|pair| pair.starts_with("where="));
+    let conditions: Vec<(String, String)> = query(&conditions.join("&"))?;
+    let conditions = conditions.iter().map(|(_, text)| condition(text)).collect::<Result<Vec<_>, _>>()?;
+    check_count(&conditions)?;
+    Ok((query(&others.join("&"))?, conditions))
+}
+
+fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
     match conditions.len() > CONDITIONS {
         true => Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions"))),
         false => Ok(()),
     }
 }
 
-pub fn condition(text: &str) -> Result<Condition, Problem> {
+fn condition(text: &str) -> Result<Condition, Problem> {
     text.parse().map_err(wrong_in("where"))
 }
 

@@ -78,6 +78,8 @@ pub struct Events {
     /// Index of the node that it is connected to, or will try next.
     at: usize,
     view: View,
+    /// Only its type and its conditions are set.
+    filter: EventsQuery,
     /// The next height wanted. If only new blocks are wanted, it is unknown until a node has told its last one.
     next: Option<Height>,
     /// `None` if the nodes are asked without a genesis.
@@ -96,7 +98,26 @@ impl Events {
     pub fn new(nodes: Vec<NodeClient>, view: View, from: Option<Height>) -> Self {
         let asker = nodes.first().and_then(|node| node.asker.as_ref());
         let network = asker.map(|asker| StreamNetwork::of(&asker.genesis));
-        Self { nodes, at: 0, view, next: from, network, socket: None, patience: None, broken: None, notice: None }
+        let filter = EventsQuery::default();
+        Self {
+            nodes,
+            at: 0,
+            view,
+            filter,
+            next: from,
+            network,
+            socket: None,
+            patience: None,
+            broken: None,
+            notice: None,
+        }
+    }
+
+    /// Each block still comes, but only with the transactions that have a record of this type which meets all conditions,
+    /// such as `kg:ge:500`. [`EventsQuery`] says what becomes of private records. Only for [`View::Blocks`].
+    pub fn with_filter(mut self, record_type: Option<Name>, conditions: Vec<String>) -> Self {
+        self.filter = EventsQuery { record_type, conditions: Some(conditions), ..EventsQuery::default() };
+        self
     }
 
     pub fn with_patience(mut self, patience: Duration) -> Self {
@@ -167,7 +188,7 @@ impl Events {
                 // Asked for by its height, no block is left out if the connection breaks before the first one comes.
                 self.next = Some(node.status().await?.height.next());
             }
-            let socket = connect(&node, &self.view, self.next).await?;
+            let socket = connect(&node, &self.view, EventsQuery { from: self.next, ..self.filter.clone() }).await?;
             // Asked afterwards: a node that is restarted in between breaks the connection.
             if let (Some(network), Some(next)) = (&mut self.network, self.next) {
                 network.check(&node, &node.status().await?, next)?;
@@ -231,14 +252,13 @@ impl Events {
     }
 }
 
-async fn connect(node: &NodeClient, view: &View, from: Option<Height>) -> Result<Box<dyn Socket>, ClientError> {
+async fn connect(node: &NodeClient, view: &View, query: EventsQuery) -> Result<Box<dyn Socket>, ClientError> {
     let query = match view.clone() {
-        View::Blocks => EventsQuery::default(),
-        View::Ids => EventsQuery { view: Some(minidlt_wire::View::Ids), ..EventsQuery::default() },
-        View::Contract { name, event } => EventsQuery { contract: Some(name), event, ..EventsQuery::default() },
+        View::Blocks => query,
+        View::Ids => EventsQuery { view: Some(minidlt_wire::View::Ids), ..query },
+        View::Contract { name, event } => EventsQuery { contract: Some(name), event, ..query },
     };
-    let (url, address) =
-        (node.url().to_string(), node.address(&with_query("/v1/events", &EventsQuery { from, ..query })));
+    let (url, address) = (node.url().to_string(), node.address(&with_query("/v1/events", &query)));
     match node.http()?.ws(address).max_frame_size(EVENT_FRAME_BYTES).connect().await {
         Ok((_, socket)) => Ok(Box::new(socket)),
         Err(WsClientError::InvalidResponseStatus(status)) => {

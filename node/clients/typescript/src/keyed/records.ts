@@ -167,7 +167,7 @@ export class KeyedRecords<Content extends object = Fields> {
    */
   follow(options: FollowOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
     const frames = this.#public("streams").frames<api.RecordEvents>(
-      { type: this.type },
+      { revisions: this.type },
       known(options, FOLLOW_OPTIONS),
     );
     return (async function* () {

@@ -1,9 +1,9 @@
-/** The stream of whole blocks, for as long as they are one chain. */
+/** The stream of all blocks, for as long as they are one chain. */
 
 import type * as api from "../api.js";
 import { ChainReplaced } from "../errors.js";
 import type { Node } from "../platform.js";
-import type { Connection } from "../transport/connection.js";
+import type { Connection, Query } from "../transport/connection.js";
 import { statusOf } from "../transport/status.js";
 import { networkCheck } from "./network-check.js";
 import { type StreamOptions, type Delivery, follow } from "./stream.js";
@@ -17,6 +17,7 @@ import { type StreamOptions, type Delivery, follow } from "./stream.js";
 export async function* followChain(
   connection: Connection,
   start: Promise<number>,
+  filter: Query,
   networkKnown: () => Promise<string | undefined>,
   previous: string | undefined,
   streamOptions: StreamOptions,
@@ -32,7 +33,7 @@ export async function* followChain(
     throw new ChainReplaced(`${node.url}: block ${next - 1} had the hash ${last}, and no node has it any more`);
   };
   const checked = { ...streamOptions, checkSilence, check };
-  for await (const delivery of follow<api.Block>(connection, next, {}, checked)) {
+  for await (const delivery of follow<api.Block>(connection, next, filter, checked)) {
     const { height, hash, previous } = delivery.frame;
     if (last && previous !== last) {
       throw new ChainReplaced(

@@ -40,7 +40,7 @@ export async function* follow<Frame extends { readonly height: number }>(
   using end = new AnySignal(connection.closing, streamOptions.signal);
   const { signal } = end;
   // Contracts and types have no events in most blocks.
-  const hasAllBlocks = query.contract === undefined && query.type === undefined;
+  const hasAllBlocks = query.contract === undefined && query.revisions === undefined;
   let next = await start;
   let brokenSince: number | undefined;
   for (;;) {

@@ -37,7 +37,7 @@ class AsyncStream(Generic[Frame]):
         self,
         connection: AsyncConnection,
         start: int,
-        parameters: Mapping[str, str],
+        parameters: Mapping[str, str | list[str]],
         *,
         network: str | None = None,
         previous: str | None = None,
@@ -78,7 +78,7 @@ class AsyncStream(Generic[Frame]):
 
     async def _of(self, node: AsyncNode) -> AsyncIterator[Frame]:
         """Yield the frames of one node until the connection breaks."""
-        socket = await node.websocket("/v1/events?" + urlencode({"from": self._next, **self._parameters}))
+        socket = await node.websocket("/v1/events?" + urlencode({"from": self._next, **self._parameters}, doseq=True))
         self._socket = socket
         try:
             if self._network is not None:
@@ -97,7 +97,7 @@ class AsyncStream(Generic[Frame]):
                 frame: Frame = json.loads(text)
                 height = frame["height"]
                 # Contracts and types have no events in most blocks.
-                has_all_blocks = self._parameters.keys().isdisjoint({"contract", "type"})
+                has_all_blocks = self._parameters.keys().isdisjoint({"contract", "revisions"})
                 if height > self._next and has_all_blocks:
                     raise Unreachable(f"{node.url} left out block {self._next}")
                 if height >= self._next:

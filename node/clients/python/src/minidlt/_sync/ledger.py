@@ -457,9 +457,18 @@ class Ledger:
                 return
 
     def blocks(
-        self, start: int | None = None, *, previous: str | None = None, without_lost: bool = False
+        self,
+        start: int | None = None,
+        *,
+        previous: str | None = None,
+        without_lost: bool = False,
+        record_type: str | None = None,
+        where: Sequence[tuple[str, str, Json]] = (),
     ) -> Iterator[Block]:
         """Yield each block once, from this height on, and then new ones as they are committed.
+
+        With `record_type` or `where`, as in `transactions`, each block has only the transactions with such a record.
+        Private records that the node does not show pass by their type alone; shares and purges all do.
 
         It goes on across a recovery of the network, and warns if the user's genesis file is from before.
 
@@ -472,11 +481,15 @@ class Ledger:
         """
         if previous is not None and start is None:
             raise ValueError("previous is the hash of the block before start: give start, too")
-        return self._blocks(begin(self._start(start)), previous, without_lost)
+        only = {"where": [condition(*one) for one in where]}
+        only["type"] = [] if record_type is None else [text(record_type, "record_type")]
+        return self._blocks(begin(self._start(start)), only, previous, without_lost)
 
-    def _blocks(self, start: int, previous: str | None, without_lost: bool) -> Iterator[Block]:
+    def _blocks(
+        self, start: int, only: dict[str, list[str]], previous: str | None, without_lost: bool
+    ) -> Iterator[Block]:
         network = (self._network_id()).hex()
-        stream = Stream[BlockFrame](self.connection, start, {}, network=network, previous=previous)
+        stream = Stream[BlockFrame](self.connection, start, only, network=network, previous=previous)
         for frame in stream.frames():
             committed = frame["created"] / 1000 if without_lost else None
             self._reader.complete(frame["content"], stream.source, committed=committed)

@@ -151,7 +151,7 @@ class KeyedRecords:
 
         To keep a copy, `list` the records at a height, and follow from the next one.
         """
-        return _revisions(self._public("streams")._frames({"type": self.record_type}, start))
+        return _revisions(self._public("streams")._frames({"revisions": self.record_type}, start))
 
     def _path(self, name: str, *rest: str) -> str:
         # These would lead to another route.

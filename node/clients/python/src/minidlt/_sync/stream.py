@@ -38,7 +38,7 @@ class Stream(Generic[Frame]):
         self,
         connection: Connection,
         start: int,
-        parameters: Mapping[str, str],
+        parameters: Mapping[str, str | list[str]],
         *,
         network: str | None = None,
         previous: str | None = None,
@@ -79,7 +79,7 @@ class Stream(Generic[Frame]):
 
     def _of(self, node: Node) -> Iterator[Frame]:
         """Yield the frames of one node until the connection breaks."""
-        socket = node.websocket("/v1/events?" + urlencode({"from": self._next, **self._parameters}))
+        socket = node.websocket("/v1/events?" + urlencode({"from": self._next, **self._parameters}, doseq=True))
         self._socket = socket
         try:
             if self._network is not None:
@@ -98,7 +98,7 @@ class Stream(Generic[Frame]):
                 frame: Frame = json.loads(text)
                 height = frame["height"]
                 # Contracts and types have no events in most blocks.
-                has_all_blocks = self._parameters.keys().isdisjoint({"contract", "type"})
+                has_all_blocks = self._parameters.keys().isdisjoint({"contract", "revisions"})
                 if height > self._next and has_all_blocks:
                     raise Unreachable(f"{node.url} left out block {self._next}")
                 if height >= self._next:

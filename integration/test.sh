@@ -290,6 +290,8 @@ long_typescript_versions() {
 # The first time it also builds the programs of earlier releases.
 long_upgrade() { integration/upgrade.sh; }
 
+long_webhooks() { TEST_WEBHOOK_EVENTS=10000 tests --test everyday webhooks::failures::random -- --nocapture; }
+
 long_workbooks() {
     command -v localc >/dev/null || install_packages libreoffice-calc
     "$TEST_PYTHON" integration/tests/long/workbooks.py "$CARGO_TARGET_DIR/release/minidlt"

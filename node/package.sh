@@ -41,6 +41,7 @@ lay_out() {
     rm -r "$manual"
     put "$here/package/minidlt@.service" usr/lib/systemd/system/minidlt@.service
     put "$here/package/minidlt-archive@.service" usr/lib/systemd/system/minidlt-archive@.service
+    put "$here/package/minidlt-deliver@.service" usr/lib/systemd/system/minidlt-deliver@.service
     put "$here/package/needrestart.conf" etc/needrestart/conf.d/minidlt.conf
     put "$here/package/monitoring/alerts.yml" usr/share/minidlt/monitoring/alerts.yml
     put "$here/package/monitoring/dashboard.json" usr/share/minidlt/monitoring/dashboard.json

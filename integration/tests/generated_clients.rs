@@ -13,7 +13,7 @@ use minidlt_integration::{Cluster, Mode, root, run};
 use crate::websocket::python;
 
 /// Directory of the npm packages in `clients/package.json`.
-fn node_modules() -> PathBuf {
+pub fn node_modules() -> PathBuf {
     let path = env::var_os("TEST_NODE_MODULES");
     path.expect("TEST_NODE_MODULES names packages of npm; integration/test.sh installs them").into()
 }

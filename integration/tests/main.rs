@@ -60,6 +60,7 @@ mod service;
 mod start_up;
 mod terminal;
 mod waiting;
+mod webhooks;
 mod websocket;
 
 use std::fs;

@@ -118,7 +118,7 @@ fn manual_program_in_typescript_submits_and_verifies() {
 }
 
 /// Returns all code blocks of a page that have this mark, as one program.
-fn blocks(page: &str, mark: &str, language: &str) -> String {
+pub fn blocks(page: &str, mark: &str, language: &str) -> String {
     let page = fs::read_to_string(root().join(page)).expect("the page");
     let marked = page.split(mark).skip(1);
     marked

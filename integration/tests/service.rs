@@ -133,7 +133,7 @@ fn unit(directory: &Path, name: &str) -> PathBuf {
 #[test]
 fn service_unit_is_valid_and_has_low_exposure() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let units = ["minidlt", "minidlt-archive"].map(|name| unit(directory.path(), name));
+    let units = ["minidlt", "minidlt-archive", "minidlt-deliver"].map(|name| unit(directory.path(), name));
     // The manual page exists only after the package is installed. The threshold is ten times the exposure level that
     // systemd prints. It leaves room for checks that later versions add.
     let checks = [&["verify", "--man=no"][..], &["security", "--offline=true", "--threshold=20", "--no-pager"]];

@@ -10,6 +10,7 @@ use minidlt_client::{
     archive::ArchiveError,
     export::{ExportError, FileError},
     follower::FollowError,
+    webhooks::DeliveryError,
 };
 use minidlt_config::{ConfigError, Problem};
 use minidlt_networks::{bench::BenchError, interrupt::Signal, layout::LayoutError};
@@ -228,6 +229,20 @@ impl From<ArchiveError> for Failure {
             | ArchiveError::OtherNetwork { .. }
             | ArchiveError::Follow(FollowError::Outdated { .. } | FollowError::OtherChain(_)) => Self::usage(error),
             _ => Self::failed(error),
+        }
+    }
+}
+
+impl From<DeliveryError> for Failure {
+    fn from(error: DeliveryError) -> Self {
+        match error {
+            DeliveryError::Client(error) => error.into(),
+            DeliveryError::Follow { error: ref cause, .. }
+                if !matches!(**cause, FollowError::Outdated { .. } | FollowError::OtherChain(_)) =>
+            {
+                Self::failed(error)
+            }
+            DeliveryError::Occupied(_) | DeliveryError::Follow { .. } => Self::usage(error),
         }
     }
 }

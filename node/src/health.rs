@@ -24,5 +24,11 @@ pub fn serve(address: Option<SocketAddr>, report: impl Fn() -> Report + Clone + 
 
 /// In the text format of Prometheus.
 pub fn gauge(name: &str, help: &str, value: u64) -> String {
-    format!("# HELP minidlt_{name} {help}\n# TYPE minidlt_{name} gauge\nminidlt_{name} {value}\n")
+    gauges(name, help, [(String::new(), value)])
+}
+
+/// The same with several values, each after its labels in braces.
+pub fn gauges(name: &str, help: &str, values: impl IntoIterator<Item = (String, u64)>) -> String {
+    let head = format!("# HELP minidlt_{name} {help}\n# TYPE minidlt_{name} gauge\n");
+    values.into_iter().fold(head, |text, (labels, value)| format!("{text}minidlt_{name}{labels} {value}\n"))
 }

@@ -1,6 +1,6 @@
 //! `minidlt archive`, and the follower under it.
 
-mod follower;
+pub mod follower;
 mod format;
 mod private;
 

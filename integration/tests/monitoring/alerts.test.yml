@@ -112,3 +112,15 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 65m, exp_samples: []}
       - {expr: *firing, eval_time: 66m, exp_samples: [{labels: '{alertname="MinidltArchiveMissing"}', value: 1}]}
+
+  - interval: 1m
+    input_series:
+      - {series: 'minidlt_deliver_lag_seconds{instance="bad", receiver="erp"}', values: 901x5}
+      - {series: 'minidlt_deliver_lag_seconds{instance="good", receiver="erp"}', values: 900x5}
+      - {series: 'up{job="minidlt-deliver", instance="down"}', values: 0x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="MinidltWebhooksLate", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltWebhooksLate", instance="down"}', value: 1}

@@ -8,6 +8,7 @@ use minidlt_integration::{Author, CBOR, Cluster, Foreground, Mode, free_base_por
 use serde_json::{Value, json};
 
 use self::prometheus::Prometheus;
+use crate::webhooks;
 
 const RULES: &str = "node/package/monitoring/alerts.yml";
 const CASES: &str = "integration/tests/monitoring/alerts.test.yml";
@@ -41,11 +42,12 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let page = read("node/docs/operate/monitoring.md");
     let nodes: Vec<_> = (0..4).map(|node| format!("\"127.0.0.1:{}\"", cluster.health_port(node))).collect();
-    let archive = format!("127.0.0.1:{}", free_base_port(1));
+    let [archive, sender] = [(); 2].map(|()| format!("127.0.0.1:{}", free_base_port(1)));
     let settings = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("the settings");
     let settings = settings
         .replace("\"127.0.0.1:3403\"", &nodes.join(", "))
         .replace("127.0.0.1:3404", &archive)
+        .replace("127.0.0.1:3406", &sender)
         .replace("/usr/share/minidlt", &root().join("node/package").to_string_lossy());
     let prometheus = Prometheus::start(cluster.directory.path(), &settings);
 
@@ -60,6 +62,8 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     follow.args(["archive", "backup", "--follow", "--health-listen", &archive, "--as"]).arg(cluster.user("trader"));
     follow.current_dir(&cluster.directory);
     let _following = Foreground::start(follow);
+    webhooks::configure(&cluster, &[("erp", free_base_port(1), "events: [{event: contract}]")]);
+    let _sending = webhooks::deliver(&cluster, "trader", &["--health-listen", &sender]);
 
     every_panel_has_data(&prometheus);
     every_rule_names_what_exists(&prometheus);

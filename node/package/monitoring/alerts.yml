@@ -148,3 +148,13 @@ groups:
         annotations:
           summary: No archive of the ledger is kept up
           description: Start the service minidlt-archive as node/docs/operate/archive.md says, and have Prometheus scrape it.
+
+  - name: minidlt-deliver
+    rules:
+      - alert: MinidltWebhooksLate
+        expr: minidlt_deliver_lag_seconds > 900 or up{job="minidlt-deliver"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Webhooks of {{ $labels.instance }} do not reach {{ or $labels.receiver "anybody" }}'
+          description: Their events wait on the ledger. Read why with `journalctl -u 'minidlt-deliver@*'`. A new receiver may still be catching up.

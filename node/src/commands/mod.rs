@@ -7,6 +7,7 @@ mod blocks;
 mod check_config;
 mod compare;
 mod contract;
+mod deliver;
 mod demo;
 mod endorse;
 mod export;
@@ -87,6 +88,7 @@ commands! {
     Transactions(transactions::Transactions),
     Export(export::ExportCommand),
     Watch(watch::Watch),
+    Deliver(deliver::Deliver),
     Compare(compare::Compare),
     Receipt(receipt::ReceiptCommand),
     StateProof(state_proof::StateProofCommand),

@@ -36,6 +36,7 @@ pub mod signer;
 pub mod submission;
 pub mod time;
 mod transport;
+pub mod webhooks;
 
 pub use minidlt_protocol as protocol;
 pub use minidlt_wire as wire;

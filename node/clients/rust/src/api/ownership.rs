@@ -3,10 +3,8 @@
 use std::slice;
 
 use minidlt_protocol::{
-    codec,
     genesis::Genesis,
     registry::{EntryKey, Organisation},
-    state_proof::{MAX_VALUE_BYTES, StateProof},
     types::Name,
 };
 use serde::de::DeserializeOwned;
@@ -14,7 +12,7 @@ use serde_json::Value;
 
 use crate::{
     error::ClientError,
-    proofs::state::{self, StateKey},
+    proofs::state,
     transport::{
         claims::{Claim, claims_of},
         node::{Asker, NodeClient},
@@ -80,13 +78,8 @@ pub fn drop_contents_of(block: &mut Value) -> bool {
 
 /// The claims that a node proves for an organisation. None, if it has no sound proof.
 pub async fn proven(node: &NodeClient, organisation: &Name, genesis: &Genesis) -> Result<Vec<Claim>, ClientError> {
-    let key = StateKey::Entry(EntryKey::Organisation(organisation.clone()));
-    let text = match state::fetch(node, &key, genesis).await {
-        Ok(text) => text,
-        Err(error) if error.is_transient() => return Err(error),
-        Err(_) => return Ok(Vec::new()),
-    };
-    let value = StateProof::from_text(&text).ok().and_then(|proof| proof.proven.value);
-    let entry = value.and_then(|value| codec::decode::<Organisation>(&value.0, MAX_VALUE_BYTES).ok());
-    Ok(entry.iter().flat_map(claims_of).collect())
+    match state::entry::<Organisation>(node, &EntryKey::Organisation(organisation.clone()), genesis).await {
+        Err(error) if error.is_transient() => Err(error),
+        entry => Ok(entry.iter().flat_map(claims_of).collect()),
+    }
 }

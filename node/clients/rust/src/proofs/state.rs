@@ -1,25 +1,31 @@
 //! Fetches state proofs, and keeps only those that verify and are of the requested key.
 
-use std::{fmt, str::FromStr};
+use std::{fmt, str::FromStr, time::Duration};
 
 use minidlt_protocol::{
+    codec,
     contract::{is_key, state_key},
     genesis::Genesis,
     receipt::HeaderError,
     registry::{EntryKey, InvalidEntryKey},
-    state_proof::{StateProof, StateProofError},
+    state_proof::{MAX_VALUE_BYTES, StateProof, StateProofError},
     types::Name,
 };
 use minidlt_wire::EntryQuery;
+use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use crate::{
     error::ClientError,
+    session::Session,
     transport::{
         node::NodeClient,
         url::{key_path, with_query},
     },
 };
+
+/// Limit: the time for the proof of an entry. Then another node is asked.
+const ENTRY_TIME: Duration = Duration::from_secs(30);
 
 /// A key of the state that nodes prove.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,6 +82,30 @@ pub async fn fetch(node: &NodeClient, key: &StateKey, genesis: &Genesis) -> Resu
     };
     let text = node.text(&with_query(&key.path(), &EntryQuery { proof: true }), "a state proof").await?;
     check(&text, key, genesis).map(|()| text).map_err(bad)
+}
+
+/// An entry of the registry, as a node proves it. An error if it proves that there is none.
+pub(crate) async fn entry<T: DeserializeOwned>(
+    node: &NodeClient,
+    key: &EntryKey,
+    genesis: &Genesis,
+) -> Result<T, ClientError> {
+    let text = node.within(ENTRY_TIME, fetch(node, &StateKey::Entry(key.clone()), genesis)).await?;
+    let value = StateProof::from_text(&text).ok().and_then(|proof| proof.proven.value);
+    let value = value.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key: key.clone() })?;
+    codec::decode(&value.0, MAX_VALUE_BYTES).map_err(|error| node.unexpected(&format!("{key}: {error}")))
+}
+
+/// The same from the first node that has it.
+pub(crate) async fn entry_from_any<T: DeserializeOwned>(session: &Session, key: &EntryKey) -> Result<T, ClientError> {
+    let mut last = ClientError::no_node();
+    for node in &session.nodes {
+        match entry(node, key, &session.user.genesis).await {
+            Ok(found) => return Ok(found),
+            Err(error) => last = error,
+        }
+    }
+    Err(last)
 }
 
 fn check(text: &str, key: &StateKey, genesis: &Genesis) -> Result<(), StateProofError> {

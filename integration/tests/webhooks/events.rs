@@ -1,0 +1,141 @@
+//! What receivers are told.
+
+use std::fs;
+
+use minidlt_integration::{Author, Cluster, Mode, commands::done, contracts::deploy, until};
+use minidlt_protocol::receipt::Receipt;
+use serde_json::{Value, json};
+
+use super::{Receiver, commit, configure, deliver, says};
+use crate::archive::follower::liar;
+
+/// Commits something of each kind. Returns the id of a private record.
+fn fill(cluster: &Cluster) -> String {
+    let lot = |kg, status| json!({"id": "L-1", "kg": kg, "status": status});
+    let edit = |replaces, before, content| json!({"revise": [{"type": "lot", "replaces": replaces, "before": before, "content": content}]});
+    commit(cluster, &json!({"record": {"contents": [{"kg": u64::MAX, "text": "\u{0}é"}]}}));
+    commit(cluster, &json!({"revise": [{"type": "lot", "content": lot(400, "packed")}]}));
+    // Both are taken, and the second fails in its block.
+    let (trader, twice) = (Author::of(cluster, "trader"), edit(1, lot(400, "packed"), lot(500, "packed")));
+    let both = [1, 2].map(|nonce| trader.sign(&trader.body_of(nonce, &twice))).concat();
+    cluster.post(0, "trader", "", "application/cbor-seq", &both);
+    until("it is amended", || cluster.get(0, "/v1/records/lot/L-1")["revision"] == 2);
+    commit(cluster, &edit(2, lot(500, "packed"), lot(500, "received")));
+    commit(cluster, &edit(3, lot(500, "received"), Value::Null));
+
+    let keeper = wat::parse_str(include_str!("../../../actors/tests/support/keeper.wat")).unwrap();
+    deploy(cluster, "keeper", &keeper);
+    done(cluster, "trader", &["contract", "invoke", "keeper", "whisper"]);
+    done(cluster, "trader", &["contract", "invoke", "keeper", "keep", "7"]);
+
+    let file = cluster.directory.path().join("terms.json");
+    fs::write(&file, r#"{"terms": "confidential"}"#).unwrap();
+    let said = done(cluster, "trader", &["submit", file.to_str().unwrap(), "--private-to", "Org01", "--wait"]);
+    let id = said.rsplit_once("transaction ").unwrap().1.lines().next().unwrap();
+    done(cluster, "trader", &["private", "share", id, "--with", "Org02"]);
+    done(cluster, "admin", &["private", "purge", id]);
+    id.into()
+}
+
+fn each(requests: &[Value], pointer: &str) -> Value {
+    requests.iter().map(|request| request.pointer(pointer).cloned().unwrap_or_default()).collect()
+}
+
+#[test]
+fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
+    let mut cluster = Cluster::init(2, Mode::Bft);
+    let lot = serde_json::from_value(json!({"schema": {}, "keyed": {"key": ["id"]}})).unwrap();
+    cluster.change_genesis(|genesis| genesis.record_types = [("lot".parse().unwrap(), lot)].into());
+    cluster.start_all();
+    let (mut python, mut javascript) = (Receiver::in_python(0), Receiver::in_javascript(&cluster));
+    let all = "events: [{event: record}, {event: contract}, {event: private}]";
+    let some = "events: [{event: record.amended, type: lot, changed: status}, {event: contract, name: kept}, \
+                {event: record.created, type: lot, where: [kg:gt:400]}, {event: private.purged}]";
+    configure(&cluster, &[("all", python.port, all), ("some", python.port, some)]);
+    let _live = deliver(&cluster, "trader", &[]);
+    let private = fill(&cluster);
+
+    let requests = python.first(9, "all");
+    let kinds = "record.created record.created record.amended record.amended record.cancelled contract.emitted \
+                 contract.emitted private.committed private.purged";
+    assert_eq!(
+        each(&requests, "/body/type"),
+        kinds.split(' ').map(|kind| format!("minidlt.{kind}")).collect::<Value>()
+    );
+    assert_eq!(each(&requests, "/id"), each(&requests, "/body/id"));
+    assert!(requests.is_sorted_by(|one, next| one["body"]["sequence"].as_str() < next["body"]["sequence"].as_str()));
+    assert_eq!(requests[0]["media_type"], "application/cloudevents+json");
+    assert_eq!(requests[0]["body"]["source"], format!("urn:minidlt:{}", cluster.genesis().id()));
+    let data = each(&requests, "/body/data");
+    assert_eq!(data[0]["content"], json!({"kg": u64::MAX, "text": "\u{0}é"}));
+    assert_eq!(json!([data[3]["name"], data[3]["revision"]]), json!(["L-1@Org01", 3]));
+    assert_eq!(data[3]["changes"], json!([{"field": "status", "from": "packed", "to": "received"}]));
+    assert_eq!(json!([data[6]["contract"], data[6]["data"]]), json!(["keeper", "7"]));
+    assert_eq!(json!([data[7]["transaction"], data[8]["record"]]), json!([private, private]));
+    assert!(!data.to_string().contains("confidential"));
+    assert_eq!(
+        each(&python.first(3, "some"), "/id"),
+        [3, 6, 8].map(|at| requests[at]["id"].clone()).into_iter().collect::<Value>()
+    );
+
+    // Another member's sender, at another node, afterwards.
+    let batches = format!("{all}, batch: 3, receipt: true, ca: network/ca.crt");
+    let untrusted = format!("{all}, ca: network/users/trader/tls.crt");
+    let (port, secure) = (python.port, javascript.port);
+    configure(&cluster, &[("later", port, all), ("batches", secure, &batches), ("untrusted", secure, &untrusted)]);
+    let mut later = deliver(&cluster, "admin-Org02", &["--positions", "other"]);
+    let others = python.first(9, "later");
+    assert_eq!(each(&others[..7], "/body"), each(&requests[..7], "/body"));
+    assert_eq!(each(&others[7..], "/body/type"), json!(["minidlt.private.shared", "minidlt.private.purged"]));
+    let mut events = Vec::new();
+    while events.len() < others.len() {
+        let request = javascript.next();
+        assert_eq!(
+            json!([request["to"], request["media_type"]]),
+            json!(["batches", "application/cloudevents-batch+json"])
+        );
+        assert!(request["body"][3].is_null(), "{request}");
+        events.extend(request["body"].as_array().unwrap().clone());
+    }
+    assert_eq!(each(&events, "/id"), each(&others, "/id"));
+    for event in events {
+        let receipt = Receipt::from_text(event["data"]["receipt"].as_str().unwrap()).unwrap();
+        receipt.verify(&cluster.genesis()).unwrap();
+        assert_eq!(json!(receipt.id), event["data"]["transaction"]);
+    }
+    says(&mut later, &["certificate verify failed"]);
+}
+
+#[test]
+fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
+    let cluster = Cluster::start(2, Mode::Bft);
+    let mut receiver = Receiver::in_python(0);
+    let propose = |user, name| done(&cluster, user, &["policy", "set", name, r#"{"majority": "admin"}"#, "--propose"]);
+    configure(&cluster, &[("inbox", receiver.port, "events: [{event: proposal}]")]);
+    propose("admin", "own");
+    propose("admin-Org02", "first");
+    until("both are there", || cluster.get(0, "/v1/proposals")["proposals"][1].is_object());
+
+    let forger = liar(&cluster, |path, body| {
+        if path.starts_with("/v1/proposals/") {
+            let mut whole: Value = serde_json::from_slice(body).unwrap();
+            whole["transaction"]["signature"] = format!("{}AQ==", "AQEB".repeat(21)).into();
+            *body = whole.to_string().into_bytes();
+        }
+    });
+    // Nothing is certified before the first block.
+    commit(&cluster, &json!({"record": {"contents": [1]}}));
+    says(&mut deliver(&cluster, "trader", &["--node", &forger]), &["a proposal that its author's key has not signed"]);
+
+    let mut sender = deliver(&cluster, "trader", &[]);
+    receiver.next();
+    until("it is noted", || {
+        let noted = fs::read_to_string(cluster.directory.path().join("hooks.yaml.positions")).unwrap();
+        noted.contains(receiver.requests[0]["body"]["data"]["transaction"].as_str().unwrap())
+    });
+    assert_eq!(sender.interrupt(), Some(130));
+    let _restarted = deliver(&cluster, "trader", &[]);
+    propose("admin-Org02", "second");
+    let names = each(&receiver.first(2, "inbox"), "/body/data/operation/change/set_policy/name");
+    assert_eq!(names, json!(["first", "second"]));
+}

@@ -1,0 +1,141 @@
+//! Receivers that fail, and senders that are killed.
+
+use std::{collections::BTreeSet, fs, process::Command, time::Instant};
+
+use minidlt_integration::{Cluster, Mode, Random, figures, free_base_port, run, until};
+use serde_json::{Value, json};
+
+use super::{Receiver, SECRETS, commit, configure, deliver, says};
+
+const RECORDS: &str = "events: [{event: record}]";
+
+/// Commits records with these numbers. Returns the id of their transaction.
+fn commit_numbers(cluster: &Cluster, numbers: std::ops::Range<usize>) -> String {
+    let contents: Vec<Value> = numbers.map(|number| json!({"number": number})).collect();
+    commit(cluster, &json!({"record": {"contents": contents}}))
+}
+
+fn number(event: &Value) -> usize {
+    event["data"]["content"]["number"].as_u64().unwrap() as usize
+}
+
+#[test]
+fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
+    let (count, mut random) = (figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize, Random::seeded());
+    let cluster = Cluster::start(1, Mode::Bft);
+    let mut receiver = Receiver::in_python(random.below(1 << 32));
+    configure(&cluster, &[("random", receiver.port, RECORDS)]);
+    let (began, mut ids) = (Instant::now(), BTreeSet::new());
+    let (mut committed, mut taken, mut kills, mut failures) = (0, 0, 0, 0);
+    while taken < count {
+        let _killed_at_the_end = deliver(&cluster, "trader", &[]);
+        let goal = count.min(taken + 1 + random.below(200));
+        while committed < goal {
+            let next = count.min(committed + 1 + random.below(150));
+            commit_numbers(&cluster, committed..next);
+            committed = next;
+        }
+        while taken < goal {
+            let request = receiver.next();
+            let number = number(&request["body"]);
+            assert!(number <= taken, "event {number} came before {taken} was taken");
+            ids.insert(request["id"].to_string());
+            taken += usize::from(number == taken && request["status"] == 204);
+            failures += usize::from(request["status"] != 204);
+        }
+        kills += 1;
+    }
+    let requests = receiver.requests.len();
+    println!("{count} events in {requests} requests, {failures} failed, {kills} kills, {:.1?}", began.elapsed());
+    assert_eq!(ids.len(), count, "an event that comes again has its id");
+}
+
+#[test]
+fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let mut receiver = Receiver::in_python(0);
+    let (port, health) = (receiver.port, format!("127.0.0.1:{}", free_base_port(1)));
+    let mut all = ["good", "broken", "busy", "endless", "gone", "moved"].map(|name| (name, port, RECORDS)).to_vec();
+    all.extend([("hanging", port, "events: [{event: record}], timeout: 1s"), ("away", free_base_port(1), RECORDS)]);
+    configure(&cluster, &all);
+    commit_numbers(&cluster, 0..3);
+    let mut sender = deliver(&cluster, "trader", &["--health-listen", &health]);
+    says(
+        &mut sender,
+        &[
+            "receiver good: it has all events",
+            "receiver away: Failed to connect",
+            "receiver broken: it answers 500; event ",
+            "receiver busy: it goes on",
+            "receiver endless: it takes events, but its answers are too long",
+            "receiver gone: it answers 410",
+            "receiver hanging: no answer within 1s",
+            "receiver moved: it answers 307, and redirects are not followed",
+        ],
+    );
+    let gaps = |requests: Vec<Value>| -> Vec<f64> {
+        requests.windows(2).map(|pair| pair[1]["at"].as_f64().unwrap() - pair[0]["at"].as_f64().unwrap()).collect()
+    };
+    assert!(gaps(receiver.first(2, "busy"))[0] >= 2.0);
+    let pauses = gaps(receiver.first(5, "broken"));
+    assert!(pauses.iter().zip([0.1, 0.2, 0.4, 0.8]).all(|(pause, least)| *pause >= least), "{pauses:?}");
+    commit_numbers(&cluster, 3..4);
+    for name in ["good", "endless"] {
+        assert!(receiver.first(4, name).iter().map(|request| number(&request["body"])).eq(0..4), "{name}");
+    }
+    for name in ["broken", "hanging", "moved"] {
+        assert!(receiver.seen(name).iter().all(|request| number(&request["body"]) == 0), "{name}");
+    }
+    assert_eq!(["gone", "elsewhere"].map(|name| receiver.seen(name).len()), [1, 0]);
+
+    let served = |path: &str| run(Command::new("curl").args(["--silent", &format!("http://{health}/{path}")]));
+    let gauge = |name: &str, receiver: &str| -> u64 {
+        let (metrics, start) = (served("metrics"), format!("minidlt_deliver_{name}{{receiver=\"{receiver}\"}} "));
+        metrics.lines().find_map(|line| line.strip_prefix(&start)?.parse().ok()).expect(name)
+    };
+    let height = cluster.wait_agreed();
+    until("it is at the head", || gauge("height", "good") == height);
+    assert!(gauge("height", "broken") == 0 && gauge("lag_seconds", "broken") > gauge("lag_seconds", "good"));
+    assert!(served("readyz").contains("receiver away: "));
+
+    let mut second = deliver(&cluster, "trader", &[]);
+    assert!(second.end() == Some(2) && second.saw("is in use by another sender"), "{:?}", second.seen);
+    assert_eq!(sender.interrupt(), Some(130));
+    assert_eq!(sender.seen.iter().filter(|line| line.contains("receiver broken")).count(), 1, "{:?}", sender.seen);
+    assert!(!sender.saw(&SECRETS[0][6..]) && !sender.saw("/moved"), "{:?}", sender.seen);
+}
+
+#[test]
+fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let mut receiver = Receiver::in_python(0);
+    commit_numbers(&cluster, 100..101);
+    let from = format!("{RECORDS}, from: {}", cluster.wait_agreed() + 1);
+    let id = commit_numbers(&cluster, 0..3);
+    configure(&cluster, &[("picky", receiver.port, &from)]);
+    let mut sender = deliver(&cluster, "trader", &[]);
+    says(&mut sender, &[&format!("it answers 400; event {id}_1 waits")]);
+    assert_eq!(sender.interrupt(), Some(130));
+
+    configure(&cluster, &[("picky", receiver.port, &format!("{from}, skip: [{id}_1]"))]);
+    let mut sender = deliver(&cluster, "trader", &[]);
+    says(&mut sender, &[&format!("event {id}_1 is skipped"), "it has all events"]);
+    while number(&receiver.next()["body"]) != 2 {}
+    let taken = receiver.requests.iter().filter(|request| request["status"] == 204);
+    assert_eq!(taken.map(|request| number(&request["body"])).collect::<Vec<_>>(), [0, 2]);
+    assert_eq!(sender.interrupt(), Some(130));
+
+    let refused = |cluster: &Cluster, part: &str| {
+        let mut sender = deliver(cluster, "trader", &[]);
+        assert!(sender.end() == Some(2) && sender.saw(part) && !sender.saw("short"), "{:?}", sender.seen);
+    };
+    let other = Cluster::init(1, Mode::Bft);
+    let [positions, secrets] = ["hooks.yaml.positions", "hooks.secret"].map(|name| other.directory.path().join(name));
+    configure(&other, &[("picky", receiver.port, RECORDS)]);
+    fs::copy(cluster.directory.path().join("hooks.yaml.positions"), &positions).unwrap();
+    refused(&other, "is not on this network's chain");
+    fs::write(&positions, "{").unwrap();
+    refused(&other, "no positions of receivers");
+    fs::write(secrets, "whsec_short123").unwrap();
+    refused(&other, "24 to 64 bytes in base64");
+}

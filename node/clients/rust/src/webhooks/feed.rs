@@ -1,0 +1,189 @@
+//! The events of the ledger for one receiver, in order.
+
+use std::{
+    collections::BTreeMap,
+    convert::Infallible,
+    mem::{replace, take},
+    time::Duration,
+};
+
+use minidlt_protocol::{
+    registry::{EntryKey, KeyRules, RecordType},
+    transaction::Body,
+    types::{Hash, Name, Timestamp},
+};
+use minidlt_wire::RecordEvent;
+use serde_json::{Value, json};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::{
+    event::{Event, Fact},
+    positions::{Cursor, Positions},
+    receiver::Receiver,
+    status::{Setback, Work},
+};
+use crate::{
+    follower::{CheckedBlock, FollowError, Follower, Step},
+    proofs::{receipts, state},
+    session::Session,
+};
+
+/// Limit: how long an event waits for others to fill its batch.
+const LINGER: Duration = Duration::from_millis(50);
+/// Limit: most bytes of the events of a batch. A larger event goes alone.
+const BATCH_BYTES: usize = 1 << 20;
+/// Limit: the time for a receipt. Then a warning is given, and it is asked for again.
+const RECEIPT_TIME: Duration = Duration::from_secs(60);
+
+pub struct Feed<'a> {
+    receiver: &'a Receiver,
+    session: &'a Session,
+    positions: &'a Positions,
+    /// The events that are not sent yet, their bytes, and when they must leave.
+    batch: Vec<Event>,
+    bytes: usize,
+    due: Instant,
+    /// How far the receiver has come when it has the batch, as a place and as a time.
+    cursor: Cursor,
+    reached: Timestamp,
+    /// Only `key` and `common` are used. They never change, so today's hold for all blocks.
+    keys: BTreeMap<Name, KeyRules>,
+}
+
+impl<'a> Feed<'a> {
+    pub fn new(receiver: &'a Receiver, session: &'a Session, positions: &'a Positions) -> Self {
+        let (cursor, reached) = (positions.of(&receiver.name).cursor, receiver.reporter.status.borrow().reached);
+        let (batch, keys) = Default::default();
+        Self { receiver, session, positions, batch, bytes: 0, due: Instant::now(), cursor, reached, keys }
+    }
+
+    pub async fn run(mut self) -> Result<Infallible, FollowError> {
+        let (mut follower, reporter) =
+            (Follower::new(self.session.clone(), self.cursor.after)?, &self.receiver.reporter);
+        loop {
+            if self.batch.is_empty() || Instant::now() >= self.due {
+                self.flush().await;
+            }
+            let next = match self.batch.is_empty() {
+                true => Ok(follower.next().await),
+                false => timeout_at(self.due, follower.next()).await,
+            };
+            match next {
+                Err(_due) => {}
+                Ok(Err(error)) if error.may_pass() => reporter.fail(Work::Blocks, format!("{error}; trying again")),
+                Ok(step) => {
+                    let step = step?;
+                    reporter.mend(Work::Blocks);
+                    reporter.status.send_modify(|status| status.head = follower.head());
+                    self.take(step).await;
+                }
+            }
+        }
+    }
+
+    async fn take(&mut self, step: Step) {
+        match step {
+            Step::Block(block) => {
+                self.reached = block.certified.block.header.created;
+                if self.batch.is_empty() {
+                    self.flush().await;
+                }
+                if block.position.height >= self.receiver.settings.from {
+                    self.read(&block).await;
+                }
+                self.cursor = Cursor { after: Some(block.position), event: None };
+            }
+            Step::Current(time) => {
+                self.reached = time;
+                self.flush().await;
+                let reporter = &self.receiver.reporter;
+                if reporter.status.send_if_modified(|status| !replace(&mut status.has_caught_up, true)) {
+                    reporter.note(format_args!("it has all events up to block {}", reporter.status.borrow().height));
+                }
+            }
+            Step::Recovery(_) => {}
+        }
+    }
+
+    async fn read(&mut self, block: &CheckedBlock) {
+        let (receiver, session, done) = (self.receiver, self.session, self.cursor.event);
+        let (height, hash, created) =
+            (block.position.height, block.position.hash, block.certified.block.header.created);
+        let done = done.filter(|(of, ..)| *of == hash);
+        for (((transaction, body), result), position) in block.transactions.iter().zip(&block.results).zip(0..) {
+            let mut receipt = None;
+            for (fact, index) in Fact::all(body, result, &session.user.identity.organisation).into_iter().zip(0..) {
+                let place = Some((hash, position, index));
+                if place <= done || !receiver.settings.events.iter().any(|one| one.wants(fact)) {
+                    continue;
+                }
+                let id = format!("{transaction}_{index}");
+                if receiver.skips(&id) {
+                    continue;
+                }
+                if receiver.settings.receipt && receipt.is_none() {
+                    receipt = Some(self.receipt(transaction).await);
+                }
+                let origin = json!({ "transaction": transaction, "height": height, "position": position, "author": body.author });
+                let proof = receipt.as_ref().map(|text| json!({ "receipt": text })).unwrap_or_default();
+                let data =
+                    merged([fact.data(), self.revision(fact, (*transaction, position, body)).await, origin, proof]);
+                let sequence = format!("{:020}-{position:05}-{index:05}", height.get());
+                self.add(Event::new(receiver.ledger, id, fact.kind(), created, Some(sequence), data), place).await;
+            }
+        }
+    }
+
+    async fn add(&mut self, event: Event, place: Option<(Hash, u64, u64)>) {
+        if self.bytes + event.text.len() > BATCH_BYTES {
+            self.flush().await;
+        }
+        if self.batch.is_empty() {
+            self.due = Instant::now() + LINGER;
+        }
+        self.bytes += event.text.len();
+        self.batch.push(event);
+        self.cursor.event = place;
+        if self.batch.len() >= self.receiver.settings.batch.unwrap_or(1) {
+            self.flush().await;
+        }
+    }
+
+    /// Sends the batch, if there is one, and only then notes how far the receiver has come.
+    async fn flush(&mut self) {
+        self.receiver.send(&take(&mut self.batch)).await;
+        self.bytes = 0;
+        self.positions.change(&self.receiver.name, |bookmark| bookmark.cursor = self.cursor);
+        let height = self.cursor.after.map(|after| after.height).unwrap_or_default();
+        self.receiver.reporter.status.send_modify(|status| (status.height, status.reached) = (height, self.reached));
+    }
+
+    /// The revision that an edit made; null for other facts.
+    async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
+        let Fact::Edit(edit) = fact else { return Value::Null };
+        if !self.keys.contains_key(&edit.record_type) {
+            let key = EntryKey::RecordType(edit.record_type.clone());
+            let prove = async || Ok(state::entry_from_any::<RecordType>(self.session, &key).await?);
+            let rules = self.receiver.reporter.insist(Work::Blocks, prove).await.keyed;
+            self.keys.insert(edit.record_type.clone(), rules.unwrap_or_default());
+        }
+        json!(RecordEvent::of(edit, &self.keys[&edit.record_type], origin))
+    }
+
+    async fn receipt(&self, id: &Hash) -> String {
+        let Session { nodes, user, .. } = self.session;
+        let fetch = async || {
+            let fetched = timeout(RECEIPT_TIME, receipts::fetch_from_any(nodes, id, &user.genesis, RECEIPT_TIME / 2));
+            Ok(fetched.await.map_err(|_| Setback::of(format_args!("no node gives the receipt of {id} in time")))??)
+        };
+        self.receiver.reporter.insist(Work::Blocks, fetch).await
+    }
+}
+
+/// One object with the members of all that are objects.
+fn merged(parts: [Value; 4]) -> Value {
+    parts
+        .into_iter()
+        .flat_map(|part| if let Value::Object(members) = part { members } else { Default::default() })
+        .collect()
+}

@@ -1,0 +1,113 @@
+//! Which events a receiver wants.
+
+use minidlt_protocol::{
+    keyed::{Edit, is_same},
+    registry::EntryKey,
+    transaction::Content,
+    types::Name,
+};
+use minidlt_wire::{
+    conditions::{ConditionError, Filter, field_name},
+    limits::CONDITIONS,
+};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::event::{AMENDED, CREATED, EMITTED, Fact, KINDS, PRIVATE};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Entry {
+    event: String,
+    #[serde(rename = "type")]
+    record_type: Option<Name>,
+    #[serde(default, rename = "where")]
+    conditions: Vec<String>,
+    changed: Option<String>,
+    contract: Option<Name>,
+    name: Option<Name>,
+}
+
+#[derive(Deserialize)]
+#[serde(try_from = "Entry")]
+pub struct Subscription {
+    /// A kind of event, or its part before the dot.
+    event: String,
+    filter: Filter,
+    /// Only amendments that change this field. For the field of a type's states, these are its steps.
+    changed: Option<String>,
+    contract: Option<Name>,
+    /// Of the contract's event.
+    name: Option<Name>,
+}
+
+impl TryFrom<Entry> for Subscription {
+    type Error = String;
+
+    fn try_from(Entry { event, record_type, conditions, changed, contract, name }: Entry) -> Result<Self, String> {
+        if !KINDS.iter().any(|kind| covers(&event, kind)) {
+            return Err(format!("event: one of {} is expected, or its part before the dot", KINDS.join(", ")));
+        }
+        let is_like = |kind: &str| family(&event) == family(kind);
+        let misplaced = [
+            ("type", record_type.is_some() && !is_like(CREATED) && !covers(&event, PRIVATE)),
+            ("where", !conditions.is_empty() && !is_like(CREATED)),
+            ("changed", changed.is_some() && event != AMENDED),
+            ("contract", contract.is_some() && !is_like(EMITTED)),
+            ("name", name.is_some() && !is_like(EMITTED)),
+        ];
+        if let Some((setting, _)) = misplaced.iter().find(|(_, is_misplaced)| *is_misplaced) {
+            return Err(format!("{setting} does not go with {event}; see node/docs/build/webhooks.md"));
+        }
+        if conditions.len() > CONDITIONS {
+            return Err(format!("where: at most {CONDITIONS} conditions"));
+        }
+        let conditions = conditions.iter().map(|text| text.parse()).collect::<Result<_, _>>();
+        let conditions = conditions.map_err(|ConditionError { part, why }| format!("where: {part}: {why}"))?;
+        let changed = changed.as_deref().map(field_name).transpose().map_err(|error| format!("changed: {error}"))?;
+        Ok(Self { event, filter: Filter { record_type, conditions }, changed, contract, name })
+    }
+}
+
+fn family(kind: &str) -> &str {
+    kind.split_once('.').map_or(kind, |(family, _)| family)
+}
+
+fn covers(event: &str, kind: &str) -> bool {
+    event == kind || event == family(kind)
+}
+
+impl Subscription {
+    pub fn covers(&self, kind: &str) -> bool {
+        covers(&self.event, kind)
+    }
+
+    /// The type or contract that it names.
+    pub fn entry(&self) -> Option<EntryKey> {
+        let record_type = self.filter.record_type.clone().map(EntryKey::RecordType);
+        record_type.or_else(|| self.contract.clone().map(EntryKey::Contract))
+    }
+
+    pub fn wants(&self, fact: Fact<'_>) -> bool {
+        let is = |wanted: &Option<Name>, name: &Name| wanted.as_ref().is_none_or(|wanted| wanted == name);
+        self.covers(fact.kind())
+            && match fact {
+                Fact::Record(record_type, content) => self.filter.passes(record_type, Some(content)),
+                Fact::Edit(edit) => {
+                    self.filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
+                        && self.changed.as_deref().is_none_or(|field| changes(edit, field))
+                }
+                Fact::Private(private) => self.filter.passes(private.record_type.as_ref(), None),
+                Fact::Share(_) | Fact::Purge(_) => true,
+                Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),
+            }
+    }
+}
+
+fn changes(Edit { before, content, .. }: &Edit, field: &str) -> bool {
+    let values = |content: &Option<Content>| {
+        let found = content.iter().flat_map(Content::in_place).flat_map(|content| content.at(field));
+        json!(found.collect::<Vec<_>>())
+    };
+    !is_same(&values(before), &values(content))
+}

@@ -241,6 +241,8 @@ long_faults() {
 # The files are in memory, so that syncs cost nothing.
 long_fault_points() {
     TMPDIR=/dev/shm TEST_FAULT_POINTS=all tests --test everyday fault_points::single_node -- --nocapture
+    # Not in /dev/shm, which may be small: a vault wants 1 GiB free.
+    TEST_FAULT_POINTS=all tests --test everyday fault_points -- --skip single_node --skip node_of_four --nocapture
     TMPDIR=/dev/shm TEST_FAULT_POINTS=120 tests --test everyday fault_points::node_of_four -- --nocapture
     TEST_ALL_INSTANTS=1 tests --test everyday questions -- --nocapture
 }

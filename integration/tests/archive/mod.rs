@@ -2,7 +2,7 @@
 
 pub mod follower;
 mod format;
-mod private;
+pub mod private;
 
 use std::{fs, path::Path, process::Command};
 
@@ -54,7 +54,7 @@ fn place(cluster: &Cluster, name: &str) -> String {
 
 /// Runs a command in the directory of the test. It must end with this code, and say this.
 #[track_caller]
-fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, part: &str) -> String {
+pub fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, part: &str) -> String {
     let command = user.map_or(command.into(), |user| format!("{command} --as network/users/{user}"));
     let output = program(&[]).args(command.split(' ')).current_dir(cluster.directory.path()).output().unwrap();
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
@@ -67,7 +67,7 @@ fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, part:
 }
 
 /// Writes a recovery genesis, `next.yaml`, from the ledger of node 0, which is stopped.
-fn make_recovery(cluster: &Cluster) {
+pub fn make_recovery(cluster: &Cluster) {
     let from = "--from network/node0/data/ledger";
     expect(cluster, None, &format!("revive make {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
     expect(cluster, Some("admin"), &format!("revive sign next.yaml {from}"), 0, "");

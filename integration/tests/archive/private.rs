@@ -11,36 +11,45 @@ use super::{
 };
 use crate::private::is_somewhere;
 
-const PRICE: &str = "39.81 for the buyer alone";
+pub const PRICE: &str = "39.81 for the buyer alone";
 
 fn make_key(directory: &Path, name: &str) {
     let words = format!("req -x509 -newkey rsa:2048 -noenc -subj /CN=archive -keyout {name}.key -out {name}.crt");
     run(std::process::Command::new("openssl").args(words.split(' ')).current_dir(directory));
 }
 
-#[test]
-fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
+/// Starts a node that has the type `deal`, with a key, and encrypts its secrets to `archive.crt`.
+pub fn start_holder() -> Cluster {
     let mut cluster = Cluster::init(1, Mode::Bft);
-    let here = cluster.directory.path().to_owned();
     let types = json!({"deal": {"schema": true, "keyed": {"key": ["number"]}}});
     cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
-    ["archive", "other"].into_iter().for_each(|name| make_key(&here, name));
+    make_key(cluster.directory.path(), "archive");
     cluster.configure(0, "private:\n  archive_to: ../../archive.crt\n");
     cluster.start_all();
+    cluster
+}
+
+/// Commits a private record with this number and [`PRICE`]. Returns its id.
+pub fn submit(cluster: &Cluster, number: &str, flags: &str) -> String {
+    fs::write(cluster.directory.path().join(number), json!({"number": number, "price": PRICE}).to_string()).unwrap();
+    let command = format!("submit {number} --format json --private-to Org01 --wait{flags}");
+    let said = expect(cluster, Some("trader"), &command, 0, "transaction ");
+    said.split_once("transaction ").unwrap().1[..64].to_owned()
+}
+
+#[test]
+fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
+    let mut cluster = start_holder();
+    let here = cluster.directory.path().to_owned();
+    make_key(&here, "other");
     let as_trader =
         |cluster: &Cluster, command: &str, code, part: &str| expect(cluster, Some("trader"), command, code, part);
-    let submit = |name: &str, flags: &str| {
-        fs::write(here.join(name), json!({"number": name, "price": PRICE}).to_string()).unwrap();
-        let command = format!("submit {name} --format json --private-to Org01 --wait{flags}");
-        let said = as_trader(&cluster, &command, 0, "");
-        said.split_once("transaction ").map(|(_, rest)| rest[..64].to_owned()).unwrap_or_default()
-    };
     // More than one piece.
     let scan: Vec<u8> = (0..(16 << 20) + 5_u32).map(|at| (at % 251) as u8).collect();
     fs::write(here.join("scan.bin"), &scan).unwrap();
-    let (attached, purged) = (submit("attached", " --attach scan.bin"), submit("purged", ""));
-    submit("D-1", " --type deal");
-    let expired = submit("expired", " --keep-for 4s");
+    let (attached, purged) = (submit(&cluster, "attached", " --attach scan.bin"), submit(&cluster, "purged", ""));
+    submit(&cluster, "D-1", " --type deal");
+    let expired = submit(&cluster, "expired", " --keep-for 4s");
     let save = "archive backup --private archive.crt";
     as_trader(&cluster, save, 0, "has all blocks");
     let folder = fs::read_dir(here.join("backup/private")).unwrap().next().unwrap().unwrap().path();
@@ -95,9 +104,7 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     let mut cluster = Cluster::init_from(network, 2, Mode::Bft);
     cluster.start_all();
     make_key(cluster.directory.path(), "archive");
-    fs::write(cluster.directory.path().join("deal.json"), json!({"price": PRICE}).to_string()).unwrap();
-    let said = expect(&cluster, Some("trader"), "submit deal.json --private-to Org01 --wait", 0, "transaction ");
-    let path = format!("/v1/transactions/{}/private", &said.split_once("transaction ").unwrap().1[..64]);
+    let path = format!("/v1/transactions/{}/private", submit(&cluster, "deal", ""));
     cluster.wait_agreed();
     until("both have it", || cluster.request(1, "trader", &path, &[]).0 == 200);
     (0..2).for_each(|node| assert_eq!(cluster.stop_node(node), 0));

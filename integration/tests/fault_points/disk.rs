@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use minidlt_integration::root;
+use minidlt_integration::{program, root};
 use tempfile::TempDir;
 
 /// What happens at the selected change.
@@ -119,6 +119,11 @@ impl Disk {
             words.extend(["FAULT_CALL", "FAULT_FILE"].iter().zip(only).map(|(name, value)| format!("{name}={value}")));
         }
         words
+    }
+
+    /// Prepares the program with these [`Self::words`].
+    pub fn program(&self, fault: Option<(usize, Fault)>) -> Command {
+        program(&self.words(fault).iter().map(String::as_str).collect::<Vec<_>>())
     }
 
     /// Returns the changes since the last call of [`Self::words`].

@@ -13,14 +13,16 @@
 
 mod archive;
 mod disk;
+mod private_archive;
 mod pruning;
 mod restore;
+mod succession;
 
-use std::{collections::BTreeMap, process::Command};
+use std::{collections::BTreeMap, path::Path, process::Command};
 
 use disk::{Change, Disk, Fault};
 use minidlt_integration::{
-    Answer, Author, CBOR, Cluster, Mode, Random, Samples, binary, counted, heights_of, not_run, program, run, until,
+    Answer, Author, CBOR, Cluster, Mode, Random, Samples, counted, heights_of, not_run, program, run, until,
 };
 use serde_json::json;
 
@@ -41,6 +43,24 @@ fn most(everyday: usize) -> usize {
         Ok(all) if all == "all" => usize::MAX,
         Ok(number) => number.parse().expect("TEST_FAULT_POINTS is a number, or all"),
     }
+}
+
+/// Each of these changes with each fault that suits it, or as many of these as [`most`] allows.
+fn points(changes: &[Change], everyday: usize) -> Vec<(usize, Fault)> {
+    let all = changes.iter().zip(1..).flat_map(|(change, at)| {
+        Fault::ALL.into_iter().filter(move |fault| fault.suits(change)).map(move |fault| (at, fault))
+    });
+    let (mut points, mut random) = (Vec::from_iter(all), Random::seeded());
+    while points.len() > most(everyday) {
+        points.swap_remove(random.below(points.len()));
+    }
+    points
+}
+
+/// Makes `to` a copy of `from`, whatever it held before.
+fn copy(from: &Path, to: &Path) {
+    let _of_before = std::fs::remove_dir_all(to);
+    run(Command::new("cp").arg("-a").args([from, to]));
 }
 
 /// Id and height of a transaction that was reported as committed.
@@ -272,10 +292,7 @@ fn ledger_is_restored_on_nfs() {
     assert_eq!(cluster.stop_node(0), 0);
     let copy = cluster.directory.path().join("copy");
     std::fs::rename(data.join("ledger"), &copy).expect("it is moved away");
-    let words = disk.words(None);
-    let mut restore = Command::new(&words[0]);
-    let said =
-        run(restore.args(&words[1..]).arg(binary()).arg("restore").arg(cluster.node(0)).arg("--from").arg(&copy));
+    let said = run(disk.program(None).arg("restore").arg(cluster.node(0)).arg("--from").arg(&copy));
     assert!(said.starts_with("restored node0@Org01: "), "{said}");
     assert_eq!(verified(&cluster, 0), 1);
 }

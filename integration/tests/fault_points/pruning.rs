@@ -1,8 +1,6 @@
 //! Faults while a node drops old pages and gives their space back. Each run begins with the same ledger.
 
-use std::process::Command;
-
-use minidlt_integration::{Cluster, Mode, Random, contracts::deploy, not_run, run, until};
+use minidlt_integration::{Cluster, Mode, Random, contracts::deploy, not_run, until};
 use minidlt_protocol::{
     contract::{Invoke, MAX_FUEL},
     transaction::{Body, Content, Operation},
@@ -10,7 +8,7 @@ use minidlt_protocol::{
 use serde_json::{Value, json};
 
 use super::{
-    Client, Tally,
+    Client, Tally, copy,
     disk::{Change, Disk, Fault},
     end, most, start, verified,
 };
@@ -74,8 +72,7 @@ fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     cluster.configure(0, "prune_after_seconds: 1\n");
 
     let live = |cluster: &mut Cluster, fault: Option<(usize, Fault)>| {
-        let _of_before = std::fs::remove_dir_all(&data);
-        run(Command::new("cp").arg("-a").arg(&saved).arg(&data));
+        copy(&saved, &data);
         start(cluster, 0, &disk, fault);
         until("it has met the fault, or given space back", || {
             let changes = disk.changes();

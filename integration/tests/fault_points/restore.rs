@@ -1,13 +1,13 @@
 //! Faults while `minidlt restore` copies and checks a ledger. It makes all of it or none, and the same command completes it.
 
-use std::{fs, process::Command};
+use std::fs;
 
-use minidlt_integration::{Cluster, Mode, Random, binary, not_run, program, run};
+use minidlt_integration::{Cluster, Mode, not_run, program, run};
 
 use super::{
     Client,
     disk::{Disk, Fault},
-    most, verified,
+    points, verified,
 };
 
 /// Points in an everyday run.
@@ -27,22 +27,12 @@ fn restore_can_be_repeated_after_any_disk_fault() {
     fs::rename(&ledger, &copy).expect("it is moved away");
     let restore = |fault| {
         fs::remove_dir_all(&data).expect("the disk is emptied");
-        let words = disk.words(fault);
-        let mut restore = Command::new(&words[0]);
-        restore.args(&words[1..]).arg(binary()).arg("restore").arg(&node).arg("--from").arg(&copy);
-        restore.output().expect("it runs")
+        disk.program(fault).arg("restore").arg(&node).arg("--from").arg(&copy).output().expect("it runs")
     };
     let again = || program(&[]).arg("restore").arg(&node).arg("--from").arg(&copy).output().expect("it runs");
     assert!(restore(None).status.success());
     let changes = disk.changes();
-    let faults = changes.iter().zip(1..).flat_map(|(change, at)| {
-        Fault::ALL.into_iter().filter(move |fault| fault.suits(change)).map(move |fault| (at, fault))
-    });
-    let (mut points, mut random) = (Vec::from_iter(faults), Random::seeded());
-    while points.len() > most(POINTS) {
-        points.swap_remove(random.below(points.len()));
-    }
-    for (at, fault) in points {
+    for (at, fault) in points(&changes, POINTS) {
         let output = restore(Some((at, fault)));
         let place = format!("{fault:?} at change {at}, {:?}: {output:?}", disk.changes().get(at - 1));
         assert!(matches!(output.status.code(), None | Some(0 | 1)), "{place}");

@@ -13,7 +13,7 @@ use minidlt_actors::{
     },
     metrics::{Metrics, Reason},
     store::{Writer, reader::Reader},
-    sync::{Links, Sync},
+    sync::{Links, Sync, validators},
 };
 use minidlt_protocol::{
     block::{CertifiedBlock, DecidedBlock, Head},
@@ -47,7 +47,6 @@ enum Output {
 
 /// A fake for Consensus, which commits valid blocks, and for the Signer.
 struct Rest {
-    network: Network,
     writer: Writer,
     reader: Reader,
     heard: mpsc::UnboundedSender<Output>,
@@ -75,7 +74,9 @@ impl Handler<FetchedBlock> for Rest {
     type Result = MessageResult<FetchedBlock>;
 
     fn handle(&mut self, FetchedBlock(block): FetchedBlock, _: &mut Context<Self>) -> Self::Result {
-        let checked = DecidedBlock::certified(block, &self.network.id, &self.reader.head(), &self.reader.registry());
+        let head = self.reader.head();
+        let network = self.reader.lineage().network_at(head.height.next());
+        let checked = DecidedBlock::certified(block, &network, &head, &self.reader.registry());
         MessageResult(match checked {
             Ok(block) => {
                 self.writer.commit(&block).unwrap();
@@ -138,38 +139,38 @@ struct World {
 
 impl World {
     fn start(directory: TempDir, chain: &[DecidedBlock], has: usize, record: VoteRecord) -> Self {
-        Self::begin(0, directory, &chain[..has], record, None)
+        Self::begin(0, &Network::new(), directory, &chain[..has], record, None)
     }
 
     /// A node without its vote log, whose operator says from which height on it never voted (`--vote-from`).
     fn start_claiming(me: u8, chain: &[DecidedBlock], vote_from: u64) -> Self {
-        Self::begin(me, tempdir().unwrap(), chain, VoteRecord::Lost, Some(Height::new(vote_from)))
+        Self::begin(me, &Network::new(), tempdir().unwrap(), chain, VoteRecord::Lost, Some(Height::new(vote_from)))
     }
 
     fn begin(
         me: u8,
+        network: &Network,
         directory: TempDir,
         chain: &[DecidedBlock],
         record: VoteRecord,
         vote_from: Option<Height>,
     ) -> Self {
-        let network = Network::new();
         let (mut writer, reader) = network.open(&directory.path().join("ledger")).unwrap();
         for block in chain.iter().skip(reader.head().height.get() as usize) {
             writer.commit(block).unwrap();
         }
         let (sender, heard) = mpsc::unbounded_channel();
-        let head = reader.head();
+        let (head, (next, coming)) = (reader.head(), validators(&reader));
         let settings = Settings {
-            recovered_at: Height::GENESIS,
+            recovered_at: reader.lineage().recovered_at(),
             me: identity(me),
-            validators: ValidatorSet::clone(reader.registry().validators_at(head.height.next())),
-            coming: ValidatorSet::clone(reader.registry().validators_at(head.height.next().next())),
+            validators: ValidatorSet::clone(&next),
+            coming: ValidatorSet::clone(&coming),
             policy: Synchronise::Quorum,
             record,
             head: BlockId { height: head.height, block: head.hash },
         };
-        let rest = Rest { network, writer, reader: reader.clone(), heard: sender }.start();
+        let rest = Rest { writer, reader: reader.clone(), heard: sender }.start();
         let links = Links {
             fetched: rest.clone().recipient(),
             take_part: rest.clone().recipient(),
@@ -492,6 +493,44 @@ async fn sync_catches_up_over_changes_of_validators() {
         world.tell(node, shown_by(&ledger.reader, LAST)).await;
     }
     assert_eq!(world.hear(|heard| matches!(heard, Output::StartVoting(_))).await, Output::StartVoting(Height::GENESIS));
+}
+
+/// Blocks 1 to 3 are of four validators, and block 4 of two. Then the network was recovered once more.
+fn recovered_twice() -> Ledger {
+    let mut founded = Ledger::new();
+    (0..3).for_each(|_| founded.commit(vec![]));
+    let mut recovered = founded.recovered(&[2, 3]);
+    recovered.commit(vec![]);
+    recovered.recovered(&[])
+}
+
+#[actix_rt::test]
+async fn node_that_is_one_block_short_of_the_first_of_two_recoveries_catches_up() {
+    let ledger = recovered_twice();
+    let mut world = World::begin(0, &ledger.network, tempdir().unwrap(), &ledger.blocks[..2], KEPT, None);
+    world.connect(1).await;
+    // Without a recovery, block 2 would tell the validators of block 4.
+    world.tell(1, shown_by(&ledger.reader, 4)).await;
+    assert_eq!(world.counted("bad-standing"), 0);
+    world.hear_said(1, &SyncContent::Synchronise { at: Some(Height::new(3)) }).await;
+    world.tell(1, shown_by(&ledger.reader, 3)).await;
+    world.hear(|heard| is_get_blocks(heard, 3)).await;
+    world.tell(1, blocks(&ledger.blocks, 3)).await;
+    world.reach(4).await;
+    world.connect(1).await;
+    world.tell(1, shown_by(&ledger.reader, 4)).await;
+    world.hear(|heard| matches!(heard, Output::StartVoting(_))).await;
+}
+
+/// They may be of the branch that the recovery abandoned.
+#[actix_rt::test]
+async fn node_serves_no_blocks_before_it_has_reached_the_last_recovery() {
+    let ledger = recovered_twice();
+    for (has, served) in [(2, 0), (3, 0), (4, 4)] {
+        let mut world = World::begin(0, &ledger.network, tempdir().unwrap(), &ledger.blocks[..has], KEPT, None);
+        world.tell(1, SyncContent::GetBlocks { from: Height::new(1), bytes: u64::MAX }).await;
+        assert_eq!(world.hear_answer(1).await, blocks(&ledger.blocks[..served], 1), "with {has} blocks");
+    }
 }
 
 /// The first headers show only that the others are far ahead. They do not show where this node may have voted.

@@ -7,7 +7,7 @@ use std::{
 
 use minidlt_protocol::{
     block::DecidedBlock,
-    genesis::{self, Genesis, Lineage, make_recovery_genesis},
+    genesis::{self, Genesis, Lineage},
     registry::{MemberStatus, Role},
     types::{Hash, Height},
 };
@@ -25,7 +25,7 @@ use tempfile::{TempDir, tempdir};
 
 use crate::{
     replay::{self, BlockList},
-    support::{self, ADMIN, BROKER, Network, identity},
+    support::{self, BROKER, Network, identity, signed},
 };
 
 /// The last block before the recovery.
@@ -73,10 +73,7 @@ impl Chain {
     }
 
     fn successor(&self, without: &[u8]) -> Genesis {
-        let before = &self.network.genesis;
-        let end = open_copy(&self.ledger(), before.clone()).unwrap().end().unwrap().unwrap();
-        let without = without.iter().copied().map(identity).collect();
-        signed(make_recovery_genesis(before, end, without, before.created).unwrap())
+        support::successor(&open_copy(&self.ledger(), self.network.genesis.clone()).unwrap(), without)
     }
 
     fn recover(&mut self, without: &[u8]) {
@@ -92,11 +89,6 @@ impl Chain {
         self.blocks[..blocks].iter().for_each(|block| assert_eq!(writer.commit(block).unwrap().hash, block.hash));
         dir
     }
-}
-
-fn signed(mut genesis: Genesis) -> Genesis {
-    genesis.consent(ADMIN.0.parse().unwrap(), &support::key(ADMIN.1));
-    genesis
 }
 
 fn take(data: &Path, genesis: &Genesis, from: &Path) -> Result<Succession, RestoreError> {

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     block::{Block, CertifiedBlock, DecidedBlock, Head, build},
     crypto::{PublicKey, SecretKey},
     evidence::Evidence,
-    genesis::{self, Genesis, Timeouts},
+    genesis::{self, Genesis, Timeouts, make_recovery_genesis},
     governance::{Change, ChangeNode, ChangeUser, EnrolNode},
     merkle,
     registry::{MemberStatus, Node, NodeRole, Organisation, Policy, Registry, Role, User},
@@ -98,6 +98,17 @@ pub fn genesis(network: &str) -> Genesis {
         record_types: Default::default(),
     };
     genesis::check(&genesis).unwrap();
+    genesis
+}
+
+/// The recovery genesis after the last block of this ledger, without these nodes.
+pub fn successor(reader: &Reader, without: &[u8]) -> Genesis {
+    let (before, end) = (reader.lineage().genesis(), reader.end().unwrap().unwrap());
+    signed(make_recovery_genesis(before, end, without.iter().copied().map(identity).collect(), before.created).unwrap())
+}
+
+pub fn signed(mut genesis: Genesis) -> Genesis {
+    genesis.consent(ADMIN.0.parse().unwrap(), &key(ADMIN.1));
     genesis
 }
 
@@ -385,6 +396,14 @@ impl Ledger {
             ledger.blocks.push(block);
         }
         ledger
+    }
+
+    /// A ledger with the same blocks, after a recovery without these nodes.
+    pub fn recovered(&self, without: &[u8]) -> Self {
+        let mut ledger = Self::of(Network::of(successor(&self.reader, without).into()));
+        self.blocks.iter().for_each(|block| assert_eq!(ledger.writer.commit(block).unwrap().hash, block.hash));
+        ledger.network.follow(&ledger.reader);
+        Self { blocks: self.blocks.clone(), ..ledger }
     }
 
     pub fn commit(&mut self, transactions: Vec<Transaction>) {

@@ -19,6 +19,7 @@ use minidlt_storage::{
     restore::{FormerChain, Restoration, RestoreError, restore},
     vote_log::{VoteLog, of_a_new_node},
 };
+use rocksdb::{BlockBasedOptions, ChecksumType, DB, Options};
 use tempfile::{TempDir, tempdir};
 
 use crate::support::{self, ADMIN, Network, TRADER, identity};
@@ -82,6 +83,33 @@ fn restored_ledger_belongs_to_its_new_node_with_its_own_mark() {
     assert!(matches!(other, Err(OpenError::OtherNode { .. })), "{other:?}");
     lost.goes_on(BLOCKS as u64);
     verify_directory(&lost.data().join("ledger"), &lost.network.genesis).unwrap();
+}
+
+#[test]
+fn restored_ledger_has_the_rows_that_a_filter_of_the_copy_hides() {
+    let lost = LostLedger::new();
+    let reader = |ledger: &Path| open_copy(ledger, lost.network.genesis.clone()).unwrap();
+    let id = reader(&lost.copy).block(Height::new(1)).unwrap().unwrap().parse(&lost.network.id).unwrap()[0].id;
+
+    // Opening it moves the log into tables. These have one small filter each, and no checksums.
+    let (mut table, mut options) = (BlockBasedOptions::default(), Options::default());
+    table.set_bloom_filter(10.0, false);
+    table.set_optimize_filters_for_memory(false);
+    table.set_checksum_type(ChecksumType::NoChecksum);
+    options.set_block_based_table_factory(&table);
+    let families = DB::list_cf(&options, &lost.copy).unwrap().into_iter().map(|name| (name, options.clone()));
+    let tables = DB::open_cf_with_opts(&options, &lost.copy, families).unwrap().live_files().unwrap();
+    let table = tables.iter().find(|table| table.column_family_name == "transactions").unwrap();
+    let path = lost.copy.join(table.name.trim_start_matches('/'));
+    // The filter is 64 bytes, and then its kind and the number of probes.
+    let mut bytes = fs::read(&path).unwrap();
+    let end = bytes.windows(6).rposition(|trailer| trailer == [0xff, 0, 6, 0, 0, 0]).unwrap();
+    bytes[end - 64..end].fill(0);
+    fs::write(path, bytes).unwrap();
+    assert!(reader(&lost.copy).locate(&id).unwrap().is_none(), "it is hidden");
+
+    lost.restore(&lost.copy).unwrap();
+    assert!(reader(&lost.data().join("ledger")).locate(&id).unwrap().is_some());
 }
 
 #[test]

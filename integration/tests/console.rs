@@ -7,7 +7,7 @@ use minidlt_integration::{Cluster, Mode, commands::done, root, run};
 use crate::clients::node;
 
 /// Runs some of the console's test files as a user, one after the other.
-fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
+pub fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
     let mut command = node(cluster);
     command.args(["--test", "--test-concurrency=1"]);
     command.args(names.iter().map(|name| root().join(format!("node/console/test/{name}.test.mjs"))));

@@ -10,7 +10,10 @@ use minidlt_integration::{
 };
 use serde_json::{Value, json};
 
-use crate::manual::{marked, type_in};
+use crate::{
+    console,
+    manual::{marked, type_in},
+};
 
 const RECOVERY: &str = "<!-- run by integration/tests/manual.rs: recovery -->";
 
@@ -67,6 +70,15 @@ fn answers(cluster: &Cluster, node: usize, last: u64, private: &str) -> Vec<Valu
     answers
 }
 
+/// The second page of a list and of a search: its path, and the field that has its items.
+fn second_pages(cluster: &Cluster) -> [(String, &'static str); 2] {
+    [("/v1/records/lot?limit=1", "records"), ("/v1/transactions?type=lot&limit=1", "transactions")].map(
+        |(path, items)| {
+            (format!("{path}&after={}", cluster.get(0, path)["next"].as_str().expect("a second page")), items)
+        },
+    )
+}
+
 #[test]
 fn recovered_network_answers_as_before_and_goes_on() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "ed25519"]);
@@ -75,6 +87,10 @@ fn recovered_network_answers_as_before_and_goes_on() {
     let private = run(&cluster, BEFORE).lines().last().expect("an id").to_owned();
     let last = cluster.wait_agreed();
     let before = [0, 1].map(|node| answers(&cluster, node, last, &private));
+    let pages = second_pages(&cluster);
+    let read_on = |cluster: &Cluster| pages.each_ref().map(|(path, items)| cluster.get(0, path)[items][0].clone());
+    let second = read_on(&cluster);
+    assert!(second.iter().all(Value::is_object), "{second:?}");
     let public = cluster.get(0, "/v1/blocks/1")["content"][0]["id"].clone();
     let export = format!("minidlt export records --to {last} $trader --out");
     run(&cluster, &format!("{export} before.jsonl"));
@@ -91,6 +107,8 @@ fn recovered_network_answers_as_before_and_goes_on() {
     assert_eq!((&recovery["height"], recovery["without"].as_array().map(Vec::len)), (&json!(last), Some(2)));
     assert_eq!(&cluster.get(0, &format!("/v1/blocks/{}", last + 1))["recovery"], recovery);
     assert_eq!(answers(&cluster, 0, last, &private), before[0]);
+    assert_eq!(read_on(&cluster), second, "cursors go on");
+    minidlt_integration::run(console::tests(&cluster, &["recovery"], "trader").env("TEST_PRIVATE", &private));
     let sent = cluster.get(0, &format!("/v1/transactions/{}/receipt", public.as_str().expect("an id")));
     let sent = STANDARD.decode(sent["transaction"].as_str().expect("base64")).expect("base64");
     assert_eq!(cluster.post(0, "admin", "", "application/cbor", &sent).json()["status"], "committed");

@@ -1,7 +1,7 @@
 //! Opens the data of each earlier release (`data/released/`). The program must give the same output as that release, and
 //! continue the network.
 
-use std::{fs, path::PathBuf};
+use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use minidlt_integration::{
     Cluster, Load, Memory, Plan, alone, checker,
@@ -15,7 +15,7 @@ use minidlt_integration::{
     run, until,
 };
 use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
-use serde_json::json;
+use serde_json::{Value, json};
 
 const ISIN: &str = "US0378331005";
 
@@ -35,6 +35,10 @@ fn has_the_same_id(cluster: &Cluster) {
     assert_eq!(yaml_serde::from_str::<Genesis>(&written).expect("a genesis").id(), genesis.id());
 }
 
+fn receipts(cluster: &Cluster) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(cluster.network().join("receipts")).expect("receipts").map(|entry| entry.expect("one").path())
+}
+
 fn proves_offline(cluster: &Cluster) {
     let network = cluster.network();
     let genesis = network.join("genesis.yaml");
@@ -43,9 +47,8 @@ fn proves_offline(cluster: &Cluster) {
         run(program(&[]).arg("verify").arg("--data").arg(network.join("backup")).arg("--genesis").arg(&genesis));
     assert!(backup.starts_with("ok: "), "{backup}");
 
-    let receipts = fs::read_dir(network.join("receipts")).expect("receipts").map(|entry| entry.expect("one").path());
     let disclosure = has_private_records(cluster).then(|| network.join("disclosure.json"));
-    let proofs: Vec<PathBuf> = receipts.chain([network.join("proof.json")]).chain(disclosure).collect();
+    let proofs: Vec<PathBuf> = receipts(cluster).chain([network.join("proof.json")]).chain(disclosure).collect();
     assert!(proofs.len() > 560, "{}", proofs.len());
     let said = run(program(&[]).arg("verify-receipt").arg("--genesis").arg(genesis).args(&proofs));
     assert_eq!(said.lines().filter(|line| line.starts_with("ok: ")).count(), proofs.len(), "{said}");
@@ -177,6 +180,37 @@ fn uses_new_rules(cluster: &Cluster) {
     done(cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
 }
 
+/// Of each block of the release, the contract's values and one receipt; and the history of a member.
+fn old_values(cluster: &Cluster) -> Vec<Value> {
+    let blocks = expected(cluster, "blocks.jsonl");
+    let paths = blocks.lines().flat_map(|line| {
+        let block: Value = serde_json::from_str(line).expect("JSON");
+        let Some(id) = block["content"][0]["id"].as_str() else { return vec![] };
+        vec![
+            format!("/v1/transactions/{id}/receipt"),
+            format!("/v1/contracts/registry/state?height={}", block["height"]),
+        ]
+    });
+    paths.chain(["/v1/users/clerk@Org01/history".into()]).map(|path| cluster.get(0, &path)).collect()
+}
+
+/// With the new rules, the pages that the release wrote are dropped. Its receipts are the only proofs at old heights.
+fn proves_the_same_once_pruned(cluster: &Cluster, values: &[Value]) {
+    let height = cluster.wait_agreed();
+    until("it has pruned", || cluster.metric(0, "minidlt_pruned_height") >= height as f64);
+    let read = |path| serde_json::from_slice::<Value>(&fs::read(path).expect("it is read")).expect("JSON");
+    // Receipts with the same block and signers prove the same of the state.
+    let kind = |receipt: &Value| (receipt["height"].as_u64(), receipt["signers"].to_string());
+    let kinds: BTreeMap<_, _> = receipts(cluster).map(read).map(|receipt| (kind(&receipt), receipt)).collect();
+    assert!(kinds.len() >= 5, "{}", kinds.len());
+    for then in kinds.values() {
+        let now = cluster.get(0, &format!("/v1/transactions/{}/receipt", then["id"].as_str().expect("an id")));
+        // Its certificates may be another node's.
+        assert_eq!(now["signers"], then["signers"]);
+    }
+    assert_eq!(old_values(cluster), values);
+}
+
 /// One node gets its ledger from the release's backup. Another one has lost everything but its keys, and fetches the
 /// chain from genesis on.
 #[test]
@@ -213,14 +247,17 @@ fn released_network_is_opened_and_continues() {
         has_the_same_id(&cluster);
         proves_offline(&cluster);
         renew_certificates(&cluster);
+        cluster.configure(0, "prune_after_seconds: 1\n");
         start_with_proposals(&mut cluster);
         says_the_same(&cluster);
+        let values = old_values(&cluster);
         let mut memory = commits_more(&cluster);
         if has_private_records(&cluster) {
             continues_by_the_second_rules(&cluster);
         }
         memory.add(adopts_new_rules(&cluster));
         uses_new_rules(&cluster);
+        proves_the_same_once_pruned(&cluster, &values);
         let verdict = checker::check(&mut cluster, &memory);
         assert!(verdict.transactions > 570 + 200, "{verdict:?}");
     });

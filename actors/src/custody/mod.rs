@@ -12,6 +12,7 @@
 
 mod fetch;
 mod refill;
+mod vault;
 mod worker;
 
 use std::{
@@ -46,7 +47,7 @@ use self::{
     fetch::Fetches,
     worker::{Asks, ContentCounts, SearchProgress, Worker},
 };
-pub use self::{refill::Refill, worker::Trouble};
+pub use self::{refill::Refill, vault::open_vault, worker::Trouble};
 
 /// Limit: the time until another node is asked for a private record.
 const ASK_AGAIN: Duration = Duration::from_secs(3);

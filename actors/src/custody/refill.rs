@@ -1,20 +1,18 @@
 //! Puts private records from an archive into the vault of a node that is not running. They go the way of those that are
 //! fetched from other nodes: the ledger is searched first, and only what it says is lacking is taken.
 
-use std::sync::Arc;
-
-use minidlt_config::{PrivateLimits, Settings};
+use minidlt_config::Settings;
 use minidlt_protocol::{
     private::{ContentId, PrivateContent},
     types::{Hash, Height},
 };
 use minidlt_services::{clock, members::Members};
-use minidlt_storage::{
-    ledger::reader::Reader,
-    vault::{IncomingAttachment, Limits, Vault},
-};
+use minidlt_storage::{ledger::reader::Reader, vault::IncomingAttachment};
 
-use super::worker::{Trouble, Worker};
+use super::{
+    vault::open_vault,
+    worker::{Trouble, Worker},
+};
 
 pub struct Refill(Worker);
 
@@ -22,10 +20,7 @@ impl Refill {
     /// Opens the node's vault, and searches its ledger. `searched` is told how far that has come.
     pub fn open(settings: &Settings, reader: Reader, mut searched: impl FnMut(Height)) -> Result<Self, Trouble> {
         let (organisation, head) = (settings.identity.organisation.clone(), reader.head());
-        let PrivateLimits { organisation_bytes, attachment_bytes } = settings.limits.private;
-        let limits = Limits { organisation_bytes, attachment_bytes };
-        let chain = reader.lineage().network_at(Height::GENESIS);
-        let vault = Arc::new(Vault::open(&settings.data_dir, organisation.clone(), chain, limits)?);
+        let vault = open_vault(&settings.data_dir, &organisation, &reader, settings.limits.private)?;
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
         let mut reached = worker.begin()?;
         let mut written = reached;

@@ -10,7 +10,7 @@ use minidlt_config::PrivateLimits;
 use minidlt_protocol::{
     genesis::Genesis,
     membership::MembershipProof,
-    types::{Hash, Height, Identity},
+    types::{Hash, Identity},
 };
 use minidlt_services::{members::Members, metrics::Metrics};
 use minidlt_storage::{
@@ -18,11 +18,10 @@ use minidlt_storage::{
     ledger::{self, Writer},
     proposals::ProposalStore,
     restore,
-    vault::{self, Vault},
 };
 
 use super::{Node, StartError};
-use crate::listen::listen;
+use crate::{custody::open_vault, listen::listen};
 
 pub struct Settings {
     pub me: Identity,
@@ -77,10 +76,7 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     }
     let index_settings = index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
     let (index, follower) = index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
-    let PrivateLimits { organisation_bytes, attachment_bytes } = private;
-    let limits = vault::Limits { organisation_bytes, attachment_bytes };
-    let chain = reader.lineage().network_at(Height::GENESIS);
-    let vault = Arc::new(Vault::open(&data_dir, me.organisation.clone(), chain, limits)?);
+    let vault = open_vault(&data_dir, &me.organisation, &reader, private)?;
     let proposals = Arc::new(ProposalStore::open(&data_dir, &network, &reader.registry())?);
     let node = Node { me, network, genesis, data_dir, reader, vault, proposals, members, metrics };
     Ok((node, Storage { writer, index, follower, ports }))

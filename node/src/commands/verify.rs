@@ -82,13 +82,14 @@ impl Verify {
         }
         let (genesis, ledger) = self.places()?;
         let genesis = load_genesis(&genesis)?;
-        let (own, last) = of_its_network(&genesis, &ledger);
+        let (lineage, last) = of_its_network(&genesis, &ledger);
+        let own = lineage.genesis();
         let summary = check::run(scratch, |options| verify_directory_with(&ledger, own, options), failure)?;
         let former = last.map_or_else(String::new, |CertifiedHeader { header, hash, .. }| {
             format!("; a former chain, which the network carried on after block {}, {hash}", header.height)
         });
         writeln!(say::out(), "ok: {summary}{former}")?;
-        warn_if_short(own, summary.head.height);
+        warn_if_short(&lineage, summary.head.height);
         Ok(())
     }
 
@@ -98,7 +99,7 @@ impl Verify {
         let genesis = given.as_ref().unwrap_or(source.0.genesis());
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
-        warn_if_short(genesis, summary.head.height);
+        warn_if_short(&Lineage::of(genesis), summary.head.height);
         key.map_or(Ok(()), |key| private::verify(archive, &key))
     }
 
@@ -115,17 +116,18 @@ impl Verify {
     }
 }
 
-/// The genesis by which a ledger is checked: a restart has that of the chain before it. For the ledger of a former
+/// The networks by which a ledger is checked: the chain before a restart has its own. For the ledger of a former
 /// network, also returns its last block that was carried on.
-fn of_its_network<'a>(genesis: &'a Genesis, ledger: &Path) -> (&'a Genesis, Option<&'a CertifiedHeader>) {
+fn of_its_network<'a>(genesis: &'a Genesis, ledger: &Path) -> (Lineage, Option<&'a CertifiedHeader>) {
     let network = genesis.predecessor.as_ref().and_then(|_| network_of(ledger).ok());
     let (own, last) = network.and_then(|network| genesis.of_network(&network)).unwrap_or((genesis, None));
-    (if Lineage::of(genesis).has_been(&own.id()) { genesis } else { own }, last)
+    let lineage = Lineage::of(genesis);
+    (if lineage.has_been(&own.id()) { lineage } else { Lineage::of(own) }, last)
 }
 
 /// Only the chain shows that a recovery genesis names the true members.
-fn warn_if_short(genesis: &Genesis, end: Height) {
-    if let Some(later) = Lineage::of(genesis).recoveries().iter().find(|recovery| recovery.height > end) {
+fn warn_if_short(lineage: &Lineage, end: Height) {
+    if let Some(later) = lineage.recoveries().iter().find(|recovery| recovery.height > end) {
         let height = later.height;
         say::warn(format_args!("this copy ends before the recovery after block {height}, which was not checked"));
     }

@@ -2,7 +2,7 @@
 
 use minidlt_protocol::{
     block::Head,
-    genesis::{Genesis, Lineage},
+    genesis::Lineage,
     types::{Hash, Height, Identity, RulesVersion},
 };
 use serde::{Serialize, de::DeserializeOwned};
@@ -26,7 +26,7 @@ pub struct Meta {
 }
 
 /// Checks and returns the whole column family.
-pub fn check(rows: &Rows<'_>, genesis: &Genesis) -> Result<Meta, FirstBad> {
+pub fn check(rows: &Rows<'_>, lineage: &Lineage) -> Result<Meta, FirstBad> {
     for row in rows.all(Family::Meta) {
         let (key, _) = row.map_err(|error| unreadable(Height::GENESIS, Family::Meta, &error))?;
         if !meta::ALL.contains(&&*key) {
@@ -34,9 +34,9 @@ pub fn check(rows: &Rows<'_>, genesis: &Genesis) -> Result<Meta, FirstBad> {
         }
     }
     let schema = entry::<u32>(rows, meta::SCHEMA)?;
-    let (network, expected) = (entry::<Hash>(rows, meta::NETWORK)?, genesis.id());
+    let (network, expected) = (entry::<Hash>(rows, meta::NETWORK)?, lineage.network());
     // A ledger from before a recovery is the beginning of the same chain.
-    if !Lineage::of(genesis).has_been(&network) {
+    if !lineage.has_been(&network) {
         return Err(wrong(meta::NETWORK, format_args!("is {network}; the genesis file's is {expected}")));
     }
     // Any identity is accepted. The contents of a ledger do not depend on its node, which may not be in the genesis.

@@ -131,9 +131,9 @@ pub fn verify_directory_with(
     options: &Options<'_>,
 ) -> Result<Summary, VerifyError> {
     let (db, _lock) = open_read_only(directory)?;
-    let meta = meta::check(&Rows::new(&db), genesis)?;
-    let (lineage, node) = (Lineage::of(genesis), meta.node.clone());
-    let database = Database { db, mark: None, lineage, node, recent: Recent::default(), _lock };
+    let lineage = Lineage::of(genesis);
+    let meta = meta::check(&Rows::new(&db), &lineage)?;
+    let database = Database { db, mark: None, lineage, node: meta.node.clone(), recent: Recent::default(), _lock };
     let database = Arc::new(database);
     verify_rows(&Rows::new(&database.db), &database, &meta, options)
 }
@@ -147,7 +147,7 @@ pub fn verify(reader: &Reader) -> Result<Summary, VerifyError> {
 /// thread.
 pub fn verify_with(reader: &Reader, options: &Options<'_>) -> Result<Summary, VerifyError> {
     let rows = Rows::new(&reader.database.db);
-    let meta = meta::check(&rows, reader.lineage().genesis())?;
+    let meta = meta::check(&rows, reader.lineage())?;
     verify_rows(&rows, &reader.database, &meta, options)
 }
 

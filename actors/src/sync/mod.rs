@@ -118,6 +118,8 @@ pub struct Sync {
     validators: Arc<ValidatorSet>,
     coming: Arc<ValidatorSet>,
     links: Links,
+    /// By the ledger alone.
+    members: Members,
     data_dir: PathBuf,
     metrics: Arc<Metrics>,
     rules: Synchroniser,
@@ -148,8 +150,8 @@ pub struct Sync {
 }
 
 /// Returns the validators of the next two heights that are to be decided.
-pub fn validators(ledger: &Reader) -> (Arc<ValidatorSet>, Arc<ValidatorSet>) {
-    let (head, registry) = Members::of(ledger).newest();
+pub fn validators(members: &Members) -> (Arc<ValidatorSet>, Arc<ValidatorSet>) {
+    let (head, registry) = members.newest();
     let next = head.next();
     (registry.validators_at(next).clone(), registry.validators_at(next.next()).clone())
 }
@@ -180,6 +182,7 @@ impl Sync {
             rules: Synchroniser::new(settings),
             unclaimed,
             refuted: None,
+            members: Members::of(&links.reader),
             links,
             data_dir,
             metrics,
@@ -205,7 +208,7 @@ impl Sync {
         let head = self.links.reader.head();
         if head.height > self.head {
             self.head = head.height;
-            let (next, coming) = validators(&self.links.reader);
+            let (next, coming) = validators(&self.members);
             if *next != *self.validators || *coming != *self.coming {
                 (self.validators, self.coming) = (next.clone(), coming.clone());
                 self.feed(
@@ -407,7 +410,7 @@ impl Sync {
         if let Some(shown) = shown.filter(|_| place.height > self.head || !OwnChain(&self.links.reader).holds(&place)) {
             // If the height is too far ahead to know its validators, the last known ones are tried. Usually they still
             // are the validators.
-            let (validators, is_known) = Members::of(&self.links.reader).last_validators_up_to(height);
+            let (validators, is_known) = self.members.last_validators_up_to(height);
             if let Err(reason) = shown.verify("standing", &network, &validators) {
                 if !is_known {
                     return self.ask_below(peer, place);
@@ -440,7 +443,7 @@ impl Sync {
     /// Asks a peer for the highest header that this node can verify. The one that it showed is so far ahead that this
     /// node does not know the validators. The blocks of that peer will tell more.
     fn ask_below(&mut self, peer: Identity, place: BlockId) {
-        let at = Members::of(&self.links.reader).validators_known_after(self.head);
+        let at = self.members.validators_known_after(self.head);
         self.below.insert(peer.clone(), place.height);
         self.asked.insert(peer.clone());
         self.tell(To::One(peer), SyncContent::Synchronise { at: Some(at) });
@@ -490,7 +493,7 @@ impl Sync {
     fn voting(&self) -> VotingStatus {
         let voting = |state, from, reason: Option<String>| VotingStatus { state, from, reason };
         let Some(voter) = self.validators.get(&self.me) else {
-            let exclusion = Members::of(&self.links.reader).exclusion(&self.me);
+            let exclusion = self.members.exclusion(&self.me);
             let reason = exclusion.unwrap_or_else(|| "this node is no orderer".into());
             return voting(VotingState::Following, None, Some(reason));
         };

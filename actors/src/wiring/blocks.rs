@@ -210,7 +210,7 @@ fn start_sync(
         absences,
     };
     let head = node.reader.head();
-    let (validators, coming) = sync::validators(&node.reader);
+    let (validators, coming) = sync::validators(&node.members);
     let settings = minidlt_protocol::sync::Settings {
         me: node.me.clone(),
         validators: ValidatorSet::clone(&validators),

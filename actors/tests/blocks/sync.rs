@@ -5,6 +5,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use actix::{Actor, Addr, Context, Handler, MessageResult};
 use minidlt_actors::{
     fork,
+    members::Members,
     messages::{
         consensus::{FetchedBlock, Halt, NotTaken, Rebroadcast, StartVoting},
         network::{FromPeer, PeerChanged},
@@ -160,7 +161,7 @@ impl World {
             writer.commit(block).unwrap();
         }
         let (sender, heard) = mpsc::unbounded_channel();
-        let (head, (next, coming)) = (reader.head(), validators(&reader));
+        let (head, (next, coming)) = (reader.head(), validators(&Members::of(&reader)));
         let settings = Settings {
             recovered_at: reader.lineage().recovered_at(),
             me: identity(me),

@@ -22,9 +22,6 @@
 //! certified blocks at one height. This proves that validators equivocated, and every receipt contains such a
 //! certificate. So the longest of all copies must be restored on every node. If receipts of later blocks are known to
 //! exist, the members should use a recovery genesis instead: its votes belong to another network.
-//!
-//! **After a recovery**, [`crate::succession`] takes a ledger over. A restart, as earlier releases made it, has the same
-//! steps, but the ledger moves to `predecessors/`, and the node begins a new one.
 
 mod unfinished;
 
@@ -37,7 +34,7 @@ use std::{
 
 use minidlt_config::Lock;
 use minidlt_protocol::{
-    genesis::{Genesis, Predecessor, RecoveryGenesisError},
+    genesis::{Genesis, RecoveryGenesisError},
     receipt::CertifiedHeader,
     types::{Height, Identity},
 };
@@ -45,22 +42,19 @@ use thiserror::Error;
 
 pub(crate) use self::unfinished::PartialLedger;
 use crate::{
-    fork::{self, FORK_FILE, ForkError},
+    fork::ForkError,
     ledger::{
-        CopyError, OpenError, is_in_use, mend, network_of,
-        verify::{Blocks, Options, Summary, VerifyError, verify_directory_with},
+        CopyError, OpenError, is_in_use,
+        verify::{Blocks, Options, Summary, VerifyError},
     },
     vote_log::{VoteLog, VoteLogError},
 };
 
 /// The name of the ledger in a node's data directory.
 pub const LEDGER: &str = "ledger";
-/// The directory for the chains of former networks. Each is named after the beginning of its network's id.
-pub const PREDECESSORS: &str = "predecessors";
-const ID_LETTERS: usize = 16;
 /// Locked while a ledger is restored. It stays, and is empty.
 const LOCK_FILE: &str = ".restore.lock";
-const DIRECTORY_MODE: u32 = 0o700;
+pub(crate) const DIRECTORY_MODE: u32 = 0o700;
 
 /// Why a ledger was not restored.
 #[derive(Debug, Error)]
@@ -104,18 +98,6 @@ pub struct Restoration {
     pub summary: Summary,
     /// Whether an old vote log was removed.
     pub forgot_votes: bool,
-    /// Set if the copy is the chain of the former network. The node's own ledger then begins with the recovery genesis.
-    pub kept: Option<FormerChain>,
-}
-
-/// The chain of the former network, as a node of the new network keeps it.
-#[derive(Debug, PartialEq, Eq)]
-pub struct FormerChain {
-    pub chain: PathBuf,
-    /// Where the proof that this chain forked was moved to, if the data directory contained one.
-    pub fork: Option<PathBuf>,
-    /// Whether there is a vote log for the new network. Without one, the node does not vote at first.
-    pub votes: bool,
 }
 
 pub(crate) fn failed(path: &Path) -> impl Fn(io::Error) -> RestoreError {
@@ -145,8 +127,8 @@ pub fn restore(data_dir: &Path, genesis: &Genesis, node: &Identity, from: &Path)
     restore_with(data_dir, genesis, node, from, &Options::default())
 }
 
-/// Makes the ledger of `node` in `data_dir` from the ledger or backup in `from`. If that is the chain before a restart, it
-/// is kept, and the node creates its own ledger when it starts.
+/// Makes the ledger of `node` in `data_dir` from the ledger or backup in `from`. One from before a recovery is for
+/// [`crate::succession`].
 pub fn restore_with(
     data_dir: &Path,
     genesis: &Genesis,
@@ -155,11 +137,6 @@ pub fn restore_with(
     options: &Options<'_>,
 ) -> Result<Restoration, RestoreError> {
     let _lock = lock(data_dir)?;
-    if let Some(predecessor) = genesis.restarted()
-        && is_of(from, predecessor, data_dir)?
-    {
-        return keep_predecessor(data_dir, predecessor, node, from, options);
-    }
     make_ledger(data_dir, || PartialLedger::copy(data_dir, genesis, node, from, options))
 }
 
@@ -183,16 +160,7 @@ fn make_ledger(
     let (unfinished, summary) = make()?;
     let forgot_votes = VoteLog::forget(data_dir)?;
     unfinished.put(&ledger)?;
-    Ok(Restoration { summary, forgot_votes, kept: None })
-}
-
-/// Whether `from` is the chain of the former network, or the path from which an earlier run has moved it.
-fn is_of(from: &Path, predecessor: &Predecessor, data_dir: &Path) -> Result<bool, RestoreError> {
-    let moved = || none_yet(data_dir).is_ok() && kept_at(data_dir, predecessor).exists();
-    if its_own(from, data_dir) && moved() {
-        return Ok(true);
-    }
-    Ok(network_of(from)? == predecessor.genesis.id())
+    Ok(Restoration { summary, forgot_votes })
 }
 
 /// Whether `from` is the path of the node's own ledger, even if there is none any more.
@@ -201,75 +169,6 @@ pub(crate) fn its_own(from: &Path, data_dir: &Path) -> bool {
     let same = |a: &Path, b: &Path| matches!((a.canonicalize(), b.canonicalize()), (Ok(a), Ok(b)) if a == b);
     let was = from.file_name() == ledger.file_name() && from.parent().is_some_and(|parent| same(parent, data_dir));
     same(&from, &ledger) || was
-}
-
-pub(crate) fn kept_at(data_dir: &Path, predecessor: &Predecessor) -> PathBuf {
-    data_dir.join(PREDECESSORS).join(&predecessor.genesis.id().to_string()[..ID_LETTERS])
-}
-
-pub(crate) fn predecessors(data_dir: &Path) -> Result<(), RestoreError> {
-    let all = data_dir.join(PREDECESSORS);
-    DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&all).map_err(failed(&all))
-}
-
-/// Keeps the chain before a restart.
-fn keep_predecessor(
-    data_dir: &Path,
-    predecessor: &Predecessor,
-    node: &Identity,
-    from: &Path,
-    options: &Options<'_>,
-) -> Result<Restoration, RestoreError> {
-    predecessors(data_dir)?;
-    let (ledger, chain) = (data_dir.join(LEDGER), kept_at(data_dir, predecessor));
-    // A damaged file would keep the node from starting. So this error must come before anything is moved.
-    let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
-    let verify = |at: &Path| {
-        let summary = verify_directory_with(at, &predecessor.genesis, options).map_err(RestoreError::Bad)?;
-        check_end(summary, predecessor)
-    };
-    let moves = its_own(from, data_dir) && !chain.exists();
-    let (summary, forgot_votes) = if moves {
-        mend(&ledger)?;
-        let summary = verify(&ledger)?;
-        let forgot_votes = VoteLog::forget(data_dir)?;
-        put(&ledger, &chain)?;
-        (summary, forgot_votes)
-    } else {
-        none_yet(data_dir)?;
-        if chain.exists() {
-            // An earlier run got this far, and the node may have run since.
-            (verify(&chain)?, false)
-        } else {
-            let (unfinished, summary) = PartialLedger::copy(data_dir, &predecessor.genesis, node, from, options)?;
-            let summary = check_end(summary, predecessor)?;
-            let forgot_votes = VoteLog::forget(data_dir)?;
-            unfinished.put(&chain)?;
-            (summary, forgot_votes)
-        }
-    };
-    let fork = if forked { Some(keep_fork(data_dir, &chain)?) } else { None };
-    if moves && forgot_votes {
-        drop(VoteLog::begin_at(data_dir, Height::GENESIS)?);
-    }
-    let votes = VoteLog::open(data_dir)?.is_some();
-    Ok(Restoration { summary, forgot_votes, kept: Some(FormerChain { chain, fork, votes }) })
-}
-
-/// Moves the proof that the former chain forked, and puts it beside that chain. Otherwise it would keep the node from
-/// voting in the new network.
-pub(crate) fn keep_fork(data_dir: &Path, chain: &Path) -> Result<PathBuf, RestoreError> {
-    let beside = chain.with_extension(FORK_FILE);
-    put(&data_dir.join(FORK_FILE), &beside)?;
-    Ok(beside)
-}
-
-fn check_end(summary: Summary, predecessor: &Predecessor) -> Result<Summary, RestoreError> {
-    let (last, head) = (&predecessor.last, &summary.head);
-    if (head.height, head.hash) != (last.header.height, last.hash) {
-        return Err(RestoreError::OtherEnd { found: head.height, last: last.clone().into() });
-    }
-    Ok(summary)
 }
 
 /// The path for the ledger. An error if there already is one.

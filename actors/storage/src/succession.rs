@@ -2,8 +2,9 @@
 //! time at any size. A ledger that lacks the last old blocks is taken, too: the node fetches them.
 //!
 //! **The vote log.** Only one thing shows that a node has signed nothing in the new network: its own ledger still
-//! belongs to a former one, has a vote log beside it, and the node has [never started](note_start) since. So only the run that changes both may create the vote log of
-//! a new node. A copy of the old chain proves nothing: the node may have voted in the new network already.
+//! belongs to a former one, has a vote log beside it, and the node has [never started](note_start) since. So only the
+//! run that changes both may create the vote log of a new node. A copy of the old chain proves nothing: the node may
+//! have voted in the new network already.
 //!
 //! ```text
 //! own ledger fits ─▶ old vote log removed ─▶ the ledger's id ─▶ fork.json moved away ─▶ new vote log
@@ -11,6 +12,9 @@
 //!
 //! After a crash between two of these steps, the node signs nothing, and the same command completes the rest. But it
 //! then creates no vote log, because only the operator can know whether the node has run meanwhile.
+
+mod predecessors;
+mod restart;
 
 use std::{
     fs, io,
@@ -25,10 +29,15 @@ use minidlt_protocol::{
     types::{Height, Identity},
 };
 
+use self::predecessors::{keep_fork, kept_at, predecessors};
+pub use self::{
+    predecessors::PREDECESSORS,
+    restart::{FormerChain, keep_predecessor},
+};
 use crate::{
     atomic_file, fork,
     ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader, verify::Options},
-    restore::{LEDGER, PartialLedger, RestoreError, failed, its_own, keep_fork, kept_at, lock, none_yet, predecessors},
+    restore::{LEDGER, PartialLedger, RestoreError, failed, its_own, lock, none_yet},
     vote_log::VoteLog,
 };
 

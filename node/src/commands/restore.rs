@@ -7,13 +7,9 @@ use std::{
 
 use clap::Args;
 use minidlt_actors::{
-    restore::{FormerChain, LEDGER, PREDECESSORS, Restoration, RestoreError, restore_with},
-    store::{
-        CopyError, OpenError, open_copy,
-        reader::Reader,
-        verify::{Options, Summary},
-    },
-    succession::{Succession, take_over},
+    restore::{LEDGER, Restoration, RestoreError, restore_with},
+    store::{CopyError, OpenError, open_copy, reader::Reader, verify::Options},
+    succession::{FormerChain, PREDECESSORS, Succession, keep_predecessor, take_over},
 };
 use minidlt_client::archive::Archive;
 use minidlt_config::{Flags, RecipientKey, Settings, typed};
@@ -72,6 +68,10 @@ impl Restore {
         if let Some(succession) = check::run(scratch(), take_over, failure)? {
             return go_on(&settings, &self.node, &succession);
         }
+        let keep = |options: &Options<'_>| keep_predecessor(data_dir, genesis, identity, &self.from, options);
+        if let Some(former) = check::run(scratch(), keep, failure)? {
+            return begin(&settings, &self.node, &former);
+        }
         let restore = |options: &Options<'_>| restore_with(data_dir, genesis, identity, &self.from, options);
         self.report(&settings, check::run(scratch(), restore, failure)?)
     }
@@ -91,11 +91,9 @@ impl Restore {
     }
 
     fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {
-        let Restoration { summary, forgot_votes, kept } = restoration;
+        let Restoration { summary, forgot_votes } = restoration;
         let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
-        if kept.is_none()
-            && settings.genesis.at(Height::GENESIS).restarted().is_some()
-            && !settings.data_dir.join(PREDECESSORS).exists()
+        if settings.genesis.at(Height::GENESIS).restarted().is_some() && !settings.data_dir.join(PREDECESSORS).exists()
         {
             say::note(format_args!(
                 "blocks from before the recovery genesis are in no backup: copy {PREDECESSORS}/ from the data directory of \
@@ -104,10 +102,6 @@ impl Restore {
             ));
         }
         let mut out = say::out();
-        if let Some(kept) = kept {
-            drop(out);
-            return begin(settings, &self.node, &summary, forgot_votes, &kept);
-        }
         if forgot_votes {
             say::note(
                 "the record of votes that lay there was not of this ledger's last block, as far as anybody knows: removed",
@@ -157,11 +151,9 @@ fn go_on(
 fn begin(
     settings: &Settings,
     node: &Path,
-    summary: &Summary,
-    forgot_votes: bool,
-    FormerChain { chain, fork, votes }: &FormerChain,
+    FormerChain { summary, forgot_votes, chain, fork, votes }: &FormerChain,
 ) -> Result<(), Failure> {
-    if forgot_votes {
+    if *forgot_votes {
         say::note("the record of votes that lay there was not of the successor, as far as anybody knows: removed");
     }
     writeln!(say::out(), "{} keeps the network before in {}: {summary}", settings.identity, chain.display())?;

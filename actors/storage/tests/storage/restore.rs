@@ -16,7 +16,8 @@ use minidlt_protocol::{
 use minidlt_storage::{
     fork::{self, FORK_FILE, Fork},
     ledger::{CopyError, OpenError, Settings, open, open_copy, verify::verify_directory},
-    restore::{FormerChain, Restoration, RestoreError, restore},
+    restore::{Restoration, RestoreError, restore},
+    succession::{FormerChain, keep_predecessor},
     vote_log::{VoteLog, of_a_new_node},
 };
 use rocksdb::{BlockBasedOptions, ChecksumType, DB, Options};
@@ -72,9 +73,9 @@ fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 fn restored_ledger_belongs_to_its_new_node_with_its_own_mark() {
     let mut lost = LostLedger::new();
     let before = files(&lost.copy);
-    let Restoration { summary, forgot_votes, kept } = lost.restore(&lost.copy).unwrap();
+    let Restoration { summary, forgot_votes } = lost.restore(&lost.copy).unwrap();
     assert_eq!((summary.head.height, summary.transactions), (Height::new(BLOCKS as u64), 2 * BLOCKS as u64));
-    assert!(!forgot_votes && kept.is_none());
+    assert!(!forgot_votes);
     assert_eq!(files(&lost.copy), before);
     let mark = |ledger: &Path| fs::read(ledger.join("write-mark")).unwrap();
     assert_ne!(mark(&lost.copy), mark(&lost.data().join("ledger")), "the copy's owner knows that one");
@@ -244,6 +245,11 @@ impl LostLedger {
     }
 }
 
+fn keep(data: &Path, genesis: &Genesis, from: &Path) -> Result<FormerChain, RestoreError> {
+    keep_predecessor(data, genesis, &identity(OTHER), from, &Default::default())
+        .map(|kept| kept.expect("it is from before the restart"))
+}
+
 #[test]
 fn recovery_genesis_continues_the_state_of_a_ledger() {
     let (dir, mut network) = (tempdir().unwrap(), Network::new());
@@ -281,24 +287,24 @@ fn recovery_genesis_keeps_the_chain_of_the_former_network() {
     restore(&own, &lost.network.genesis, &identity(OTHER), &lost.copy).unwrap();
     voted(&own, 4);
     let stale = lost.dir.path().join("elsewhere");
-    let refused = restore(&own, &genesis, &identity(OTHER), &lost.copy).unwrap_err();
+    let refused = keep(&own, &genesis, &lost.copy).unwrap_err();
     assert!(matches!(refused, RestoreError::Exists(_)), "{refused}");
-    let before = restore(&own, &genesis, &identity(OTHER), &own.join("ledger")).unwrap();
-    assert_eq!(before.kept, Some(FormerChain { chain: kept(&own), fork: None, votes: true }));
+    let before = keep(&own, &genesis, &own.join("ledger")).unwrap();
+    assert_eq!((before.chain, before.fork, before.votes), (kept(&own), None, true));
     assert!(!own.join("ledger").exists());
-    let copied = restore(&stale, &genesis, &identity(OTHER), &lost.copy).unwrap();
-    assert_eq!(copied.kept, Some(FormerChain { chain: kept(&stale), fork: None, votes: false }), "it may have voted");
+    let copied = keep(&stale, &genesis, &lost.copy).unwrap();
+    assert_eq!((copied.chain, copied.fork, copied.votes), (kept(&stale), None, false), "it may have voted");
     for (data, votes) in [(&own, true), (&stale, false)] {
         let summary = verify_directory(&kept(data), &lost.network.genesis).unwrap();
         assert_eq!(summary.head.height, Height::new(BLOCKS as u64));
         assert_eq!(record(data), votes.then_some(Height::GENESIS), "in this network it signed nothing");
         // The command may have been interrupted before it reported success, so it can be repeated.
         for from in [&kept(data), &lost.copy] {
-            restore(data, &genesis, &identity(OTHER), from).unwrap();
+            keep(data, &genesis, from).unwrap();
             assert_eq!(record(data), votes.then_some(Height::GENESIS));
         }
         drop(open(Settings::new(data.join("ledger"), genesis.clone().into(), identity(OTHER))).unwrap());
-        let begun = restore(data, &genesis, &identity(OTHER), &lost.copy).unwrap_err();
+        let begun = keep(data, &genesis, &lost.copy).unwrap_err();
         assert!(matches!(begun, RestoreError::Exists(_)), "{begun}");
     }
 }
@@ -320,7 +326,7 @@ fn voted(data: &Path, at: u64) {
 fn recovery_genesis_never_resets_votes_in_the_new_network() {
     let lost = LostLedger::new();
     let (genesis, data) = (lost.successor(), lost.data());
-    let again = |from: &Path| restore(&data, &genesis, &identity(OTHER), from).unwrap();
+    let again = |from: &Path| keep(&data, &genesis, from).unwrap();
     restore(&data, &lost.network.genesis, &identity(OTHER), &lost.copy).unwrap();
     voted(&data, 4);
     assert!(again(&data.join("ledger")).forgot_votes);
@@ -329,13 +335,13 @@ fn recovery_genesis_never_resets_votes_in_the_new_network() {
     // The ledger of the new network is lost. The old chain, kept or copied, does not show whether the node has voted.
     for from in [data.join("ledger"), lost.copy.clone()] {
         let restored = again(&from);
-        assert!(!restored.forgot_votes && restored.kept.unwrap().votes);
+        assert!(!restored.forgot_votes && restored.votes);
         assert_eq!(record(&data), Some(Height::new(5)));
     }
     // The chain that was kept is lost, too. Now nobody can tell to which network the vote log belongs.
     fs::remove_dir_all(data.join("predecessors")).unwrap();
     let restored = again(&lost.copy);
-    assert!(restored.forgot_votes && !restored.kept.unwrap().votes);
+    assert!(restored.forgot_votes && !restored.votes);
     assert_eq!(record(&data), None, "it does not know what it signed");
     again(&lost.copy);
     assert_eq!(record(&data), None);
@@ -378,11 +384,11 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
         if reached("votes begun") {
             voted(&data, 0);
         }
-        let restored = restore(&data, &genesis, &identity(OTHER), &data.join("ledger")).unwrap();
+        let restored = keep(&data, &genesis, &data.join("ledger")).unwrap();
         assert_eq!(restored.forgot_votes, !reached("votes forgotten"), "{cut}");
         let fork = (!reached("fork moved")).then(|| beside.clone());
         let votes = !reached("votes forgotten") || reached("votes begun");
-        assert_eq!(restored.kept, Some(FormerChain { chain: kept.clone(), fork, votes }), "{cut}");
+        assert_eq!((&restored.chain, restored.fork, restored.votes), (&kept, fork, votes), "{cut}");
         assert_eq!(record(&data), votes.then_some(Height::GENESIS), "{cut}: nothing of the old record");
         assert!(kept.exists() && !data.join("ledger").exists() && !seen.exists(), "{cut}");
         assert!(fs::read_to_string(&beside).unwrap().contains(&proof.ours.hash.to_string()), "{cut}");
@@ -396,12 +402,12 @@ fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
     fs::create_dir(&data).unwrap();
     let proof = lost.fork(&genesis);
     fork::store(&data, &proof).unwrap();
-    let restored = restore(&data, &genesis, &identity(OTHER), &lost.copy).unwrap();
-    assert_eq!(restored.kept.unwrap().fork, None);
+    let restored = keep(&data, &genesis, &lost.copy).unwrap();
+    assert_eq!(restored.fork, None);
     assert_eq!(fork::load(&data).unwrap(), Some(proof));
     // An unreadable proof keeps the node from starting, so it must not be moved.
     fs::write(data.join(FORK_FILE), "torn").unwrap();
-    let unreadable = restore(&data, &genesis, &identity(OTHER), &lost.copy).unwrap_err();
+    let unreadable = keep(&data, &genesis, &lost.copy).unwrap_err();
     assert!(matches!(unreadable, RestoreError::Fork(_)), "{unreadable}");
 }
 
@@ -409,8 +415,8 @@ fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
 fn restore_from_a_missing_copy_is_refused() {
     let lost = LostLedger::new();
     let (genesis, data) = (lost.successor(), lost.data());
-    restore(&data, &genesis, &identity(OTHER), &lost.copy).unwrap();
-    let nowhere = restore(&data, &genesis, &identity(OTHER), &lost.dir.path().join("nowhere")).unwrap_err();
+    keep(&data, &genesis, &lost.copy).unwrap();
+    let nowhere = keep(&data, &genesis, &lost.dir.path().join("nowhere")).unwrap_err();
     assert!(matches!(nowhere, RestoreError::Open(OpenError::Missing(_))), "{nowhere}");
 }
 
@@ -421,7 +427,7 @@ fn recovery_genesis_refuses_a_copy_with_another_last_block() {
     let (mut writer, reader) = lost.network.open(&lost.copy).unwrap();
     lost.network.grow(&mut writer, &reader, 1, 1);
     drop((writer, reader));
-    let refused = restore(&lost.data(), &genesis, &identity(OTHER), &lost.copy).unwrap_err();
+    let refused = keep(&lost.data(), &genesis, &lost.copy).unwrap_err();
     assert!(matches!(refused, RestoreError::OtherEnd { .. }), "{refused}");
     let all = fs::read_dir(lost.data()).unwrap().map(|entry| entry.unwrap().file_name());
     let visible = all.filter(|name| name != ".restore.lock").collect::<Vec<_>>();

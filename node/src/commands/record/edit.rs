@@ -10,7 +10,7 @@ use minidlt_client::{
     },
     block_on,
     files::read_text,
-    keyed::{Holders, Keys, Request},
+    keyed::{Holders, Keys, Request, held_privately},
 };
 use minidlt_import::exact;
 use minidlt_protocol::{
@@ -79,6 +79,9 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
+    /// Publish a record although your organisation holds a private one with its key
+    #[arg(long)]
+    insist: bool,
 }
 
 fn assignment(text: &str) -> Result<(String, String), String> {
@@ -137,7 +140,16 @@ impl Apply {
         };
         let read = |(at, item)| Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")));
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
-        revise(self.author, &Privacy { private_to: vec![] }, async |node, _| Request::edits(&requests, node).await)
+        revise(self.author, &Privacy { private_to: vec![] }, async |node, _| {
+            let edits = Request::edits(&requests, node).await?;
+            if !self.insist
+                && let Some(record) = held_privately(&edits, node).await?
+            {
+                let advice = "to keep that: submit or record set, with --private-to; to publish for ever: --insist";
+                return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
+            }
+            Ok(edits)
+        })
     }
 }
 

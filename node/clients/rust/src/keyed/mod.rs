@@ -20,7 +20,7 @@ pub use self::{
     holders::Holders,
     links::walk,
     load::{Load, LoadError},
-    request::Request,
+    request::{Request, held_privately},
     sheet::{RowEdit, Sheet},
     survey::{Counts, Objections, Survey},
     words::{Keys, differences, listed},

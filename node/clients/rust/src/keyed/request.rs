@@ -1,11 +1,13 @@
 //! What somebody wants done to one record, and the edit that does it.
 
+use std::collections::BTreeMap;
+
 use minidlt_protocol::{
     keyed::{Edit, is_same},
     transaction::Content,
     types::Name,
 };
-use minidlt_wire::{Record, RecordQuery};
+use minidlt_wire::{ProblemKind, Record, RecordQuery, Rows, SheetRow, limits::COMPARED_ROWS};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -91,6 +93,32 @@ impl Request {
         let content = Value::Object(content);
         Ok((current.cancelled || !is_same(&before, &content)).then(|| replacement(current, Some(&content))))
     }
+}
+
+/// Names a record that these edits would publish although it is a private one, too. Only a node at which the user may
+/// read it can tell.
+pub async fn held_privately(edits: &[Edit], node: &NodeClient) -> Result<Option<String>, ClientError> {
+    let mut types: BTreeMap<&Name, Vec<SheetRow>> = BTreeMap::new();
+    for edit in edits {
+        let row = edit.content.clone().map(|content| SheetRow { content, revision: None, owner: edit.owner.clone() });
+        types.entry(&edit.record_type).or_default().extend(row);
+    }
+    for (record_type, mut rows) in types {
+        while !rows.is_empty() {
+            let asked = Rows { rows: rows.iter().take(COMPARED_ROWS).cloned().collect(), ..Rows::default() };
+            let verdicts = node.compare(record_type, &asked).await?.rows;
+            if !(1..=asked.rows.len()).contains(&verdicts.len()) {
+                return Err(node.unexpected("a comparison of other rows"));
+            }
+            rows.drain(..verdicts.len());
+            for verdict in verdicts {
+                if verdict.refusal.is_some_and(|why| why.kind == ProblemKind::HeldPrivately.name()) {
+                    return Ok(Some(format!("{record_type} {}", verdict.name.unwrap_or_default())));
+                }
+            }
+        }
+    }
+    Ok(None)
 }
 
 /// The edit that gives a record this content, or cancels it.

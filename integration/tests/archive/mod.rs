@@ -133,6 +133,10 @@ fn archive_goes_on_across_a_recovery() {
     let (height, network) = (cluster.wait_agreed(), cluster.genesis().id());
     save(&cluster, 0, &format!("the network was recovered after block {last}, as {network}"));
     expect(&cluster, None, "verify backup --genesis backup/genesis-0.yaml", 2, "does not carry on");
+    let [newest, away] = ["backup/genesis-1.yaml", "away.yaml"].map(|name| place(&cluster, name));
+    fs::rename(&newest, &away).unwrap();
+    expect(&cluster, None, "verify backup", 1, "put back backup/genesis-1.yaml");
+    fs::rename(away, newest).unwrap();
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
     expect(&cluster, None, "restore network/node0 --from backup", 0, &format!("{height} blocks, 3 transactions"));

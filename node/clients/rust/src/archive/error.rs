@@ -19,6 +19,14 @@ pub enum ArchiveError {
     Damaged { path: PathBuf, what: String },
     #[error("{}: the file with blocks {first} to {last} is missing; put back a copy of it", directory.display())]
     Missing { directory: PathBuf, first: Height, last: Height },
+    #[error("{} and {} overlap, so one is of another chain; remove the one that other archives lack", .0.display(), .1.display())]
+    Overlap(PathBuf, PathBuf),
+    #[error(
+        "{}: block {height} is not certified in the archive's network. If that was recovered before it, put back {}; \
+         otherwise a sound copy of this file",
+        path.display(), genesis.display()
+    )]
+    OtherId { path: PathBuf, height: Height, genesis: PathBuf },
     #[error("{}: it is missing; put back a copy, or have minidlt archive --private fetch it again", .0.display())]
     MissingPrivate(PathBuf),
     #[error("{}: it certifies other blocks than the chain has, perhaps some that a recovery left out; remove it", .0.display())]

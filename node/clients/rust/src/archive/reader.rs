@@ -106,14 +106,13 @@ impl Archive {
         };
         // In this order, because recent blocks are removed after their segment is written.
         let (recent, segments) = (named(RECENT)?, named(SEGMENTS)?);
-        let (mut parts, mut end) = (Vec::new(), Height::GENESIS);
+        let (mut parts, mut end) = (Vec::<Part>::new(), Height::GENESIS);
         for part in segments.into_iter().chain(recent) {
             if let Some(last) = part.first.previous().filter(|last| *last > end) {
                 return Err(ArchiveError::Missing { directory: self.directory.clone(), first: end.next(), last });
             }
-            if part.is_segment && part.first <= end {
-                let what = "it begins before the end of the segment before it";
-                return Err(ArchiveError::damaged(&part.path(&self.directory), what));
+            if let Some(before) = parts.last().filter(|_| part.is_segment && part.first <= end) {
+                return Err(ArchiveError::Overlap(before.path(&self.directory), part.path(&self.directory)));
             }
             if part.last > end {
                 end = part.last;
@@ -153,7 +152,12 @@ impl Blocks {
                 // Its segment was completed meanwhile.
                 Err(ArchiveError::Io { reason, .. }) if reason.kind() == ErrorKind::NotFound => {
                     self.archive.list()?;
-                    self.load()?
+                    self.load().map_err(|error| match error {
+                        ArchiveError::Io { path, reason } if reason.kind() == ErrorKind::NotFound => {
+                            ArchiveError::damaged(&path, "it is missing")
+                        }
+                        error => error,
+                    })?
                 }
                 loaded => loaded?,
             };
@@ -163,7 +167,13 @@ impl Blocks {
             let what = format!("its block {height} does not follow the one before");
             return Err(ArchiveError::damaged(&self.archive.file_of(height), what));
         }
-        self.previous = Some(header.hash(&self.archive.lineage.network_at(height)));
+        let Archive { directory, lineage, .. } = &self.archive;
+        let hash = header.hash(&lineage.network_at(height));
+        if hash != entry.0.certificate.block {
+            let genesis = genesis_file(directory, lineage.recoveries().len() + 1);
+            return Err(ArchiveError::OtherId { path: self.archive.file_of(height), height, genesis });
+        }
+        self.previous = Some(hash);
         Ok(entry)
     }
 }

@@ -35,7 +35,8 @@ fn grow(writer: &mut Writer, last: u64, round: u32) {
             state_root: zero,
             rules: Default::default(),
         };
-        let certificate = Certificate { height, round: Round::new(round), block: zero, signatures: vec![] };
+        let block = header.hash(&writer.position().network);
+        let certificate = Certificate { height, round: Round::new(round), block, signatures: vec![] };
         writer.push(&CertifiedBlock { block: Block { header, transactions: vec![] }, certificate }, &[]).unwrap();
     }
     writer.save().unwrap();
@@ -95,9 +96,12 @@ fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
     refused(at(FIRST), Some(bytes), &format!("{FIRST}: it is cut off, or was changed"));
     refused(at(FIRST), None, "the file with blocks 1 to 10000 is missing");
     refused(at(SECOND), None, "the file with blocks 10001 to 20000 is missing");
-    refused(at(FIRST).with_extension("certificates"), None, "10000.certificates: No such file");
+    refused(at(FIRST).with_extension("certificates"), None, "10000.certificates: it is missing; put back");
     refused(at(FIRST), fs::read(at(SECOND)).ok(), &format!("{FIRST}: it has blocks 10001 to 20000, not those"));
     refused(at(FIRST), fs::read(foreign.path().join(FIRST)).ok(), &format!("{FIRST}: it is of another network"));
+    fs::write(at("segments/000000000001-000000000009.blocks"), "").unwrap();
+    let said = count(directory.path(), 1).unwrap_err().to_string();
+    assert!(said.contains("000000000009.blocks and ") && said.contains(&format!("{FIRST} overlap")), "{said}");
 
     let other = Writer::open(foreign.path(), &genesis).err();
     assert!(matches!(other, Some(ArchiveError::OtherNetwork { .. })), "{other:?}");

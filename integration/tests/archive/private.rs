@@ -6,7 +6,7 @@ use minidlt_integration::{Cluster, Mode, free_base_port, run, until};
 use serde_json::json;
 
 use super::{
-    expect,
+    commit_one, expect,
     follower::{change_status, liar},
 };
 use crate::private::is_somewhere;
@@ -62,6 +62,9 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
         assert!(file.path().exists(), "{missing}");
     }
     as_trader(&cluster, "archive backup --private other.crt", 1, "its setting private.archive_to");
+    let verify = |key: &str| expect(&cluster, None, &format!("verify backup --private-key {key}.key"), 0, "decrypted");
+    let unsaved = "the private records of Org01 from block 1 on are not saved";
+    assert!(verify("other").contains(unsaved) && !verify("archive").contains("not saved"));
     expect(&cluster, Some("admin"), &format!("private purge {purged}"), 0, " purged in block ");
     until("its term is over", || {
         cluster.request(0, "trader", &format!("/v1/transactions/{expired}/private"), &[]).0 == 404
@@ -104,6 +107,9 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     let mut cluster = Cluster::init_from(network, 2, Mode::Bft);
     cluster.start_all();
     make_key(cluster.directory.path(), "archive");
+    commit_one(&cluster, 0, 1);
+    cluster.wait_agreed();
+    expect(&cluster, Some("trader"), "archive partial --private archive.crt", 0, "has all blocks");
     let path = format!("/v1/transactions/{}/private", submit(&cluster, "deal", ""));
     cluster.wait_agreed();
     until("both have it", || cluster.request(1, "trader", &path, &[]).0 == 200);
@@ -117,17 +123,18 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     (0..2).for_each(|node| start_apart(&mut cluster, node));
     // The follower needs one node that does not say that it is cut off.
     let sociable = liar(&cluster, |path, body| change_status(path, body, |status| status["peers"] = json!([])));
-    let save = |cluster: &Cluster, name: &str, code, part: &str| {
+    let save = |cluster: &Cluster, words: &str, code, part: &str| {
         let nodes = format!("--node {} --node {} --node {sociable}", cluster.api(0), cluster.api(1));
-        let command = format!("archive {name} --private archive.crt --without-lost {nodes}");
+        let command = format!("archive {words} --private archive.crt {nodes}");
         expect(cluster, Some("trader"), &command, code, part)
     };
-    save(&cluster, "whole", 0, "has all blocks");
+    save(&cluster, "whole --without-lost", 0, "has all blocks");
     expect(&cluster, None, "verify whole --private-key archive.key", 0, "ok: 1 private record");
 
     assert_eq!(cluster.stop_node(1), 0);
-    save(&cluster, "partial", 1, &cluster.api(1));
+    save(&cluster, "partial --without-lost", 1, &cluster.api(1));
     cluster.lose_private_records(1);
     start_apart(&mut cluster, 1);
-    save(&cluster, "partial", 0, "something is left out");
+    save(&cluster, "partial --without-lost", 0, "something is left out");
+    save(&cluster, "partial", 0, "has all blocks");
 }

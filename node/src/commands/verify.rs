@@ -100,7 +100,7 @@ impl Verify {
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
         warn_if_short(&Lineage::of(genesis), summary.head.height);
-        key.map_or(Ok(()), |key| private::verify(archive, &key))
+        key.map_or(Ok(()), |key| private::verify(archive, &source.0, &key))
     }
 
     /// The genesis file and the ledger. The node's `config.yaml` is read only if one of the two flags is missing.

@@ -9,7 +9,7 @@ use std::{
 use minidlt_actors::{custody::Refill, store::reader::Reader};
 use minidlt_client::{
     Progress as _,
-    archive::{ArchiveError, PrivateReader},
+    archive::{Archive, ArchiveError, PrivateReader},
     counted,
 };
 use minidlt_config::{RecipientKey, Settings};
@@ -46,7 +46,7 @@ impl fmt::Display for Counts {
 }
 
 /// Reads all that an archive has for a key, and prints a line for each organisation.
-pub fn verify(archive: &Path, key: &RecipientKey) -> Result<(), Failure> {
+pub fn verify(archive: &Path, blocks: &Archive, key: &RecipientKey) -> Result<(), Failure> {
     let organisations = PrivateReader::organisations(archive, key)?;
     if organisations.is_empty() {
         return Err(Failure::usage(NotRestored::None(archive.into(), String::new())));
@@ -55,6 +55,11 @@ pub fn verify(archive: &Path, key: &RecipientKey) -> Result<(), Failure> {
         let (reader, counts) = checked(archive, &organisation, key)?;
         reader.check_whole()?;
         writeln!(say::out(), "ok: {counts} of {organisation} can be decrypted")?;
+        if let Some(height) = reader.first_unsaved(blocks, &organisation)? {
+            say::warn(format_args!(
+                "the private records of {organisation} from block {height} on are not saved; run minidlt archive --private"
+            ));
+        }
     }
     Ok(())
 }

@@ -33,6 +33,8 @@ pub(super) struct Fetcher {
 pub struct Batch {
     pub contents: Vec<u8>,
     pub list: Vec<String>,
+    /// Whether the organisation has any record there, also one that is gone.
+    pub has_records: bool,
 }
 
 /// A private record that the ledger gives to the organisation.
@@ -76,6 +78,7 @@ impl Fetcher {
         batch: &mut Batch,
     ) -> Result<(), ArchiveError> {
         let record = &holding.record;
+        batch.has_records = true;
         // Also one that was left out: it is never purged, and its keys are of no use without it.
         batch.list.extend(holding.is_secret.then(|| secret_name(record)));
         let Some(content) = content else { return Ok(()) };

@@ -6,13 +6,13 @@ use minidlt_config::RecipientKey;
 use minidlt_protocol::{
     codec,
     private::{Attachment, PrivateContent},
-    types::{Hash, Name},
+    types::{Hash, Height, Name},
 };
 use openssl::sha::Sha256;
 use serde::de::DeserializeOwned;
 
-use super::{ENDING, Folder, PIECE_BYTES, SECRETS, VERSION, cipher::pieces};
-use crate::archive::{ArchiveError, file};
+use super::{ENDING, FIRST, Folder, PIECE_BYTES, SECRETS, VERSION, cipher::pieces, writer::holdings};
+use crate::archive::{Archive, ArchiveError, file};
 
 /// Contents, each with the id of its transaction.
 type Contents = Vec<(Hash, PrivateContent)>;
@@ -49,6 +49,19 @@ impl<'a> PrivateReader<'a> {
             }
         }
         Ok(())
+    }
+
+    /// The first block that gives the organisation a record after those of the last file.
+    pub fn first_unsaved(&self, archive: &Archive, organisation: &Name) -> Result<Option<Height>, ArchiveError> {
+        let (from, _) = self.folder.gaps()?.pop().unwrap_or((FIRST, None));
+        for entry in archive.blocks(from.0) {
+            let entry = entry?;
+            let height = entry.0.block.header.height;
+            if holdings(&entry, &archive.lineage.network_at(height), organisation).iter().any(|one| one.place >= from) {
+                return Ok(Some(height));
+            }
+        }
+        Ok(None)
     }
 
     /// The secrets and the records, a file at a time. A record may come twice.

@@ -102,12 +102,11 @@ impl PrivateWriter {
             if from.max(self.searched) >= goal {
                 break;
             }
-            let (to, Batch { contents, list }) =
+            let (to, Batch { contents, list, has_records }) =
                 self.gather(node, archive, (from.max(self.searched), goal), progress).await?;
             self.searched = to;
             // A file without records spares the next run the search, which is worth it once for each segment.
-            let is_empty = contents.is_empty() && list.is_empty();
-            if !is_empty || end.is_some() || from == FIRST || from.0 <= archive.segments_end() {
+            if has_records || end.is_some() || from == FIRST || from.0 <= archive.segments_end() {
                 if !list.is_empty() {
                     file::write_once(&self.fetcher.folder.list((from, to)), (list.join("\n") + "\n").as_bytes())?;
                 }
@@ -194,7 +193,7 @@ impl PrivateWriter {
     }
 }
 
-fn holdings((certified, results): &Entry, network: &Hash, own: &Name) -> Vec<Holding> {
+pub(super) fn holdings((certified, results): &Entry, network: &Hash, own: &Name) -> Vec<Holding> {
     let block = &certified.block;
     let done = block.transactions.iter().zip(results).enumerate().filter(|(_, (_, result))| result.is_ok());
     let holding = |position, bytes: &[u8]| {

@@ -121,6 +121,8 @@ fn archive_goes_on_across_a_recovery() {
     commit_one(&cluster, 0, 2);
     let last = cluster.wait_agreed();
     assert_eq!(cluster.stop_node(0), 0);
+    let make = "revive make --from backup --genesis network/genesis.yaml --out next.yaml";
+    expect(&cluster, None, make, 2, "backup is an archive; restore a node from it");
     make_recovery(&cluster);
     expect(&cluster, None, "restore network/node0 --from network/node0/data/ledger --genesis next.yaml", 0, "");
     cluster.start_node_with(0, &["--genesis", &place(&cluster, "next.yaml")]);

@@ -24,7 +24,7 @@ use minidlt_actors::{
         verify::{Options, Summary, VerifyError, verify_directory_with},
     },
 };
-use minidlt_client::time::rfc3339;
+use minidlt_client::{archive::Archive, time::rfc3339};
 use minidlt_config::{
     load_genesis, load_unsigned_genesis,
     user::{self, UserSettings},
@@ -99,8 +99,12 @@ struct Sign {
 enum ReviveError {
     #[error("{}: it is there already; choose another name", .0.display())]
     Exists(PathBuf),
-    #[error("{}: {error}; stop its node, or take a backup", path.display())]
-    InUse { path: PathBuf, error: OpenError },
+    #[error("{0}; stop its node, or take a backup")]
+    InUse(OpenError),
+    #[error(transparent)]
+    Open(OpenError),
+    #[error("{} is an archive; restore a node from it, and give that node's data/ledger", .0.display())]
+    Archive(PathBuf),
     #[error("{}: {error}", path.display())]
     Copy { path: PathBuf, error: VerifyError },
     #[error("{}: {error}", path.display())]
@@ -143,7 +147,8 @@ impl From<ReviveError> for Failure {
     fn from(error: ReviveError) -> Self {
         match error {
             ReviveError::Exists(_)
-            | ReviveError::InUse { .. }
+            | ReviveError::InUse(_)
+            | ReviveError::Archive(_)
             | ReviveError::NoBlock(_)
             | ReviveError::NoSuccessor(_)
             | ReviveError::OtherNetwork { .. } => Self::usage(error),
@@ -306,7 +311,9 @@ fn verify(from: &Path, genesis: &Genesis) -> Result<Summary, Failure> {
 fn copy(path: &Path, error: VerifyError) -> ReviveError {
     let path = path.to_owned();
     match error {
-        VerifyError::Open(error @ OpenError::Locked(_)) => ReviveError::InUse { path, error },
+        VerifyError::Open(error @ OpenError::Locked(_)) => ReviveError::InUse(error),
+        VerifyError::Open(OpenError::Missing(_)) if Archive::is_at(&path) => ReviveError::Archive(path),
+        VerifyError::Open(error) => ReviveError::Open(error),
         error => ReviveError::Copy { path, error },
     }
 }

@@ -61,7 +61,7 @@ impl Settings {
 pub enum OpenError {
     #[error("{}: not a directory", .0.display())]
     NotADirectory(PathBuf),
-    #[error("{}: there is no ledger here", .0.display())]
+    #[error("{}: there is no ledger here; a node has its own in data/ledger", .0.display())]
     Missing(PathBuf),
     #[error("{}: another process is using this ledger", .0.display())]
     Locked(PathBuf),

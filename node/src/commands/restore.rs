@@ -82,8 +82,12 @@ impl Restore {
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
         let records = key.as_ref().map(|key| private::open(&self.from, own, key)).transpose()?;
         // A shorter ledger would not know of the last purges.
-        let has_ledger = || open_ledger(settings).is_ok_and(|ledger| ledger.head().height >= source.0.height());
-        if records.is_none() || !has_ledger() {
+        let has_ledger = || match open_ledger(settings) {
+            Ok(ledger) => Ok(ledger.head().height >= source.0.height()),
+            Err(OpenError::Missing(_) | OpenError::Locked(_)) => Ok(false),
+            Err(error) => Err(Failure::failed(error)),
+        };
+        if records.is_none() || !has_ledger()? {
             self.report(settings, source.restore(settings, failure)?)?;
         }
         let Some(records) = records else { return Ok(()) };

@@ -16,6 +16,7 @@
  * As on NFS, an exclusive lock needs a file that is open for writing.
  */
 #define _GNU_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -96,8 +97,21 @@ static void remember(int fd, const char *path, off_t at, size_t count) {
     undos = undo;
 }
 
+/* The file may have got another name in its directory, without a sync. */
+static void follow_rename(struct undo *undo) {
+    char *name = strrchr(undo->path, '/');
+    *name = 0;
+    DIR *directory = opendir(undo->path);
+    *name++ = '/';
+    for (struct dirent *entry; directory && (entry = readdir(directory));) {
+        if (entry->d_ino == undo->file) snprintf(name, undo->path + PATH_MAX - name, "%s", entry->d_name);
+    }
+    if (directory) closedir(directory);
+}
+
 static void lose_power(void) {
     for (struct undo *undo = undos; undo; undo = undo->older) {
+        follow_rename(undo);
         int fd = REAL(open)(undo->path, O_WRONLY | O_CLOEXEC);
         struct stat is;
         if (fd >= 0 && !fstat(fd, &is) && is.st_ino == undo->file && is.st_dev == undo->device) {

@@ -23,7 +23,10 @@ webhook, chance, counts, printing = Webhook(secret), random.Random(seed), Counte
 def answer(name, event):
     """Return the status and the headers. With 0, the connection is closed instead."""
     counts[name] += 1
-    if name == "random" and chance.random() < 0.02:
+    if name == "random" and chance.random() < 0.005:
+        counts["outage"] = 4
+    if name == "random" and (counts["outage"] > 0 or chance.random() < 0.02):
+        counts["outage"] -= 1
         return chance.choice([0, 400, 429, 500]), {}
     if name == "busy" and counts[name] == 1:
         return 503, {"retry-after": "2"}

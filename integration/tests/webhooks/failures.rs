@@ -1,6 +1,6 @@
 //! Receivers that fail, and senders that are killed.
 
-use std::{collections::BTreeSet, fs, process::Command, time::Instant};
+use std::{collections::BTreeSet, fs, process::Command, slice, time::Instant};
 
 use minidlt_integration::{Cluster, Mode, Random, figures, free_base_port, run, until};
 use serde_json::{Value, json};
@@ -24,10 +24,11 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
     let (count, mut random) = (figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize, Random::seeded());
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(random.below(1 << 32));
-    configure(&cluster, &[("random", receiver.port, RECORDS)]);
     let (began, mut ids) = (Instant::now(), BTreeSet::new());
     let (mut committed, mut taken, mut kills, mut failures) = (0, 0, 0, 0);
     while taken < count {
+        let batch = if random.below(3) == 0 { format!(", batch: {}", 1 + random.below(20)) } else { String::new() };
+        configure(&cluster, &[("random", receiver.port, &format!("{RECORDS}{batch}"))]);
         let _killed_at_the_end = deliver(&cluster, "trader", &[]);
         let goal = count.min(taken + 1 + random.below(200));
         while committed < goal {
@@ -35,13 +36,18 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
             commit_numbers(&cluster, committed..next);
             committed = next;
         }
-        while taken < goal {
+        // By the third failure in a row, it has saved its position with an event on the way.
+        let mut in_a_row = 0;
+        while taken < goal && in_a_row < 3 {
             let request = receiver.next();
-            let number = number(&request["body"]);
-            assert!(number <= taken, "event {number} came before {taken} was taken");
-            ids.insert(request["id"].to_string());
-            taken += usize::from(number == taken && request["status"] == 204);
-            failures += usize::from(request["status"] != 204);
+            let (body, is_taken) = (&request["body"], request["status"] == 204);
+            let events = body.as_array().map_or(slice::from_ref(body), Vec::as_slice);
+            let (first, end) = (number(&events[0]), number(&events[0]) + events.len());
+            assert!(first <= taken, "event {first} came before {taken} was taken");
+            assert!(events.iter().map(number).eq(first..end), "{request}");
+            ids.extend(events.iter().map(|event| event["id"].to_string()));
+            (taken, in_a_row) = if is_taken { (taken.max(end), 0) } else { (taken, in_a_row + 1) };
+            failures += usize::from(!is_taken);
         }
         kills += 1;
     }

@@ -11,7 +11,7 @@ use quick_cache::{Equivalent, Weighter, sync::Cache};
 
 /// Limit: memory for rows of the state. The least used go. All pages of a state with a million keys would need about
 /// 140 MiB.
-const BYTES: u64 = 96 << 20;
+const BYTES: u64 = 64 << 20;
 /// The number of rows to expect, at least. The cache decides by it how to divide itself.
 const ROWS: usize = 1_000;
 /// Memory that a row needs besides its key and value, about.

@@ -37,7 +37,7 @@ const CLOCK_WINDOW_S: i64 = (CLOCK_WINDOW_MILLIS / 1_000).cast_signed();
 pub struct Session {
     pub user: Rc<UserSettings>,
     pub nodes: Vec<NodeClient>,
-    pub(crate) notices: Notices,
+    pub notices: Notices,
 }
 
 /// A node trusts a CA a moment after it has the block that brings it. So a refused certificate is shown once more.

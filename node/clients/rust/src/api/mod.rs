@@ -4,6 +4,7 @@
 pub mod attachments;
 pub mod blocks;
 mod contracts;
+pub(crate) mod custody;
 pub mod entries;
 pub mod events;
 pub(crate) mod ownership;

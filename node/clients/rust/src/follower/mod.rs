@@ -34,10 +34,11 @@ use minidlt_wire::{
 };
 use tokio::{task::yield_now, time::Instant};
 
-use self::{chain::Chain, survey::Survey, task::Task};
+use self::{chain::Chain, survey::Survey};
 pub use self::{
     chain::{CheckedBlock, Position},
     error::{Flaw, FollowError},
+    task::Task,
 };
 use crate::{
     api::events::{Events, View},

@@ -1,25 +1,17 @@
 //! Fetches a private record from the nodes of its holder, and saves its secret or attachments.
 
-use std::time::Duration;
-
 use minidlt_config::Recipient;
-use minidlt_protocol::{
-    codec,
-    private::{PrivateContent, check_root},
-    types::{Hash, Height},
-};
+use minidlt_protocol::{codec, private::PrivateContent, types::Hash};
 use minidlt_wire::ProblemKind;
 
 use super::{Folder, Place, attachment_name, cipher::EncryptedFile, secret_name};
 use crate::{
+    api::custody::ANSWER_TIME,
     archive::{ArchiveError, file},
     error::ClientError,
     session::Session,
     transport::node::NodeClient,
 };
-
-/// Limit: the time for a node to give one content, or its status.
-const ANSWER_TIME: Duration = Duration::from_secs(60);
 
 pub(super) struct Fetcher {
     pub session: Session,
@@ -59,13 +51,7 @@ impl Fetcher {
                 .map(|secret| file::write_once(&self.folder.secret(record), &secret));
             return saved.transpose().map(|_| None);
         }
-        let content = async |node: &NodeClient| {
-            let content = node.within(ANSWER_TIME, node.private(record)).await?.content;
-            match check_root(root, &content) {
-                Ok(_) => Ok(content),
-                Err(_) => Err(node.unexpected(&format!("a content that is not that of private record {record}"))),
-            }
-        };
+        let content = async |node: &NodeClient| node.checked_private(record, root).await;
         Ok(self.ask(node, holding, content).await?)
     }
 
@@ -115,7 +101,7 @@ impl Fetcher {
                 break;
             }
             let can_tell = async {
-                Ok::<_, ClientError>(is_own(other).await? && height_from(other, place.0).await.map(|_| true)?)
+                Ok::<_, ClientError>(other.is_own().await? && other.height_from(place.0).await.map(|_| true)?)
             };
             match can_tell.await {
                 Ok(false) => {}
@@ -135,18 +121,5 @@ impl Fetcher {
             }
             (answer, _) => answer.map(Some),
         }
-    }
-}
-
-pub async fn is_own(node: &NodeClient) -> Result<bool, ClientError> {
-    let is_own = async { node.status().await.map(drop).and(node.stranger().await).map(|it| it.is_none()) };
-    node.within(ANSWER_TIME, is_own).await
-}
-
-/// The node's height, which must be at least this one. Otherwise its "not found" would be taken for a purge.
-pub async fn height_from(node: &NodeClient, height: Height) -> Result<Height, ClientError> {
-    match node.within(ANSWER_TIME, node.status()).await?.height {
-        has if has < height => Err(node.unreachable(format_args!("it does not have block {height} yet"))),
-        has => Ok(has),
     }
 }

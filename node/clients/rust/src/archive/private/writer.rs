@@ -15,7 +15,7 @@ use tokio::task::yield_now;
 use super::{
     ATTACHMENTS, FIRST, Folder, PIECE_BYTES, Place, RECORDS, SECRETS, VERSION,
     cipher::EncryptedFile,
-    fetcher::{Batch, Fetcher, Holding, height_from, is_own},
+    fetcher::{Batch, Fetcher, Holding},
 };
 use crate::{
     archive::{Archive, ArchiveError, file, part::Entry},
@@ -73,7 +73,7 @@ impl PrivateWriter {
         let mut failure =
             ClientError::Usage(format!("--private: only nodes of {own} can give them; name one with --node"));
         for node in self.fetcher.session.nodes.clone() {
-            let saved = match is_own(&node).await {
+            let saved = match node.is_own().await {
                 Ok(true) => self.fill_gaps(&node, archive, progress).await,
                 Ok(false) => continue,
                 Err(error) => Err(error.into()),
@@ -177,7 +177,7 @@ impl PrivateWriter {
             );
             held.retain(|one| (from..to).contains(&one.place));
             if !held.is_empty() && has < height {
-                has = height_from(node, height).await?;
+                has = node.height_from(height).await?;
             }
             let mut fetched = pin!(
                 stream::iter(&held).map(|one| self.fetcher.fetch(node, one)).buffered(AT_ONCE).zip(stream::iter(&held))

@@ -23,7 +23,7 @@ use thiserror::Error;
 
 use self::{names::typed, text::Utf8Reader};
 pub use self::{
-    schema::{Field, Fields, with_order},
+    schema::{Field, Fields, Moment, Type, with_order},
     table::{
         Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset, Options, PLACE,
         REVISION, ReadColumn,

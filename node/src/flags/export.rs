@@ -1,5 +1,7 @@
 //! The flags of commands that export to a file.
 
+use std::path::Path;
+
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use minidlt_client::export::{Format, What};
 use serde::de::DeserializeOwned;
@@ -20,6 +22,15 @@ pub fn format() -> impl TypedValueParser<Value = Format> {
         ("xlsx", "A workbook for spreadsheets, in which text stays text, and numbers and times are such"),
     ];
     one_of(formats.map(|(name, help)| PossibleValue::new(name).help(help).aliases((name == "jsonl").then_some("json"))))
+}
+
+/// The format that a file's ending asks for.
+pub fn format_of(out: &Path) -> Format {
+    match out.extension().map(|ending| ending.to_ascii_lowercase()) {
+        Some(ending) if ending == "xlsx" => Format::Xlsx,
+        Some(ending) if ending == "csv" => Format::Spreadsheet,
+        _ => Format::Jsonl,
+    }
 }
 
 /// Parses the name that a variant of `T` has in JSON.

@@ -112,7 +112,7 @@ impl List {
             let query =
                 RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };
             let (node, record_type) = (self.connect.node().await?, self.record_type.clone());
-            let format = self.format.or_else(|| self.out.as_deref().map(format_of));
+            let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
             let fields = match format.is_some() || !self.conditions.is_empty() {
                 true => fields(&existing_type(&node, &record_type).await?),
                 false => Fields::default(),
@@ -166,14 +166,6 @@ impl List {
         // While nobody reads what is printed, this thread must still hear signals.
         let printed = interrupts.unless_told(actix_rt::task::spawn_blocking(|| print_file(file))).await?;
         Ok(printed.map_err(Failure::failed)??)
-    }
-}
-
-fn format_of(out: &Path) -> Format {
-    match out.extension().map(|ending| ending.to_ascii_lowercase()) {
-        Some(ending) if ending == "xlsx" => Format::Xlsx,
-        Some(ending) if ending == "csv" => Format::Spreadsheet,
-        _ => Format::Jsonl,
     }
 }
 

@@ -4,6 +4,7 @@ mod chain;
 mod error;
 mod file;
 mod formulas;
+mod grid;
 mod paths;
 mod period;
 mod records;
@@ -17,8 +18,9 @@ pub use self::{
     chain::Export,
     error::{ExportError, FileError},
     file::State,
+    grid::Grid,
     period::blocks_between,
-    rows::{Format, What},
+    rows::{Format, What, text_of},
     search::SearchExport,
     table_file::TableFile,
 };

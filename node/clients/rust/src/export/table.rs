@@ -47,9 +47,14 @@ impl Table {
         Self { what: None, format, fields: Vec::new(), columns: Vec::new(), typed: typed(schema, names) }
     }
 
+    /// Any rows under these headings.
+    pub fn of_columns(format: Format, columns: Vec<String>) -> Self {
+        Self { what: None, format, fields: Vec::new(), columns, typed: Vec::new() }
+    }
+
     /// How a workbook shows the columns.
     pub fn sheet_columns(&self) -> Vec<Column> {
-        let style = |name: &String| if name == TIME { Style::Time } else { Style::General };
+        let style = |name: &String| if name == TIME && self.what.is_some() { Style::Time } else { Style::General };
         let own = self.columns.iter().map(|name| Column { style: style(name), choices: Vec::new() });
         let typed = self.typed.iter().map(|TypedColumn { writer, choices, .. }| {
             let style = match writer.kind() {

@@ -74,6 +74,8 @@ test_tools() {
     command -v jq >/dev/null || tools+=(jq)
     # For the page on which auditors check proofs.
     command -v chromium >/dev/null || tools+=(chromium)
+    # For the mirror. Tests start servers of their own.
+    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || tools+=(postgresql)
     [ "${#tools[@]}" -eq 0 ] || install_packages "${tools[@]}"
     ensure_build_tools
     ensure_wasm
@@ -258,6 +260,11 @@ long_limits() { TEST_ALL_LIMITS=1 TEST_ATTACKS=1000 tests --test everyday hostil
 
 # Measures what contracts cost, and a ledger of 100,000 transactions.
 long_measurements() { tests --test contract_costs --test scale -- --nocapture --test-threads 1; }
+
+long_mirror() {
+    TEST_MIRROR_KILLS=100 tests --test everyday mirror::kills:: -- --nocapture
+    TEST_SPEED_TARGETS=1 tests --test speed mirror:: -- --nocapture
+}
 
 # Skips the tests in the mode in which they run every day.
 long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation:: --skip rotation::; }

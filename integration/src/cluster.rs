@@ -292,9 +292,7 @@ impl Cluster {
 
     /// Peak memory of a node since its start, in MiB.
     pub fn peak_memory(&self, i: usize) -> u64 {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.pid(i))).expect("the node runs");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));
-        peak.and_then(|peak| peak.parse::<u64>().ok()).expect("its peak is told") >> 10
+        crate::process::peak_memory(self.pid(i))
     }
 
     /// Sends SIGKILL: the node cannot clean up.

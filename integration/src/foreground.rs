@@ -61,6 +61,11 @@ impl Foreground {
         status.code()
     }
 
+    /// In MiB.
+    pub fn peak_memory(&self) -> u64 {
+        crate::process::peak_memory(self.child.id())
+    }
+
     pub fn saw(&self, part: &str) -> bool {
         self.seen.iter().any(|line| line.contains(part))
     }

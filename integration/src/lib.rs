@@ -12,6 +12,7 @@
 //! | `author` | [`Author`]: signs transactions as a user, without the program under test |
 //! | [`peer`] | TLS and signed messages of the peer protocol, for a test that acts as a node |
 //! | `line` | [`Line`]: a session with a node, in the name of another node |
+//! | `postgres` | [`Postgres`]: a database server of its own |
 //! | `process` | starts the program and other processes, and waits for them |
 //! | `foreground` | [`Foreground`]: runs a command as a terminal does, until Ctrl-C |
 //! | `client` | [`Client`]: an HTTP client that keeps its connection |
@@ -42,6 +43,7 @@ mod load;
 mod memory;
 mod net;
 pub mod peer;
+mod postgres;
 pub mod probe;
 mod process;
 mod random;
@@ -60,6 +62,7 @@ pub use line::{Delivery, Line, Route};
 pub use load::{Load, Plan};
 pub use memory::{Fate, Memory, Place};
 pub use net::{Link, Links, Net, PacketCounts, Passage, WayIn, alone};
+pub use postgres::Postgres;
 pub use process::{
     PATIENCE, binary, command, ended, not_run, output_within, processes_of, program, program_at, root, run, signal,
     target, until,

@@ -130,3 +130,10 @@ pub fn not_run(what: &str, why: &str) {
     // If stderr is closed, there is nowhere to report to.
     let _closed = writeln!(io::stderr(), "\n*** NOT RUN: {what}: {why}\n");
 }
+
+/// Peak memory of a running process, in MiB.
+pub fn peak_memory(process: u32) -> u64 {
+    let status = fs::read_to_string(format!("/proc/{process}/status")).expect("it runs");
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));
+    peak.and_then(|peak| peak.parse::<u64>().ok()).expect("its peak is told") >> 10
+}

@@ -36,6 +36,7 @@ mod lost_gossip;
 mod main_job;
 mod manual;
 mod members;
+mod mirror;
 mod monitoring;
 mod one_missing;
 mod organisations_cas;

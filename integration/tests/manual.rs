@@ -8,13 +8,16 @@ use std::{
 };
 
 use minidlt_integration::{
-    Cluster, Mode, binary,
+    Cluster, Mode, Postgres, binary,
     commands::{done, refused},
     free_base_port, root, run, until,
 };
 use serde_json::{Value, json};
 
-use crate::clients::{node, python_client};
+use crate::{
+    clients::{node, python_client},
+    websocket::python,
+};
 
 /// Marks the block in which `curl` and `openssl` submit a record.
 const CURL: &str = "<!-- run by integration/tests/manual.rs -->";
@@ -44,6 +47,8 @@ const ARCHIVE: &str = "<!-- run by integration/tests/manual.rs: archive -->";
 const RESTORE: &str = "<!-- run by integration/tests/manual.rs: restore -->";
 /// Marks the blocks about the food chain.
 const FOOD: &str = "<!-- run by integration/tests/manual.rs: food -->";
+/// Marks the blocks that query it in SQL.
+const SQL: &str = "<!-- run by integration/tests/manual.rs: sql -->";
 
 /// Most words of a page that is not generated.
 const PAGE_WORDS: usize = 1_500;
@@ -225,6 +230,28 @@ fn manual_food_chain_takes_no_code() {
     for part in expected {
         rest = &rest[rest.find(part).unwrap_or_else(|| panic!("{part} comes next: {printed}"))..];
     }
+}
+
+#[test]
+fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
+    let (directory, server) = (tempfile::tempdir().expect("a directory"), Postgres::start());
+    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
+    let python = PathBuf::from(python()).with_file_name("");
+    let variables: String = server.variables().iter().map(|(name, value)| format!("export {name}={value}\n")).collect();
+    let script = [
+        format!("minidlt demo --example food --dir chain --detach --base-port {} >&2\n", free_base_port(4)),
+        format!("{variables}export XDG_CACHE_HOME=$PWD PATH={}:$PATH\n", python.display()),
+        marked("node/docs/use/sql.md", SQL, &[]),
+        marked("node/docs/operate/mirror.md", SQL, &[]),
+    ];
+    let printed = type_at(directory.path(), &script.concat());
+    // Each program lays its table out in its own way.
+    let words = printed.split([' ', '|']).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
+    let sheet = fs::read_to_string(root().join("integration/data/food/farm-lots.csv")).expect("a sheet");
+    let rye = sheet.lines().filter_map(|line| line.split_once(",rye,")?.1.split(',').next()?.parse::<u64>().ok());
+    assert_eq!(words.matches(&format!("2026-08 rye {}", rye.sum::<u64>())).count(), 3, "{printed}");
+    assert_eq!(words.matches("shipment S-5 Bakery").count(), 3, "{printed}");
+    assert!(!words.contains("lot B-2") && words.contains("are what the ledger says"), "{printed}");
 }
 
 #[test]

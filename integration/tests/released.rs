@@ -144,6 +144,21 @@ fn start_with_proposals(cluster: &mut Cluster) {
     until("none has expired", || waiting(cluster).iter().all(|one| one["expires"].as_u64() > Some(now().millis())));
 }
 
+/// A copy in SQL reads the blocks of all rules, and comes to the members that the nodes have.
+fn is_copied(cluster: &Cluster) {
+    let copy = cluster.directory.path().join("copy.sqlite").display().to_string();
+    let select = "select name from ledger_members where kind = 'user' and standing = 'active' order by 1";
+    let copied = done(cluster, "admin", &["sql", select, "--copy", &copy, "--format", "csv"]);
+    let users = cluster.get(0, "/v1/users");
+    let active = users["users"]
+        .as_array()
+        .expect("users")
+        .iter()
+        .filter(|user| user["standing"].as_str().is_none_or(|is| is == "active"));
+    assert_eq!(copied.lines().filter(|line| line.contains('@')).count(), active.count(), "{copied}");
+    done(cluster, "admin", &["mirror", "--verify", "--to", &copy]);
+}
+
 /// The members agree on the rules of today while clients submit. The first release's network skips a version.
 fn adopts_new_rules(cluster: &Cluster) -> Memory {
     let early = set_keyed_type(cluster);
@@ -258,6 +273,7 @@ fn released_network_is_opened_and_continues() {
         memory.add(adopts_new_rules(&cluster));
         uses_new_rules(&cluster);
         proves_the_same_once_pruned(&cluster, &values);
+        is_copied(&cluster);
         let verdict = checker::check(&mut cluster, &memory);
         assert!(verdict.transactions > 570 + 200, "{verdict:?}");
     });

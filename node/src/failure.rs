@@ -13,6 +13,7 @@ use minidlt_client::{
     webhooks::DeliveryError,
 };
 use minidlt_config::{ConfigError, Problem};
+use minidlt_mirror::MirrorError;
 use minidlt_networks::{bench::BenchError, interrupt::Signal, layout::LayoutError};
 use minidlt_protocol::crypto::may_be_secret;
 use thiserror::Error;
@@ -243,6 +244,16 @@ impl From<DeliveryError> for Failure {
                 Self::failed(error)
             }
             DeliveryError::Occupied(_) | DeliveryError::Follow { .. } => Self::usage(error),
+        }
+    }
+}
+
+impl From<MirrorError> for Failure {
+    fn from(error: MirrorError) -> Self {
+        match error {
+            MirrorError::Follow(FollowError::Client(error)) => error.into(),
+            _ if error.may_pass() => Self::failed(error),
+            _ => Self::usage(error),
         }
     }
 }

@@ -66,7 +66,7 @@ pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static
     format!("https://localhost:{port}")
 }
 
-fn change_page(path: &str, body: &mut Vec<u8>, lie: Lie) {
+pub fn change_page(path: &str, body: &mut Vec<u8>, lie: Lie) {
     if path.starts_with("/v1/certified-blocks") {
         let mut blocks = Vec::new();
         while let Ok(length) = codec::first_item(body) {

@@ -2,7 +2,7 @@
 //! anything as committed that is not on its disk. The other nodes continue. Once there is space again, the node starts,
 //! catches up and takes part. Long before, it says that it is short of room.
 
-mod small_disk;
+pub mod small_disk;
 
 use minidlt_integration::{
     Answer, Author, CBOR, Cluster, Mode, commands::done, heights_of, not_run, program, run, until,

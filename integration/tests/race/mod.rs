@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use minidlt_integration::{Client, Cluster, Memory, Mode, Random, checker, figures, until};
+use minidlt_integration::{Client, Cluster, Memory, Mode, Random, checker, figures, program, run, until};
 use serde_json::{Value, json};
 
 use self::{
@@ -71,6 +71,7 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
             scope.spawn(move || check_records(client, model, named));
         }
     });
+    check_copy(&cluster, &model);
     checker::check(&mut cluster, &memory);
     figures::count("sigkills", kills);
     figures::count("records", model.records.len());
@@ -191,4 +192,26 @@ fn check_records(mut node: Client, model: &Model, named: &BTreeSet<Id>) {
         let query = height.map(|height| format!("?height={height}")).unwrap_or_default();
         assert_eq!(read(format!("{path}{query}")), expected, "{path}{query}");
     }
+}
+
+/// A copy in SQL finds each revision's links by itself.
+fn check_copy(cluster: &Cluster, model: &Model) {
+    let copy = cluster.directory.path().join("copy.sqlite").display().to_string();
+    let select = "select distinct json_array(type, key, owner, revision, target_type, target_key) as link, target_owner \
+                  from ledger_references";
+    let mut sql = program(&[]);
+    let rows = run(sql.args(["sql", select, "--format", "jsonl", "--copy", &copy, "--as"]).arg(cluster.user(USERS[0])));
+    let mut expected = BTreeSet::new();
+    for ((record_type, key, _), revisions) in &model.records {
+        for (revision, number) in revisions.iter().zip(1..) {
+            for target in revision.links.values() {
+                let link = json!([record_type, key, revision.owner, number, target.0, target.1]).to_string();
+                expected.insert(json!({"link": link, "target_owner": model.records[target][0].owner}).to_string());
+            }
+        }
+    }
+    let found: BTreeSet<String> = rows.lines().map(Into::into).collect();
+    let differing: Vec<_> = found.symmetric_difference(&expected).take(10).collect();
+    assert!(!found.is_empty() && differing.is_empty(), "{differing:#?}");
+    figures::count("links", found.len());
 }

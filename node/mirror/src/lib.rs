@@ -1,1 +1,46 @@
 //! Copies a ledger into PostgreSQL or SQLite.
+//!
+//! ```text
+//! Follower ─ checked blocks ─▶ Batch ─ rows ─▶ Mirror: inserts them in one transaction ─▶ views, private records
+//!                                           └▶ verify: compares them with those that are there
+//! ```
+//!
+//! Public tables only grow, and their rows follow from the chain alone. So the last row of `ledger_blocks` is the position,
+//! writing is `COPY`, checking is reading the chain again, and mending is deleting from a height on. What changes, such as
+//! which revision is current, is a view.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `layout` | the tables, their versions, and the position |
+//! | `row`, `batch`, `registry`, `links` | blocks as rows |
+//! | `feed` | the task that reads blocks while rows are written |
+//! | `database` | PostgreSQL and SQLite behind one set of calls |
+//! | `views` | typed columns for each record type |
+//! | `private` | contents that are fetched and deleted |
+//! | `mirror`, `verify`, `query` | what commands do |
+
+#![forbid(unsafe_code)]
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
+mod batch;
+mod database;
+mod error;
+mod feed;
+mod layout;
+mod links;
+mod mirror;
+mod private;
+mod query;
+mod registry;
+mod row;
+mod verify;
+mod views;
+
+pub use self::{
+    database::Target,
+    error::{Fault, MirrorError},
+    mirror::{Coverage, Mirror},
+    private::Keeping,
+    query::{Answer, LocalCopy},
+    verify::{Verdict, verify},
+};

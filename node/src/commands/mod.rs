@@ -15,6 +15,7 @@ mod genesis;
 mod init;
 mod introduction;
 mod keygen;
+mod mirror;
 mod node;
 mod organisation;
 mod policy;
@@ -28,6 +29,7 @@ mod restore;
 mod revive;
 mod rules;
 mod send;
+mod sql;
 mod start;
 mod state_proof;
 mod status;
@@ -87,6 +89,8 @@ commands! {
     Blocks(blocks::Blocks),
     Transactions(transactions::Transactions),
     Export(export::ExportCommand),
+    Sql(sql::SqlCommand),
+    Mirror(mirror::MirrorCommand),
     Watch(watch::Watch),
     Deliver(deliver::Deliver),
     Compare(compare::Compare),

@@ -8,6 +8,7 @@ mod absence;
 mod bench;
 mod fairness;
 mod large_state;
+mod mirror;
 mod questions;
 
 /// Measures a time again if it misses its target, and fails after the third miss. Other processes can make the machine half

@@ -1,0 +1,67 @@
+//! How fast records reach PostgreSQL: many, beside plain `COPY` of the same rows, and single ones.
+
+use std::time::{Duration, Instant};
+
+use minidlt_integration::{Cluster, Foreground, Mode, Postgres, figures, program, run, until};
+
+const TABLES: [&str; 3] = ["ledger_blocks", "ledger_transactions", "ledger_records"];
+
+#[test]
+fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
+    let has_targets = figures::knob("TEST_SPEED_TARGETS", 0) == 1;
+    let (mut cluster, server) = (Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]), Postgres::start());
+    cluster.start_all();
+    let bench =
+        |flags: &str| run(program(&[]).arg("bench").args(flags.split(' ')).arg("--network").arg(cluster.network()));
+    // Each record has a transaction of its own, and so two rows.
+    let mut committed = 0;
+    while committed < if has_targets { 1_000_000 } else { 50_000 } {
+        let said = bench("--duration 6s");
+        committed +=
+            said.lines().find_map(|line| line.strip_prefix("committed ")?.trim().parse::<u64>().ok()).expect("a count");
+    }
+    until("the node is idle", || cluster.get(0, "/v1/status")["indexes"]["height"] == cluster.height(0));
+
+    let mut command = program(&[]);
+    command
+        .args(["mirror", "--to", "postgresql:///ledger", "--as"])
+        .arg(cluster.user("trader"))
+        .envs(server.variables());
+    let (began, mut mirror) = (Instant::now(), Foreground::start(command));
+    mirror.wait_for("has all blocks", Duration::from_secs(600));
+    let took = began.elapsed();
+    let (records, peak_mib) = (number(&server, "select count(*) from ledger_records"), mirror.peak_memory());
+
+    let file = |table: &str| cluster.directory.path().join(table).display().to_string();
+    for table in TABLES {
+        server.query(&format!("create table plain_{table} (like {table} including all)"));
+        server.query(&format!("\\copy {table} to {}", file(table)));
+    }
+    let began = Instant::now();
+    TABLES.iter().for_each(|table| drop(server.query(&format!("\\copy plain_{table} from {}", file(table)))));
+    let (rate, plain) = (records / took.as_secs_f64(), records / began.elapsed().as_secs_f64());
+    server.administer("checkpoint");
+
+    let before = cluster.height(0);
+    bench("--rate 100 --duration 15s");
+    until("it has all", || number(&server, "select max(height) from ledger_blocks") == cluster.height(0) as f64);
+    // From the time in the header, which is before the commit.
+    let delay = "extract(epoch from pg_xact_commit_timestamp(t.xmin) - b.created) * 1000";
+    let p99 = format!(
+        "select percentile_disc(0.99) within group (order by {delay})
+         from ledger_transactions t join ledger_blocks b using (height) where height > {before}"
+    );
+    let p99 = number(&server, &p99);
+    for (name, figure) in
+        [("records", records), ("mirror_per_s", rate), ("plain_copy_per_s", plain), ("delay_p99_ms", p99)]
+    {
+        figures::count(name, figure.round());
+    }
+    figures::count("mirror_peak_mib", peak_mib);
+    let slack = if has_targets { 1.0 } else { 5.0 };
+    assert!(rate * slack >= 25_000.0 && p99 <= 100.0 * slack && peak_mib <= 200);
+}
+
+fn number(server: &Postgres, select: &str) -> f64 {
+    server.query(select).parse().expect("a number")
+}

@@ -1,0 +1,82 @@
+//! Private records are copied only on request, and go with a purge and at their term.
+
+use std::{fs, os::unix::fs::PermissionsExt as _};
+
+use minidlt_integration::{Cluster, Mode, PATIENCE, until};
+use minidlt_protocol::registry::Role;
+use serde_json::json;
+
+use super::{POSTGRES, SQLITE, Site, expect};
+use crate::private::is_somewhere;
+
+#[test]
+fn private_records_are_copied_on_request_and_deleted_in_time() {
+    let schema = json!({"properties": {"number": {"type": "string"}, "terms": {"type": "string"}}});
+    let cluster = Cluster::init(2, Mode::Bft);
+    cluster.change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));
+    let site = Site::of(
+        cluster,
+        json!({"deal": {"schema": schema, "keyed": {"key": ["number"]}}, "memo": {"schema": schema}}),
+    );
+    let here = site.cluster.directory.path();
+    let submit = |user: &str, name: &str, flags: &str| {
+        fs::write(here.join("in.json"), json!({"number": name, "terms": format!("secret of {name}")}).to_string())
+            .expect("written");
+        let words = [vec!["submit", "in.json", "--wait"], flags.split(' ').collect()].concat();
+        let said = expect(&mut site.command(user, &words), 0, "");
+        said.split_once("transaction ").map(|(_, rest)| rest[..64].to_owned()).unwrap_or_default()
+    };
+    let is_on_disk = |file: &str, text: &str| {
+        let has = |name: String| {
+            fs::read(here.join(name)).is_ok_and(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
+        };
+        has(file.into()) || has(format!("{file}-wal"))
+    };
+    submit("trader", "D-1", "--type deal --private-to Org01");
+    site.expect(&["record", "set", "deal", "D-1", "terms=secret of D-1, amended", "--private-to", "Org01"], 0, "");
+    let foreign = submit("admin-Org02", "theirs", "--type memo --private-to Org02");
+    site.cluster.wait_agreed();
+    site.mirror_both();
+    assert!(!is_on_disk(SQLITE, "secret of") && site.server.query("select to_regclass('ledger_private')").is_empty());
+    site.both_give("select count(*) from ledger_commitments", "3");
+    site.both_give("select distinct endorser from ledger_endorsements order by 1", "node0@Org01\nnode1@Org02");
+
+    site.expect(&["sql", "select terms from deal_private"], 2, "need --private");
+    site.expect(&["sql", "--private", "select terms from deal_private"], 0, "terms\nsecret of D-1, amended\n");
+    assert!(here.join(".cache").exists() && !is_somewhere(&here.join(".cache"), b"secret of"));
+
+    let mut mirrors = [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"]));
+    mirrors.iter_mut().for_each(|mirror| mirror.wait_for("has all blocks", PATIENCE));
+    site.both_give(
+        "select _revision, terms from deal_private_history order by 1",
+        "1|secret of D-1\n2|secret of D-1, amended",
+    );
+    site.both_give("select count(*) from memo_private", "0");
+    assert_eq!(fs::metadata(here.join(SQLITE)).expect("a file").permissions().mode() & 0o777, 0o600);
+    let memos_become = |expected: &str| {
+        for database in [POSTGRES, SQLITE] {
+            until(expected, || site.query(database, "select number from memo_private order by 1") == expected);
+        }
+    };
+    expect(&mut site.command("admin-Org02", &["private", "share", &foreign, "--with", "Org01"]), 0, "");
+    submit("trader", "brief", "--type memo --private-to Org01 --keep-for 10s");
+    memos_become("brief\ntheirs");
+    memos_become("theirs");
+    drop(mirrors);
+
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--verify --private", 0, "are what the ledger says");
+        site.query(to, &format!("update ledger_private set content = '{{}}' where id = '{foreign}'"));
+        site.mirror(to, "--verify", 0, "not compared: 3 private records");
+        site.mirror(to, "--verify --private", 1, &format!("ledger_private, id {foreign}: differs in content"));
+    }
+    // A purge names one revision, and reaches a mirror that no longer asks for private records.
+    let first = site.server.query("select _id from deal_private_history where _revision = 1");
+    assert!(is_on_disk(SQLITE, "secret of D-1"));
+    expect(&mut site.command("admin", &["private", "purge", &first]), 0, "");
+    site.mirror_both();
+    site.both_give("select id from ledger_private", &foreign);
+    assert!(!is_on_disk(SQLITE, "secret of D-1") && !is_on_disk(SQLITE, "secret of brief"));
+    site.mirror(POSTGRES, "--once --private --redo-from 0", 0, "has all blocks");
+    assert_eq!(site.server.query("select content ->> 'terms' from ledger_private"), "secret of theirs");
+}

@@ -1,0 +1,47 @@
+//! `minidlt sql`.
+
+use minidlt_integration::run;
+use serde_json::json;
+
+use super::Site;
+use crate::clients::python_client;
+
+#[test]
+fn query_sums_exactly_writes_each_format_and_changes_nothing() {
+    let schema = json!({"properties": {"name": {"type": "string"}, "amount": {"type": "number"}}});
+    let mut site = Site::start(json!({"fee": {"schema": schema}}));
+    site.record("fee", json!([{"name": "=1+1\u{1b}[2J", "amount": 0.1}, {"name": "007", "amount": 0.2}]));
+    site.expect(&["sql", "select sum(amount) as total, 'fees' as of from fee"], 0, "total  of\n  0.3  fees\n");
+    site.record("fee", json!([{"name": "most", "amount": u64::MAX}]));
+    site.expect(&["sql", "select decimal_sum(amount) from fee"], 0, "\n18446744073709551615.3\n");
+    site.expect(&["sql", "select sum(amount) from fee"], 0, "was rounded");
+
+    let select = "select name, amount, null as name from fee where amount < 1 order by 2";
+    site.expect(&["sql", select], 0, "=1+1\\u001b[2J");
+    site.expect(&["sql", select, "--format", "csv"], 0, "name,amount,name_2\n=1+1\u{1b}[2J,0.1,\n007,0.2,\n");
+    site.expect(&["sql", select, "--format", "spreadsheet"], 0, "\n'=1+1");
+    site.expect(&["sql", select, "--format", "json"], 0, "\n{\"name\":\"007\",\"amount\":0.2,\"name_2\":null}\n");
+    site.expect(&["sql", select, "--out", "fees.xlsx"], 0, "2 rows in fees.xlsx");
+    let read = "import openpyxl; print(list(openpyxl.load_workbook('fees.xlsx').active.values)[2][:2])";
+    assert_eq!(run(python_client(&site.cluster).args(["-c", read])), "('007', 0.2)\n");
+
+    for (query, part) in [
+        ("delete from ledger_records", "it can only read"),
+        ("with one as (select 1) update ledger_records set content = '1'", "it can only read"),
+        ("drop view fee", "it can only read"),
+        ("pragma query_only = off", "it can only read"),
+        ("attach 'other.sqlite' as other", "it can only read"),
+        ("vacuum into 'other.sqlite'", "it can only read"),
+        ("select 1; select 2", "one statement"),
+        ("select load_extension('x')", "the query: "),
+        ("select * from fees", "the views of record types are fee, and"),
+        ("select \"amout\" from fee", "no such column"),
+        (" ", "empty"),
+    ] {
+        site.expect(&["sql", query], 2, part);
+    }
+    assert!(!site.cluster.directory.path().join("other.sqlite").exists());
+    site.cluster.kill_node(0);
+    site.expect(&["sql", "select count(*) from fee"], 1, "--offline queries the copy as it is");
+    site.expect(&["sql", "select count(*) as n from fee", "--offline"], 0, "n\n3\n");
+}

@@ -1,0 +1,225 @@
+//! How to reach PostgreSQL, read as `psql` reads it: from a URL, then from the variables `PG…`, then from `~/.pgpass`. The
+//! driver knows neither these, nor how to verify a server. No error repeats a value: it may be a part of a password.
+
+use std::{
+    collections::BTreeMap,
+    error::Error as _,
+    fs,
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+};
+
+use openssl::{
+    error::ErrorStack,
+    ssl::{SslConnector, SslFiletype, SslMethod, SslVerifyMode},
+    x509::store::X509StoreBuilder,
+};
+use percent_encoding::percent_decode_str;
+use postgres_openssl::MakeTlsConnector;
+use tokio_postgres::Config;
+
+const VARIABLES: [(&str, &str); 16] = [
+    ("host", "PGHOST"),
+    ("hostaddr", "PGHOSTADDR"),
+    ("port", "PGPORT"),
+    ("dbname", "PGDATABASE"),
+    ("user", "PGUSER"),
+    ("password", "PGPASSWORD"),
+    ("passfile", "PGPASSFILE"),
+    ("options", "PGOPTIONS"),
+    ("application_name", "PGAPPNAME"),
+    ("connect_timeout", "PGCONNECT_TIMEOUT"),
+    ("channel_binding", "PGCHANNELBINDING"),
+    ("target_session_attrs", "PGTARGETSESSIONATTRS"),
+    ("sslmode", "PGSSLMODE"),
+    ("sslrootcert", "PGSSLROOTCERT"),
+    ("sslcert", "PGSSLCERT"),
+    ("sslkey", "PGSSLKEY"),
+];
+/// A server that is gone without a word is noticed within a minute.
+const DEFAULTS: [(&str, &str); 6] = [
+    ("port", "5432"),
+    ("application_name", "minidlt mirror"),
+    ("connect_timeout", "10"),
+    ("keepalives_idle", "30"),
+    ("keepalives_interval", "10"),
+    ("tcp_user_timeout", "60"),
+];
+/// Where Debian's server has its socket.
+const SOCKETS: &str = "/var/run/postgresql";
+
+type Parameters = BTreeMap<String, String>;
+
+#[derive(Clone)]
+pub struct Address {
+    /// For people.
+    pub name: String,
+    pub config: Config,
+    pub tls: MakeTlsConnector,
+}
+
+impl Address {
+    /// `url` is without its scheme.
+    pub fn parse(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, String> {
+        let mut all =
+            parameters(url).ok_or("this is no URL of PostgreSQL; write / ? @ in a password as %2F %3F %40")?;
+        let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
+        if variable("PGSERVICE").is_some() {
+            return Err("PGSERVICE is set, and files of services are not read; unset it".into());
+        }
+        let mut add =
+            |key: &str, value: Option<String>| value.map(|value| all.entry(key.into()).or_insert(value).clone());
+        VARIABLES.iter().for_each(|(key, name)| drop(add(key, variable(name))));
+        DEFAULTS.iter().for_each(|(key, value)| drop(add(key, Some((*value).into()))));
+        add("user", variable("USER"));
+        let home = PathBuf::from(variable("HOME").unwrap_or_else(|| "/nonexistent".into()));
+        let host = all.get("hostaddr").cloned().unwrap_or_else(|| SOCKETS.into());
+        let host = all.entry("host".into()).or_insert(host).clone();
+        let (port, user) = (all["port"].clone(), all.get("user").cloned().unwrap_or_default());
+        let database = all.get("dbname").cloned().unwrap_or_else(|| user.clone());
+        let passwords = all.remove("passfile").map_or_else(|| home.join(".pgpass"), Into::into);
+        if !all.contains_key("password") {
+            let host = if host == SOCKETS { "localhost" } else { &host };
+            all.extend(password(&passwords, [host, &port, &database, &user])?.map(|found| ("password".into(), found)));
+        }
+        let tls = tls(&mut all, &home.join(".postgresql"))?;
+        let quoted =
+            |(key, value): (&String, &String)| format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"));
+        let config = all.iter().map(quoted).collect::<String>().parse::<Config>();
+        let config = config.map_err(|error| error.source().map_or_else(|| error.to_string(), ToString::to_string))?;
+        Ok(Self { name: format!("database {database} at {host}:{port}"), config, tls })
+    }
+}
+
+/// Of `USER:PASSWORD@HOST:PORT,…/DATABASE?KEY=VALUE&…`, where all may be missing.
+fn parameters(url: &str) -> Option<Parameters> {
+    fn split(text: &str, at: char) -> (&str, &str) {
+        text.split_once(at).unwrap_or((text, ""))
+    }
+    let (rest, query) = split(url, '?');
+    let (authority, database) = split(rest, '/');
+    let (login, servers) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let (user, password) = split(login, ':');
+    let servers = servers.split(',').map(|server| match server.strip_prefix('[') {
+        Some(server) => (split(server, ']').0, split(split(server, ']').1, ':').1),
+        None => split(server, ':'),
+    });
+    let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.unzip();
+    let (hosts, ports) = (hosts.join(","), if ports.concat().is_empty() { String::new() } else { ports.join(",") });
+    let named = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('='));
+    let named: Vec<(&str, &str)> = named.collect::<Option<_>>()?;
+    let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
+    let is_port = ports.bytes().all(|byte| byte.is_ascii_digit() || byte == b',');
+    (is_port && !database.contains('@') && named.iter().all(|(key, _)| is_key(key))).then_some(())?;
+    let all = [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)];
+    let all = all.into_iter().chain(named).filter(|(_, value)| !value.is_empty());
+    all.map(|(key, value)| Some((key.into(), percent_decode_str(value).decode_utf8().ok()?.into()))).collect()
+}
+
+/// Lines are `HOST:PORT:DATABASE:USER:PASSWORD`, where `*` fits all, and a backslash takes the next character as it is.
+fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
+    let Ok(text) = fs::read_to_string(file) else { return Ok(None) };
+    if fs::metadata(file).is_ok_and(|about| about.permissions().mode() & 0o077 != 0) {
+        return Err(format!("others may read the passwords in {}; run chmod 600 on it", file.display()));
+    }
+    let fields = |line: &str| {
+        let (mut fields, mut field, mut letters) = (Vec::new(), String::new(), line.chars());
+        while let Some(letter) = letters.next() {
+            match letter {
+                ':' => fields.push(std::mem::take(&mut field)),
+                '\\' => field.extend(letters.next()),
+                _ => field.push(letter),
+            }
+        }
+        [fields, vec![field]].concat()
+    };
+    let fits = |fields: &Vec<String>| fields.iter().zip(wanted).all(|(field, wanted)| field == "*" || field == wanted);
+    Ok(text.lines().map(fields).filter(fits).find_map(|fields| fields.get(wanted.len()).cloned()))
+}
+
+/// Takes the parameters of TLS out, and leaves an `sslmode` that the driver knows.
+fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
+    let mut file = |key: &str, name: &str| {
+        all.remove(key).map(PathBuf::from).or(Some(usual.join(name)).filter(|file| file.exists()))
+    };
+    let (roots, certificate, key) =
+        (file("sslrootcert", "root.crt"), file("sslcert", "postgresql.crt"), file("sslkey", "postgresql.key"));
+    let of_system = roots.as_deref() == Some(Path::new("system"));
+    let mode = all.remove("sslmode").unwrap_or_else(|| if of_system { "verify-full" } else { "prefer" }.into());
+    let known = match mode.as_str() {
+        _ if all["host"].starts_with('/') => "disable",
+        "disable" => "disable",
+        "allow" | "prefer" => "prefer",
+        "verify-ca" | "verify-full" if roots.is_none() => {
+            return Err(format!("sslmode={mode} needs sslrootcert: the file of the server's CA, or `system`"));
+        }
+        "require" | "verify-ca" | "verify-full" => "require",
+        _ => return Err("sslmode is one of disable, allow, prefer, require, verify-ca and verify-full".into()),
+    };
+    all.insert("sslmode".into(), known.into());
+    let unread = |key: &'static str| {
+        move |error: ErrorStack| {
+            format!(
+                "{key} cannot be used: {}",
+                error.errors().first().and_then(|one| one.reason()).unwrap_or("look at its file")
+            )
+        }
+    };
+    let mut builder = SslConnector::builder(SslMethod::tls_client()).map_err(unread("TLS"))?;
+    match roots {
+        None => builder.set_verify(SslVerifyMode::NONE),
+        Some(_) if of_system => {}
+        Some(roots) => {
+            builder.set_cert_store(X509StoreBuilder::new().map_err(unread("TLS"))?.build());
+            builder.set_ca_file(roots).map_err(unread("sslrootcert"))?;
+        }
+    }
+    if let Some(certificate) = certificate {
+        builder.set_certificate_chain_file(&certificate).map_err(unread("sslcert"))?;
+        builder.set_private_key_file(key.unwrap_or(certificate), SslFiletype::PEM).map_err(unread("sslkey"))?;
+    }
+    let mut connector = MakeTlsConnector::new(builder.build());
+    connector.set_callback(move |connection, _| {
+        connection.set_verify_hostname(of_system || mode == "verify-full");
+        Ok(())
+    });
+    Ok(connector)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(url: &str, variables: &[(&str, &str)]) -> Result<Address, String> {
+        Address::parse(url, |name| variables.iter().find(|(one, _)| *one == name).map(|(_, value)| (*value).into()))
+    }
+
+    #[test]
+    fn url_comes_before_variables_and_these_before_the_file_of_passwords() {
+        let variables = [("PGHOST", "other"), ("PGPORT", "6000"), ("PGUSER", "bi"), ("PGPASSWORD", "of variable")];
+        let address = parse("ann:a%2F'b%5C@db/books?options=-csearch_path%3Dx", &variables).unwrap();
+        assert_eq!(address.name, "database books at db:6000");
+        let Address { config, .. } = address;
+        assert_eq!((config.get_user(), config.get_password()), (Some("ann"), Some(&b"a/'b\\"[..])));
+        assert_eq!(config.get_options(), Some("-csearch_path=x"));
+        assert_eq!(parse("[::1]:1,db:2", &variables).unwrap().config.get_ports(), [1, 2]);
+
+        let home = tempfile::tempdir().unwrap();
+        let (file, variables) =
+            (home.path().join(".pgpass"), [("HOME", home.path().to_str().unwrap()), ("USER", "bi")]);
+        fs::write(&file, "db:*:other:bi:wrong\nlocalhost:5432:*:bi:a\\:b\n").unwrap();
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
+        assert!(parse("/books", &variables).is_err_and(|said| said.contains("chmod 600")));
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
+        assert_eq!(parse("/books", &variables).unwrap().config.get_password(), Some(&b"a:b"[..]));
+    }
+
+    #[test]
+    fn refused_url_does_not_show_its_password() {
+        for url in ["ann:12/secret@db/books", "ann:secret/x@db", "ann:1?secret@db", "ann:secret@db?sslmode=secret"] {
+            assert!(parse(url, &[]).is_err_and(|said| !said.contains("secret")), "{url}");
+        }
+        assert!(parse("db?sslmode=verify-full", &[]).is_err_and(|said| said.contains("needs sslrootcert")));
+        assert!(parse("db?colour=red", &[]).is_err_and(|said| said.contains("colour")));
+    }
+}

@@ -1,0 +1,137 @@
+//! The tables of a mirror, and how far they reach. They are stored data: a released step is never changed, only followed
+//! by another one.
+
+use minidlt_client::follower::Position;
+use minidlt_protocol::{genesis::Lineage, types::Height};
+
+use crate::{
+    database::Database,
+    error::{Fault, MirrorError},
+};
+
+/// Each step makes the next layout, and writes its number to `ledger_mirror`.
+const STEPS: [&str; 1] = [include_str!("1.sql")];
+pub const PRIVATE_STEP: &str = include_str!("private.sql");
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Table {
+    pub name: &'static str,
+    /// With commas between them, in the order of a row's cells.
+    pub columns: &'static str,
+    /// So many of the first columns tell a row from all others.
+    pub key: usize,
+}
+
+impl Table {
+    const fn new(name: &'static str, key: usize, columns: &'static str) -> Self {
+        Self { name, columns, key }
+    }
+
+    pub fn column_names(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.columns.split(", ")
+    }
+}
+
+pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
+pub const TRANSACTIONS: Table = Table::new(
+    "ledger_transactions",
+    2,
+    "height, position, id, author, organisation, operation, result, output, details, original",
+);
+pub const ENDORSEMENTS: Table = Table::new("ledger_endorsements", 3, "height, position, endorser, organisation");
+pub const RECORDS: Table =
+    Table::new("ledger_records", 3, "height, position, item, type, key, owner, revision, cancelled, content, original");
+pub const REFERENCES: Table = Table::new(
+    "ledger_references",
+    7,
+    "height, position, item, field, target_type, target_key, target_owner, type, key, owner, revision",
+);
+pub const EVENTS: Table = Table::new("ledger_events", 3, "height, position, item, contract, name, data, original");
+pub const REGISTRY: Table =
+    Table::new("ledger_registry", 4, "height, position, kind, name, organisation, standing, entry, encoded, original");
+pub const COMMITMENTS: Table =
+    Table::new("ledger_commitments", 2, "height, position, id, root, type, holders, tag, revision, cancelled, until");
+pub const CUSTODY: Table = Table::new("ledger_custody", 3, "height, position, organisation, action, record");
+pub const VIEWS: Table = Table::new("ledger_views", 1, "type, name, initial, note");
+pub const COLUMNS: Table = Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
+pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, original");
+
+/// Those whose rows follow from the blocks. References come last: they are found among the records.
+pub const CHAIN: [Table; 9] =
+    [BLOCKS, TRANSACTIONS, ENDORSEMENTS, RECORDS, EVENTS, REGISTRY, COMMITMENTS, CUSTODY, REFERENCES];
+
+/// Makes the tables, or brings them to today's layout: wholly, or not at all.
+pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
+    let steps = &STEPS[version(database).await?..];
+    if steps.is_empty() {
+        return Ok(());
+    }
+    database.execute(&format!("begin; {} commit", database.dialect().of(&steps.concat()))).await
+}
+
+/// For those who only read.
+pub async fn check_version(database: &Database) -> Result<(), MirrorError> {
+    match version(database).await? {
+        0 => Err(database.fault(Fault::Empty)),
+        found if found == STEPS.len() => Ok(()),
+        _ => Err(database.fault(Fault::Other("its layout is older; run minidlt mirror on it first".into()))),
+    }
+}
+
+async fn version(database: &Database) -> Result<usize, MirrorError> {
+    if !database.has("ledger_mirror").await? {
+        return Ok(0);
+    }
+    match database.value::<usize>("select layout from ledger_mirror").await? {
+        Some(found) if found > STEPS.len() => Err(database.fault(Fault::Newer(found))),
+        Some(found @ 1..) => Ok(found),
+        _ => Err(database.fault(Fault::Unfit("ledger_mirror has lost its row; put it back, or begin anew".into()))),
+    }
+}
+
+pub async fn check_network(database: &Database, lineage: &Lineage) -> Result<(), MirrorError> {
+    match database.value::<String>("select hash from ledger_blocks where height = 0").await? {
+        Some(found) if found != Position::start(lineage).hash.to_string() => {
+            Err(database.fault(Fault::OtherNetwork(found)))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The last block. `None` before the genesis.
+pub async fn position(database: &Database) -> Result<Option<Position>, MirrorError> {
+    let last = database.query("select network, height, hash from ledger_blocks order by height desc limit 1").await?;
+    let read = |row| {
+        let (network, hash) = (database.cell(row, 0)?, database.cell(row, 2)?);
+        Ok(Position { network, height: Height::new(database.cell(row, 1)?), hash })
+    };
+    last.first().map(read).transpose()
+}
+
+/// Deletes the rows of this block and all later ones. Views and their columns stay.
+pub async fn delete_from(database: &Database, height: Height) -> Result<(), MirrorError> {
+    let later = match height {
+        Height::GENESIS => "true".into(),
+        _ => format!("height >= {height}"),
+    };
+    let mut script: String = CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
+    if database.has(PRIVATE.name).await? {
+        script += "delete from ledger_private;";
+    }
+    database.execute(&format!("begin; {script} commit")).await
+}
+
+#[cfg(test)]
+mod tests {
+    use minidlt_protocol::merkle::leaf_hash;
+
+    use super::*;
+
+    /// If this fails for a released step, undo the change, and add a step.
+    #[test]
+    fn steps_of_the_layout_stay_as_they_are() {
+        let statements = |step: &str| step.lines().filter(|line| !line.starts_with("--")).collect::<String>();
+        let hashes = [STEPS[0], PRIVATE_STEP].map(|step| leaf_hash(statements(step).as_bytes()).to_string());
+        assert_eq!(hashes.map(|hash| hash[..8].to_owned()), ["00000000", "00000000"]);
+    }
+}

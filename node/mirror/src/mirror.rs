@@ -1,0 +1,190 @@
+//! Keeps a copy up. After any failure of the database it begins again from what is there, so nothing is lost or doubled.
+
+use std::time::Duration;
+
+use minidlt_client::{Progress, Session};
+use minidlt_protocol::{
+    genesis::{Lineage, Recovery},
+    types::{Height, Timestamp},
+};
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::{
+    batch::Batch,
+    database::{Access, Database, Target},
+    error::{Fault, MirrorError},
+    feed::{Delivery, Feed, News},
+    layout::{self, REFERENCES},
+    links,
+    private::{Contents, Keeping},
+    query::LocalCopy,
+    registry,
+    views::Views,
+};
+
+/// Limit: the pause before a database is tried again.
+const PAUSE: Duration = Duration::from_secs(1);
+/// Limit: the longest wait for blocks. Then private records are deleted that have reached their term.
+const LONGEST_WAIT: Duration = Duration::from_secs(5);
+
+/// What a copy has.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Coverage {
+    pub height: Height,
+    /// The last block that nodes have told of.
+    pub head: Height,
+    /// The last time at which the network had no more, as far as this run knows.
+    pub complete_at: Option<Timestamp>,
+    /// Private records that it should have, and that no node gave.
+    pub lacking: u64,
+}
+
+pub struct Mirror {
+    session: Session,
+    target: Target,
+    private: Option<Keeping>,
+    redo_from: Option<Height>,
+    writer: Option<Writer>,
+    next_try: Instant,
+    coverage: Coverage,
+}
+
+/// All that lasts as long as one connection.
+struct Writer {
+    database: Database,
+    feed: Feed,
+    views: Views,
+    contents: Option<Contents>,
+    /// The height when it was opened.
+    began: Height,
+    /// The last [`News::Current`].
+    current_at: Option<Timestamp>,
+}
+
+impl Mirror {
+    /// Nothing is opened yet. Without `private`, no private record is added, and those that are there are still deleted.
+    pub fn new(session: Session, target: Target, private: Option<Keeping>) -> Self {
+        let (next_try, coverage) = (Instant::now(), Coverage::default());
+        Self { session, target, private, redo_from: None, writer: None, next_try, coverage }
+    }
+
+    /// Deletes the rows from this block on, before it goes on.
+    pub fn redo_from(&mut self, height: Height) {
+        (self.redo_from, self.writer) = (Some(height), None);
+    }
+
+    pub fn coverage(&self) -> Coverage {
+        self.coverage
+    }
+
+    /// Goes on until [`Self::coverage`] may have changed. After an error that [may pass](MirrorError::may_pass), just call it
+    /// again: it pauses by itself. Must be called within a runtime.
+    pub async fn advance(&mut self, progress: &mut dyn Progress) -> Result<(), MirrorError> {
+        // If this future is dropped, so is the connection, and with it an open transaction.
+        let mut writer = match self.writer.take() {
+            Some(writer) => writer,
+            None => {
+                sleep_until(self.next_try).await;
+                self.open().await.inspect_err(|_| self.next_try = Instant::now() + PAUSE)?
+            }
+        };
+        let advanced = writer.advance(&self.session, &mut self.coverage, progress).await;
+        match advanced {
+            Err(MirrorError::Database { .. }) => self.next_try = Instant::now() + PAUSE,
+            _ => self.writer = Some(writer),
+        }
+        advanced
+    }
+
+    /// The copy in SQLite that it has written to, with the private records that are in memory.
+    pub fn into_copy(self) -> Option<LocalCopy> {
+        self.writer?.database.into_sqlite().map(LocalCopy)
+    }
+
+    async fn open(&mut self) -> Result<Writer, MirrorError> {
+        let (database, lineage) =
+            (Database::open(&self.target, Access::Write).await?, Lineage::of(&self.session.user.genesis));
+        layout::migrate(&database).await?;
+        layout::check_network(&database, &lineage).await?;
+        if let Some(height) = self.redo_from {
+            layout::delete_from(&database, height).await?;
+            self.redo_from = None;
+        }
+        let after = match layout::position(&database).await? {
+            Some(position) => Some((position, registry::load(&database, &lineage).await?)),
+            None => None,
+        };
+        let began = after.as_ref().map_or(Height::GENESIS, |(position, _)| position.height);
+        self.coverage.height = began;
+        let contents = Contents::open(&database, self.private).await?;
+        let types = after.iter().flat_map(|(_, registry)| registry.record_types.keys().cloned());
+        let views = Views::new(types, contents.as_ref().map(Contents::keeping));
+        let feed = Feed::start(&self.session, after, Height::new(u64::MAX))?;
+        Ok(Writer { database, feed, views, contents, began, current_at: None })
+    }
+}
+
+impl Writer {
+    async fn advance(
+        &mut self,
+        session: &Session,
+        coverage: &mut Coverage,
+        progress: &mut dyn Progress,
+    ) -> Result<(), MirrorError> {
+        let has_work = self.current_at.is_some() && self.contents.as_ref().is_some_and(Contents::is_due);
+        let mut trouble = None;
+        if let Ok(Delivery { batch, head, news }) =
+            timeout(if has_work { Duration::ZERO } else { LONGEST_WAIT }, self.feed.next()).await
+        {
+            coverage.head = head;
+            coverage.height = self.write(batch).await?;
+            if self.current_at.is_none() {
+                let since = |height: Height| height.get().saturating_sub(self.began.get());
+                progress.update(since(coverage.height), since(head), "copied");
+            }
+            match news {
+                None => {}
+                Some(News::Current(at)) => self.current_at = Some(at),
+                Some(News::Recovery(Recovery { height, after, .. })) => {
+                    progress.note(&format!("the network was recovered after block {height}, as {after}"));
+                }
+                Some(News::Trouble(error)) => trouble = Some(error),
+                Some(News::Misfit(why)) => return Err(self.database.fault(Fault::Edited(why))),
+            }
+        }
+        let Self { database, views, contents, current_at, .. } = self;
+        if let Some(contents) = contents {
+            contents.expire(database).await?;
+            // While it catches up, it would fetch what later blocks purge.
+            if current_at.is_some() && trouble.is_none() {
+                let progress: &mut dyn Progress = if coverage.complete_at.is_none() { progress } else { &mut () };
+                contents.fetch(database, session, progress).await?;
+                coverage.lacking = contents.lacking();
+            }
+        }
+        views.update(database).await?;
+        if views.are_current() && contents.as_ref().is_none_or(Contents::is_complete) {
+            coverage.complete_at = coverage.complete_at.max(*current_at);
+        }
+        trouble.map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    /// Returns the height after it. An empty batch still shows that the database is there, and is as it was left.
+    async fn write(&mut self, batch: Batch) -> Result<Height, MirrorError> {
+        let database = &self.database;
+        database.begin().await?;
+        if layout::position(database).await? != batch.after {
+            return Err(database.fault(Fault::Edited("its last block is not the one that was written last".into())));
+        }
+        for (table, rows) in &batch.rows {
+            database.insert(*table, rows).await?;
+        }
+        database.insert(REFERENCES, &links::rows(database, &batch.referrers).await?).await?;
+        if let Some(contents) = &mut self.contents {
+            contents.heed(database, &batch).await?;
+        }
+        database.execute("commit").await?;
+        self.views.outdate(batch.types);
+        Ok(batch.last.map_or(Height::GENESIS, |last| last.height))
+    }
+}

@@ -1,0 +1,261 @@
+//! The contents of private records. The public tables say which ones an organisation holds, so this needs no position of its
+//! own: it fetches what is missing, and deletes what must go.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use futures_util::{StreamExt as _, stream};
+use minidlt_client::{
+    ClientError, NodeClient, Progress, Session, counted,
+    time::{now, rfc3339},
+    wire::ProblemKind,
+};
+use minidlt_protocol::{
+    private::PrivateContent,
+    types::{Hash, Height, Name},
+};
+use tokio::time::Instant;
+
+use crate::{
+    batch::{Batch, Place},
+    database::{Database, literal},
+    error::MirrorError,
+    layout::{CUSTODY, PRIVATE, PRIVATE_STEP},
+    row::{Cells, Row},
+};
+
+/// Limit: contents that are written together, and those of them that are asked for at the same time.
+const PAGE: usize = 32;
+const AT_ONCE: usize = 4;
+/// Limit: the pause after nodes have failed, and the one before contents that none of them had are asked for again.
+const AFTER_FAILURE: Duration = Duration::from_secs(10);
+const AFTER_LACK: Duration = Duration::from_secs(60);
+/// Limit: how often terms are looked at.
+const EXPIRE_EVERY: Duration = Duration::from_secs(1);
+
+/// Where private records are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Keeping {
+    Database,
+    /// Only with SQLite: in a table that ends with the connection. If the file has such a table, that one is used.
+    Memory,
+}
+
+impl Keeping {
+    /// SQL that makes tables and views there.
+    pub fn of(self, script: &str) -> String {
+        match self {
+            Self::Database => script.into(),
+            Self::Memory => {
+                script.replace("create table", "create temp table").replace("create view", "create temp view")
+            }
+        }
+    }
+}
+
+/// A private record that the ledger gives to an organisation.
+pub struct Holding {
+    /// Of the transaction that does so.
+    pub place: Place,
+    pub id: Hash,
+    root: Hash,
+    until: Option<String>,
+}
+
+pub struct Contents {
+    keeping: Keeping,
+    fetches: bool,
+    /// Holdings up to here were asked for.
+    asked: Place,
+    /// Whether there may be later ones, and when they may be asked for.
+    due: Option<Instant>,
+    /// How many of them no node gave, and when it begins again for these.
+    lack: Option<(u64, Instant)>,
+    /// That count when all had been asked for.
+    lacking: u64,
+    expired_at: Option<Instant>,
+    /// Whether rows were deleted that the files may still show.
+    has_remains: bool,
+}
+
+impl Contents {
+    /// `None` if the database has no private records, and is to get none.
+    pub async fn open(database: &Database, wanted: Option<Keeping>) -> Result<Option<Self>, MirrorError> {
+        let keeping = match (database.has(PRIVATE.name).await?, wanted) {
+            (true, _) => Keeping::Database,
+            (false, None) => return Ok(None),
+            (false, Some(keeping)) => {
+                if keeping == Keeping::Database {
+                    database.hide_files()?;
+                }
+                database
+                    .execute(&format!("begin; {} commit", database.dialect().of(&keeping.of(PRIVATE_STEP))))
+                    .await?;
+                keeping
+            }
+        };
+        let (fetches, asked) = (wanted.is_some(), Place::default());
+        let due = fetches.then(Instant::now);
+        // A run that was killed may have left remains.
+        Ok(Some(Self { keeping, fetches, asked, due, lack: None, lacking: 0, expired_at: None, has_remains: true }))
+    }
+
+    pub fn keeping(&self) -> Keeping {
+        self.keeping
+    }
+
+    pub fn is_due(&self) -> bool {
+        self.due.is_some_and(|due| due <= Instant::now())
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.due.is_none()
+    }
+
+    pub fn lacking(&self) -> u64 {
+        self.lacking
+    }
+
+    /// Is called within the transaction that writes the batch, so a purge is never there without its effect.
+    pub async fn heed(&mut self, database: &Database, batch: &Batch) -> Result<(), MirrorError> {
+        if self.fetches && batch.rows.contains_key(&CUSTODY) {
+            self.due.get_or_insert_with(Instant::now);
+        }
+        if batch.has_purge {
+            self.delete(database, "id in (select id from ledger_purged)").await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes what has reached its term.
+    pub async fn expire(&mut self, database: &Database) -> Result<(), MirrorError> {
+        if self.expired_at.is_none_or(|last| last.elapsed() >= EXPIRE_EVERY) {
+            self.expired_at = Some(Instant::now());
+            self.delete(database, &format!("until <= {}", literal(&rfc3339(now())))).await?;
+        }
+        self.has_remains = self.has_remains && !database.clear_log().await?;
+        Ok(())
+    }
+
+    async fn delete(&mut self, database: &Database, condition: &str) -> Result<(), MirrorError> {
+        self.has_remains |= database.delete(&format!("delete from ledger_private where {condition}")).await? > 0;
+        Ok(())
+    }
+
+    /// Fetches the next page of those that are missing, if that is due.
+    pub async fn fetch(
+        &mut self,
+        database: &Database,
+        session: &Session,
+        progress: &mut dyn Progress,
+    ) -> Result<(), MirrorError> {
+        if self.due.is_none() && self.lack.take_if(|(_, again)| *again <= Instant::now()).is_some() {
+            (self.asked, self.due) = (Place::default(), Some(Instant::now()));
+        }
+        if !self.is_due() {
+            return Ok(());
+        }
+        let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
+        let page = holdings(database, &session.user.identity.organisation, self.asked, missing).await?;
+        let (rows, failure) = rows(session, &page).await;
+        database.begin().await?;
+        database.insert(PRIVATE, &Vec::from_iter(rows.values().cloned())).await?;
+        database.execute("commit").await?;
+        if let Some(error) = failure {
+            self.due = Some(Instant::now() + AFTER_FAILURE);
+            return Err(error.into());
+        }
+        let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
+        if lacks > 0 {
+            self.lack.get_or_insert_with(|| (0, Instant::now() + AFTER_LACK)).0 += lacks;
+        }
+        self.asked = page.last().map_or(self.asked, |last| last.place);
+        if page.len() == PAGE {
+            let last = database.value("select max(height) from ledger_custody").await?.unwrap_or_default();
+            progress.update(self.asked.0.get(), last, "searched for private records");
+            return Ok(());
+        }
+        let lacking = self.lack.map_or(0, |(count, _)| count);
+        if lacking > self.lacking {
+            let count = counted(lacking, "private record");
+            session.notices.warn(format_args!("no node of yours has the content of {count}; they are asked for again"));
+        }
+        (self.due, self.lacking) = (None, lacking);
+        Ok(())
+    }
+}
+
+/// Whether an organisation holds the commitment `c` now, if the row `h` of `ledger_custody` is about it.
+pub fn is_held(organisation: &Name) -> String {
+    format!(
+        "h.organisation = {} and h.action <> 'purge' and (c.until is null or c.until > {})
+         and not exists (select 1 from ledger_custody p where p.action = 'purge' and p.record = c.id)
+         and not exists (
+             select 1 from ledger_commitments named cross join ledger_custody p
+             where named.tag = c.tag and named.type = c.type and named.holders = c.holders
+             and p.action = 'purge' and p.record = named.id
+         )",
+        literal(organisation.as_str()),
+        literal(&rfc3339(now()))
+    )
+}
+
+/// The next page of what an organisation holds, as far as it meets a condition.
+pub async fn holdings(
+    database: &Database,
+    organisation: &Name,
+    (height, position): Place,
+    condition: &str,
+) -> Result<Vec<Holding>, MirrorError> {
+    let select = format!(
+        "select h.height, h.position, c.id, c.root, c.until from ledger_custody h cross join ledger_commitments c
+         where c.id = h.record and (h.height, h.position) > ({height}, {position}) and {} and {condition}
+         order by h.height, h.position limit {PAGE}",
+        is_held(organisation)
+    );
+    let read = |row: &Row| {
+        let place = (Height::new(database.cell(row, 0)?), database.cell(row, 1)?);
+        Ok(Holding { place, id: database.cell(row, 2)?, root: database.cell(row, 3)?, until: row[4].clone() })
+    };
+    database.query(&select).await?.iter().map(read).collect()
+}
+
+/// The rows of those that the organisation's nodes give. If some are missing because a node has failed, also its error.
+pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, Row>, Option<ClientError>) {
+    let (mut rows, mut failure, mut has_answer) = (BTreeMap::new(), None, false);
+    for node in &session.nodes {
+        if holdings.iter().all(|holding| rows.contains_key(&holding.id)) {
+            return (rows, None);
+        }
+        match ask(node, holdings, &mut rows).await {
+            Ok(is_own) => has_answer |= is_own,
+            Err(error) => failure = Some(error),
+        }
+    }
+    let own = &session.user.identity.organisation;
+    let none = || ClientError::Usage(format!("--private: only nodes of {own} can give them; name one with --node"));
+    (rows, (!has_answer).then(|| failure.unwrap_or_else(none)))
+}
+
+/// Returns whether this is a node of the user's organisation.
+async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, Row>) -> Result<bool, ClientError> {
+    if !node.is_own().await? {
+        return Ok(false);
+    }
+    node.height_from(holdings.last().map_or(Height::GENESIS, |last| last.place.0)).await?;
+    let wanted: Vec<&Holding> = holdings.iter().filter(|holding| !rows.contains_key(&holding.id)).collect();
+    let contents = stream::iter(&wanted).map(|one| node.checked_private(&one.id, &one.root)).buffered(AT_ONCE);
+    let mut contents = std::pin::pin!(contents.zip(stream::iter(&wanted)));
+    while let Some((content, holding)) = contents.next().await {
+        match content {
+            Ok(content) => drop(rows.insert(holding.id, row(holding, &content))),
+            Err(error) if error.is(ProblemKind::NotFound) || error.is(ProblemKind::NotReady) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(true)
+}
+
+fn row(holding: &Holding, PrivateContent { record, attachments, .. }: &PrivateContent) -> Row {
+    let cells = Cells::default().plain(holding.id).optional(holding.until.as_ref()).json("content", Some(record));
+    cells.json("attachments", Some(attachments).filter(|files| !files.is_empty())).with_original()
+}

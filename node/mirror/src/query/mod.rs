@@ -1,0 +1,161 @@
+//! Queries of a copy in SQLite. They can change nothing.
+
+mod sum;
+
+use std::{
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+};
+
+use rusqlite::{
+    Connection, Error, ErrorCode,
+    hooks::{AuthAction, AuthContext, Authorization},
+    types::ValueRef,
+};
+use serde_json::{Number, Value};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::{
+    database::{Access, Database, Target},
+    error::{Fault, MirrorError},
+    layout,
+};
+
+/// Limit: rows that wait for their reader. Then the query waits.
+const WAITING_ROWS: usize = 64;
+/// Limit: the memory of SQLite, also for sorting. It uses no temporary files, because rows may be private.
+const QUERY_BYTES: u64 = 4 << 30;
+
+pub struct LocalCopy(pub(crate) Connection);
+
+pub struct Answer {
+    pub columns: Vec<String>,
+    rows: mpsc::Receiver<Result<Vec<Value>, MirrorError>>,
+    is_rounded: Arc<AtomicBool>,
+}
+
+impl LocalCopy {
+    /// As it is, without asking any node.
+    pub async fn open(path: &Path) -> Result<Self, MirrorError> {
+        let database = Database::open(&Target::Sqlite(path.into()), Access::Read).await?;
+        layout::check_version(&database).await?;
+        let empty = database.fault(Fault::Empty);
+        database.into_sqlite().map(Self).ok_or(empty)
+    }
+
+    /// Begins one query, on a thread of its own. That ends with the next row after the answer is dropped.
+    pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
+        let ((to_begin, begun), (to_reader, rows)) = (oneshot::channel(), mpsc::channel(WAITING_ROWS));
+        let is_rounded = Arc::new(AtomicBool::new(false));
+        let flag = is_rounded.clone();
+        thread::spawn(move || {
+            let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
+            let begin = |columns| drop(to_begin.take().map(|sender| sender.send(columns)));
+            let ended = prepare(&mut connection, flag)
+                .and_then(|()| run(&connection, &select, begin, |row| to_reader.blocking_send(Ok(row)).is_ok()));
+            let failure = ended.err().map(|error| explain(&connection, &error));
+            // The log of the file is tidied before the program may end.
+            drop((connection, to_begin));
+            if let Some(failure) = failure {
+                let _reader_has_left = to_reader.blocking_send(Err(failure));
+            }
+        });
+        let mut answer = Answer { columns: begun.await.unwrap_or_default(), rows, is_rounded };
+        if answer.columns.is_empty() {
+            // It has not begun, and this says why.
+            answer.next().await?;
+        }
+        Ok(answer)
+    }
+}
+
+impl Answer {
+    pub async fn next(&mut self) -> Result<Option<Vec<Value>>, MirrorError> {
+        self.rows.recv().await.transpose()
+    }
+
+    /// Whether a `sum` had more digits than a number of SQLite holds.
+    pub fn is_rounded(&self) -> bool {
+        self.is_rounded.load(Ordering::Relaxed)
+    }
+}
+
+fn prepare(connection: &mut Connection, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
+    sum::add_to(connection, is_rounded)?;
+    connection.execute_batch(&format!("pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"))?;
+    // A misspelt column in quotes would otherwise be taken for a text.
+    connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;
+    // Also against `attach` and `vacuum into`, which write other files.
+    connection.authorizer(Some(|context: AuthContext<'_>| match context.action {
+        AuthAction::Select | AuthAction::Read { .. } | AuthAction::Function { .. } | AuthAction::Recursive => {
+            Authorization::Allow
+        }
+        _ => Authorization::Deny,
+    }))
+}
+
+/// `give` returns whether more rows are wanted.
+fn run(
+    connection: &Connection,
+    select: &str,
+    begin: impl FnOnce(Vec<String>),
+    give: impl Fn(Vec<Value>) -> bool,
+) -> Result<(), Error> {
+    let mut statement = connection.prepare(select)?;
+    let count = statement.column_count();
+    if !statement.readonly() || count == 0 {
+        return Err(Error::InvalidQuery);
+    }
+    begin(statement.column_names().into_iter().map(Into::into).collect());
+    let mut rows = statement.query([])?;
+    while let Some(row) = rows.next()?
+        && give((0..count).map(|at| row.get_ref(at).map(value_of)).collect::<Result<_, _>>()?)
+    {}
+    Ok(())
+}
+
+fn value_of(value: ValueRef<'_>) -> Value {
+    match value {
+        ValueRef::Null => Value::Null,
+        ValueRef::Integer(number) => number.into(),
+        ValueRef::Real(number) => Number::from_f64(number).map_or_else(|| number.to_string().into(), Value::Number),
+        ValueRef::Text(text) => String::from_utf8_lossy(text).into(),
+        ValueRef::Blob(bytes) => hex::encode(bytes).into(),
+    }
+}
+
+fn explain(connection: &Connection, error: &Error) -> MirrorError {
+    let said = if let Error::SqlInputError { msg, .. } = error { msg.clone() } else { error.to_string() };
+    let list = |select: &str| {
+        connection.query_row(select, [], |row| row.get::<_, String>(0)).unwrap_or_else(|_| "none".into())
+    };
+    let writes = matches!(error, Error::InvalidQuery) || said == "not authorized" || said.starts_with("cannot modify");
+    MirrorError::Query(match error {
+        _ if writes => "it can only read: begin with `select` or `with`".into(),
+        Error::MultipleStatement => "give one statement at a time".into(),
+        _ if said.starts_with("no such table") && said.contains("_private") => {
+            format!("{said}; private records need --private")
+        }
+        _ if said.starts_with("no such table") => format!(
+            "{said}; the views of record types are {}, and the tables are {}",
+            list("select group_concat(name, ', ' order by name) from ledger_views"),
+            list(
+                "select group_concat(name, ', ' order by name) from sqlite_schema where type <> 'index' and name glob 'ledger_*'"
+            )
+        ),
+        _ if said.starts_with("no such column") => {
+            format!("{said}; \"select * from ledger_columns\" lists those of record types")
+        }
+        _ if said.starts_with("near ") => {
+            format!("{said}; a name that is a keyword has _ after it, as in from_ and order_")
+        }
+        _ if error.sqlite_error_code() == Some(ErrorCode::OutOfMemory) => {
+            format!("it needs more than {} GiB of memory; narrow it, or mirror to PostgreSQL", QUERY_BYTES >> 30)
+        }
+        _ => said,
+    })
+}

@@ -1,0 +1,135 @@
+//! Exact sums. SQLite adds binary fractions, so that 0.1 and 0.2 make 0.30000000000000004. These add the decimals that the
+//! ledger shows: the shortest ones that stand for each number.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
+
+use bigdecimal::{BigDecimal, ToPrimitive as _};
+use rusqlite::{
+    Connection, Error,
+    functions::{Aggregate, Context, FunctionFlags, WindowAggregate},
+    types::{Value, ValueRef},
+};
+
+/// Limit: the longest text that counts as a number. It may have no exponent.
+const MOST_DIGITS: usize = 1_000;
+
+enum Function {
+    /// A number, so that it can be compared. The flag is set if it had to be rounded.
+    Sum(Arc<AtomicBool>),
+    /// A text with all digits.
+    DecimalSum,
+    Average,
+}
+
+#[derive(Default)]
+struct Total {
+    sum: BigDecimal,
+    count: i64,
+    /// How many of them were no integers.
+    fractions: i64,
+}
+
+pub fn add_to(connection: &Connection, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
+    let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC | FunctionFlags::SQLITE_INNOCUOUS;
+    let all = [("sum", Function::Sum(is_rounded)), ("decimal_sum", Function::DecimalSum), ("avg", Function::Average)];
+    all.into_iter().try_for_each(|(name, function)| connection.create_window_function(name, 1, flags, function))
+}
+
+impl Total {
+    /// `sign` is -1 for a row that leaves a window.
+    fn add(&mut self, value: ValueRef<'_>, sign: i64) -> Result<(), Error> {
+        let is_plain = |text: &&str| text.len() <= MOST_DIGITS && !text.contains(['e', 'E', '_']);
+        let number: Option<BigDecimal> = match value {
+            ValueRef::Null => return Ok(()),
+            ValueRef::Integer(number) => Some(number.into()),
+            ValueRef::Real(number) => decimal(number),
+            _ => value.as_str().ok().filter(is_plain).and_then(|text| text.parse().ok()),
+        };
+        let number =
+            number.ok_or_else(|| Error::UserFunctionError("a value of a sum or an average is no number".into()))?;
+        self.sum += if sign < 0 { -number } else { number };
+        self.count += sign;
+        self.fractions += sign * i64::from(!matches!(value, ValueRef::Integer(_)));
+        Ok(())
+    }
+}
+
+fn decimal(number: f64) -> Option<BigDecimal> {
+    format!("{number:e}").parse().ok()
+}
+
+/// The library's own conversion is not always the nearest.
+fn nearest(number: &BigDecimal) -> f64 {
+    number.to_scientific_notation().parse().unwrap_or(f64::NAN)
+}
+
+impl Aggregate<Total, Value> for Function {
+    fn init(&self, _: &mut Context<'_>) -> Result<Total, Error> {
+        Ok(Total::default())
+    }
+
+    fn step(&self, context: &mut Context<'_>, total: &mut Total) -> Result<(), Error> {
+        total.add(context.get_raw(0), 1)
+    }
+
+    fn finalize(&self, _: &mut Context<'_>, mut total: Option<Total>) -> Result<Value, Error> {
+        self.value(total.as_mut())
+    }
+}
+
+impl WindowAggregate<Total, Value> for Function {
+    fn value(&self, total: Option<&mut Total>) -> Result<Value, Error> {
+        let Some(Total { sum, count, fractions }) = total.filter(|total| total.count > 0) else {
+            return Ok(Value::Null);
+        };
+        Ok(match self {
+            Self::DecimalSum => sum.normalized().to_plain_string().into(),
+            Self::Average => nearest(&(&*sum / BigDecimal::from(*count))).into(),
+            Self::Sum(is_rounded) => {
+                let (near, whole) = (nearest(sum), sum.to_i64().filter(|_| sum.is_integer()));
+                let is_exact = decimal(near).is_some_and(|near| near == *sum);
+                // As in SQLite, only integers make an integer: dividing one cuts the rest off.
+                match whole.filter(|_| *fractions == 0 || !is_exact) {
+                    Some(whole) => whole.into(),
+                    None => {
+                        is_rounded.fetch_or(!is_exact, Ordering::Relaxed);
+                        near.into()
+                    }
+                }
+            }
+        })
+    }
+
+    fn inverse(&self, context: &mut Context<'_>, total: &mut Total) -> Result<(), Error> {
+        total.add(context.get_raw(0), -1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sums_of_decimals_are_exact_or_say_that_they_are_not() {
+        let (connection, is_rounded) = (Connection::open_in_memory().unwrap(), Arc::new(AtomicBool::new(false)));
+        add_to(&connection, is_rounded.clone()).unwrap();
+        let of = |select: &str, list: &str| {
+            connection.query_row(&format!("select {select} from json_each('{list}')"), [], |row| row.get::<_, Value>(0))
+        };
+        assert_eq!(of("sum(value)", "[0.1, 0.2, null]"), Ok(Value::Real(0.3)));
+        assert_eq!(of("avg(value)", "[0.1, 0.2]"), Ok(Value::Real(0.15)));
+        assert_eq!(of("sum(value)", "[9007199254740993, 2]"), Ok(Value::Integer(9_007_199_254_740_995)));
+        assert_eq!(of("sum(value) / 2", "[0.5, 0.5]"), Ok(Value::Real(0.5)));
+        assert_eq!(of("sum(value)", "[]"), Ok(Value::Null));
+        let window = "sum(value) over (order by key rows 1 preceding) as s from json_each('[1e20, 0.1, 0.2]') order by key desc --";
+        assert!(!is_rounded.load(Ordering::Relaxed));
+        assert_eq!(of(window, ""), Ok(Value::Real(0.3)));
+        assert!(is_rounded.load(Ordering::Relaxed), "1e20 + 0.1");
+        let all = of("decimal_sum(value)", r#"["18446744073709551615", 0.01]"#);
+        assert_eq!(all, Ok(Value::Text("18446744073709551615.01".into())));
+        assert!(of("sum(value)", r#"["1e999999999"]"#).is_err() && of("sum(value)", r#"["wheat"]"#).is_err());
+    }
+}

@@ -1,0 +1,36 @@
+//! Entries of the registry as rows, and back. A block names changes, and only the registry before it tells what they leave.
+
+use minidlt_protocol::{
+    genesis::Lineage,
+    registry::{EntryKey, Registry},
+};
+
+use crate::{
+    database::Database,
+    error::{Fault, MirrorError},
+    row::{Cells, Row},
+};
+
+/// `cells` has the height and the position.
+pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> Row {
+    let (organisation, standing) = match key {
+        EntryKey::Organisation(name) => (Some(name), registry.organisations.get(name).map(|one| one.standing)),
+        EntryKey::Node(node) => (Some(&node.organisation), registry.nodes.get(node).map(|one| one.standing)),
+        EntryKey::User(user) => (Some(&user.organisation), registry.users.get(user).map(|one| one.standing)),
+        EntryKey::RecordType(name) => (None, registry.record_types.get(name).map(|one| one.standing)),
+        _ => (None, None),
+    };
+    let encoded = registry.encoded(key).unwrap_or_default();
+    let cells = cells.optional(key.to_string().split('/').next()).plain(key.name());
+    let cells = cells.optional(organisation).optional(standing);
+    cells.json("entry", Some(&key.readable(&encoded).unwrap_or_default())).plain(hex::encode(encoded)).with_original()
+}
+
+/// The registry after the last block of a copy. It lacks contracts and validators.
+pub async fn load(database: &Database, lineage: &Lineage) -> Result<Registry, MirrorError> {
+    let rows = database.query("select kind || '/' || name, encoded from ledger_entries").await?;
+    let entry = |row: &Row| Some((row[0].clone()?.into_bytes(), hex::decode(row[1].as_ref()?).ok()?));
+    let entries: Option<Vec<_>> = rows.iter().map(entry).collect();
+    let registry = entries.and_then(|entries| Registry::read(lineage.genesis().consensus, entries).ok());
+    registry.ok_or_else(|| database.fault(Fault::Edited("a row of ledger_registry cannot be read".into())))
+}

@@ -1,0 +1,216 @@
+//! Typed views for each record type. Columns are only ever added, under names that are stored: PostgreSQL refuses anything else
+//! once somebody has built a view on ours. They are made apart from the rows, so that nothing here can hold those up.
+
+mod column;
+mod names;
+
+use std::{collections::BTreeSet, time::Duration};
+
+use minidlt_import::Fields;
+use minidlt_protocol::types::Name;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use self::column::{Column, Kind};
+use crate::{
+    database::{Database, Dialect, identifier, literal},
+    error::MirrorError,
+    layout::{COLUMNS, VIEWS},
+    private::Keeping,
+    row::{Cells, Row},
+};
+
+/// Limit: most columns for the fields of a type. Others are in `_content` alone.
+const MOST_COLUMNS: usize = 300;
+/// Limit: the pause after a view could not be made, as while somebody's long query reads it.
+const PAUSE: Duration = Duration::from_secs(10);
+
+/// One of the views of a type.
+struct Form {
+    ending: &'static str,
+    source: &'static str,
+    /// Columns of the source that it has for a type with a key.
+    keyed: &'static str,
+    is_history: bool,
+    is_private: bool,
+}
+
+const FORMS: [Form; 4] = [
+    Form { ending: "", source: "ledger_current", keyed: "key owner revision", is_history: false, is_private: false },
+    Form {
+        ending: "_history",
+        source: "ledger_revisions",
+        keyed: "key owner revision cancelled replaced",
+        is_history: true,
+        is_private: false,
+    },
+    Form {
+        ending: "_private",
+        source: "ledger_private_current",
+        keyed: "revision",
+        is_history: false,
+        is_private: true,
+    },
+    Form {
+        ending: "_private_history",
+        source: "ledger_private_revisions",
+        keyed: "revision cancelled replaced",
+        is_history: true,
+        is_private: true,
+    },
+];
+
+pub struct Views {
+    outdated: BTreeSet<Name>,
+    private: Option<Keeping>,
+    next_try: Instant,
+}
+
+/// The names that a type has got.
+struct Plan {
+    view: String,
+    columns: Vec<Column>,
+    /// So many columns come before those that all types have.
+    initial: usize,
+    is_keyed: bool,
+}
+
+impl Views {
+    /// The views of these types are made again, so that none stays lost or changed.
+    pub fn new(types: impl IntoIterator<Item = Name>, private: Option<Keeping>) -> Self {
+        Self { outdated: types.into_iter().collect(), private, next_try: Instant::now() }
+    }
+
+    pub fn outdate(&mut self, types: Vec<Name>) {
+        self.outdated.extend(types);
+    }
+
+    pub fn are_current(&self) -> bool {
+        self.outdated.is_empty()
+    }
+
+    pub async fn update(&mut self, database: &Database) -> Result<(), MirrorError> {
+        if self.next_try > Instant::now() {
+            return Ok(());
+        }
+        let mut failure = None;
+        for name in self.outdated.clone() {
+            database.begin().await?;
+            match self.define(database, &name).await {
+                Ok(()) => {
+                    database.execute("commit").await?;
+                    self.outdated.remove(&name);
+                }
+                Err(error) => {
+                    database.execute("rollback").await?;
+                    (failure, self.next_try) = (Some(MirrorError::View(name, error.into())), Instant::now() + PAUSE);
+                }
+            }
+        }
+        failure.map_or(Ok(()), Err)
+    }
+
+    async fn define(&self, database: &Database, name: &Name) -> Result<(), MirrorError> {
+        let (plan, dialect) = (plan(database, name).await?, database.dialect());
+        if dialect == Dialect::Postgres {
+            // Rows wait meanwhile, and so do other readers of the view.
+            database.execute("set local lock_timeout = '200ms'").await?;
+        }
+        for form in FORMS.iter().filter(|form| plan.is_keyed || !form.is_history) {
+            let Some(keeping) = (if form.is_private { self.private } else { Some(Keeping::Database) }) else {
+                continue;
+            };
+            let view = identifier(&format!("{}{}", plan.view, form.ending));
+            let create = match dialect {
+                Dialect::Postgres => "create or replace view".into(),
+                Dialect::Sqlite if keeping == Keeping::Memory => {
+                    format!("drop view if exists temp.{view}; create temp view")
+                }
+                Dialect::Sqlite => format!("drop view if exists {view}; create view"),
+            };
+            let (columns, of_type) = (plan.select(form, dialect), literal(name.as_str()));
+            database
+                .execute(&format!(
+                    "{create} {view} as select {columns} from {} r where r.type = {of_type}",
+                    form.source
+                ))
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+impl Plan {
+    fn select(&self, form: &Form, dialect: Dialect) -> String {
+        let field = |column: &Column| format!("{} as {}", column.value(dialect), identifier(&column.name));
+        let (initial, later) = self.columns.split_at(self.initial.min(self.columns.len()));
+        let keyed = form.keyed.split(' ').filter(|_| self.is_keyed);
+        let held = ["holders", "until", "attachments"].into_iter().filter(|_| form.is_private);
+        let common = keyed.chain(held).chain(["created", "author", "height", "id", "content"]);
+        let common = common.map(|name| format!("r.{name} as _{name}"));
+        let flaws = format!("{} as _flaws", column::flaws(&self.columns, dialect));
+        let all = initial.iter().map(field).chain(common).chain([flaws]).chain(later.iter().map(field));
+        all.collect::<Vec<_>>().join(",\n")
+    }
+}
+
+/// Reads the names of a type, and stores new ones for what its revisions have added.
+async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
+    let of_type = literal(name.as_str());
+    let stored = format!("select field, name, kind from ledger_columns where type = {of_type} order by ordinal");
+    let read = |row: &Row| {
+        Ok(Column { field: database.cell(row, 0)?, name: database.cell(row, 1)?, kind: database.cell(row, 2)? })
+    };
+    let mut columns: Vec<Column> =
+        database.query(&stored).await?.iter().map(read).collect::<Result<_, MirrorError>>()?;
+    let revisions = format!(
+        "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order by height, position"
+    );
+    let (mut added, mut initial, mut is_keyed) = (Vec::new(), None, false);
+    for row in &database.query(&revisions).await? {
+        let entry: Value = database.cell(row, 0)?;
+        let fields = Fields::of(&entry["schema"]);
+        for field in fields.names().into_iter().take(MOST_COLUMNS) {
+            let kind = Kind::of(&fields.get(&field));
+            if columns.len() < MOST_COLUMNS
+                && !columns.iter().any(|column| column.field == field && column.kind == kind)
+            {
+                let (column, note) = names::of_column(&field, &columns);
+                let cells = Cells::default().plain(name).plain(columns.len() + 1).plain(&field).plain(&column);
+                added.push(cells.plain(kind.name()).optional(note).row());
+                columns.push(Column { field, name: column, kind });
+            }
+        }
+        initial.get_or_insert(columns.len());
+        is_keyed = entry.get("keyed").is_some();
+    }
+    database.insert(COLUMNS, &added).await?;
+    if let Some(row) =
+        database.query(&format!("select name, initial from ledger_views where type = {of_type}")).await?.first()
+    {
+        return Ok(Plan { view: database.cell(row, 0)?, columns, initial: database.cell(row, 1)?, is_keyed });
+    }
+    let ((view, note), initial) = (free_name(database, name).await?, initial.unwrap_or_default());
+    database.insert(VIEWS, &[Cells::default().plain(name).plain(&view).plain(initial).optional(note).row()]).await?;
+    Ok(Plan { view, columns, initial, is_keyed })
+}
+
+/// A name under which all views of a type can be, also those that are not made yet.
+async fn free_name(database: &Database, name: &Name) -> Result<(String, Option<&'static str>), MirrorError> {
+    let forms = |view: &str| FORMS.map(|form| format!("{view}{}", form.ending));
+    let others = database.query("select name from ledger_views").await?;
+    let promised: BTreeSet<String> = others.iter().flatten().flatten().flat_map(|view| forms(view)).collect();
+    let longest = FORMS.iter().map(|form| form.ending.len()).max().unwrap_or_default();
+    let mut number = 1;
+    loop {
+        let (view, note) = names::of_view(name, number, longest);
+        let mut is_taken = false;
+        for form in forms(&view) {
+            is_taken = is_taken || promised.contains(&form) || database.is_taken(&form).await?;
+        }
+        if !is_taken {
+            return Ok((view, note));
+        }
+        number += 1;
+    }
+}

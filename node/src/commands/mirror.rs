@@ -1,0 +1,143 @@
+//! `minidlt mirror`: copies the ledger into a database, keeps that up, and checks it.
+
+use std::{io::Write as _, net::SocketAddr};
+
+use minidlt_client::{Progress as _, Session, block_on, counted};
+use minidlt_mirror::{Coverage, Keeping, Mirror, Target, Verdict, verify};
+use minidlt_networks::interrupt::{Interrupts, Signal};
+use minidlt_protocol::types::Height;
+use thiserror::Error;
+use tokio::sync::watch;
+
+use crate::{
+    failure::Failure,
+    flags::connect::Connect,
+    health::{self, Report, gauge},
+    progress::PacedMeter,
+    say,
+};
+
+/// Copy the ledger into PostgreSQL or SQLite, and keep the copy up until Ctrl-C
+///
+/// Each block is checked from the genesis on, so no node is trusted. Each record type gets views with typed columns. If the
+/// database or the nodes fail, it says so and waits for them.
+#[derive(Debug, clap::Args)]
+pub struct MirrorCommand {
+    /// Write to postgresql://USER@HOST/DATABASE, or to this file of SQLite
+    ///
+    /// The variables PGHOST, PGUSER, PGPASSWORD, PGSSLMODE and so on, and ~/.pgpass, give what a URL leaves out. The tables
+    /// are in the first schema of the search_path.
+    // No parser: its error would repeat a password.
+    #[arg(long, value_name = "DATABASE")]
+    to: String,
+    #[command(flatten)]
+    connect: Connect,
+    /// Ask this node, https://HOST:PORT; may be repeated [default: all of the user's own]
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
+    /// End when the copy has all blocks, or with 1 at the first failure
+    #[arg(long)]
+    once: bool,
+    /// Also copy the private records of the user's organisation
+    ///
+    /// Once they are there, each run deletes those that are purged or past their term, also without this flag.
+    #[arg(long)]
+    private: bool,
+    /// Write nothing, compare every row with the ledger, and exit with 1 if one differs
+    #[arg(long, conflicts_with_all = ["once", "redo_from"])]
+    verify: bool,
+    /// First delete the rows from this block on, and all private records; views stay
+    #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(..1 << 63))]
+    redo_from: Option<u64>,
+    /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3405
+    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["once", "verify"])]
+    health_listen: Option<SocketAddr>,
+}
+
+#[derive(Debug, Error)]
+enum MirrorFailure {
+    #[error("interrupted by {0} at block {1}; the same command goes on")]
+    Interruption(Signal, Height),
+    #[error("{0} is not what the ledger says; stop its mirror, and start it with --redo-from {1}")]
+    Difference(String, Height),
+}
+
+impl MirrorCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        let target: Target = self.to.parse()?;
+        block_on(async {
+            let session = self.connect.session(&self.node)?;
+            if self.verify {
+                return self.check(&session, &target).await;
+            }
+            let mut mirror = Mirror::new(session, target.clone(), self.private.then_some(Keeping::Database));
+            self.redo_from.into_iter().for_each(|height| mirror.redo_from(Height::new(height)));
+            let ended = Interrupts::listen()?.unless_told(self.keep_up(&mut mirror, &target)).await;
+            let interruption = |signal| MirrorFailure::Interruption(signal, mirror.coverage().height);
+            ended.unwrap_or_else(|signal| Err(Failure::interrupted(signal, interruption(signal))))
+        })
+    }
+
+    async fn keep_up(&self, mirror: &mut Mirror, target: &Target) -> Result<(), Failure> {
+        let (shown, seen) = watch::channel((mirror.coverage(), None));
+        health::serve(self.health_listen, move || report(seen.borrow().clone()))?;
+        let (mut progress, mut trouble, mut complete_at) = (PacedMeter::new("blocks"), None, None);
+        loop {
+            let advanced = mirror.advance(&mut progress).await;
+            let coverage = mirror.coverage();
+            match advanced {
+                Err(error) if !self.once && error.may_pass() => {
+                    if trouble.replace(error.to_string()) != trouble {
+                        say::warn(format_args!("{error}; trying again"));
+                    }
+                }
+                Err(error) => return Err(error.into()),
+                Ok(()) if coverage.complete_at > complete_at => {
+                    if trouble.take().is_some() || complete_at.is_none() {
+                        progress.finish();
+                        writeln!(say::out(), "{target} has all blocks up to {}", coverage.height)?;
+                    }
+                    if self.once {
+                        return Ok(());
+                    }
+                    complete_at = coverage.complete_at;
+                }
+                Ok(()) => {}
+            }
+            shown.send_replace((coverage, trouble.clone()));
+        }
+    }
+
+    async fn check(&self, session: &Session, target: &Target) -> Result<(), Failure> {
+        let mut progress = PacedMeter::new("blocks");
+        let verdict = verify(session, target, self.private, &mut progress).await;
+        progress.finish();
+        let Verdict { height, rows, differences, redo_from, unchecked } = verdict?;
+        differences.iter().try_for_each(|difference| writeln!(say::out(), "{difference}"))?;
+        if let Some(from) = redo_from {
+            return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), from)));
+        }
+        if unchecked > 0 {
+            let why = if self.private { "no node of yours has them" } else { "add --private" };
+            say::warn(format_args!("not compared: {}; {why}", counted(unchecked, "private record")));
+        }
+        Ok(writeln!(say::out(), "ok: all {rows} rows up to block {height} are what the ledger says")?)
+    }
+}
+
+fn report((coverage, trouble): (Coverage, Option<String>)) -> Report {
+    let Coverage { height, head, complete_at, lacking } = coverage;
+    let seconds = complete_at.map_or(0, |time| time.millis() / 1_000);
+    let metrics = [
+        gauge("mirror_height", "The last block in the database.", height.get()),
+        gauge(
+            "mirror_lag_blocks",
+            "Blocks that nodes have told of, and that it lacks.",
+            head.get().saturating_sub(height.get()),
+        ),
+        gauge("mirror_last_success_timestamp_seconds", "When it last had all that the network had.", seconds),
+        gauge("mirror_private_lacking", "Private records that no node of the organisation gave.", lacking),
+    ];
+    let catches_up = || complete_at.is_none().then(|| format!("it catches up, and has block {height} of {head}"));
+    Report { metrics: metrics.concat(), trouble: trouble.or_else(catches_up) }
+}

@@ -1,0 +1,148 @@
+//! `minidlt sql`: brings a local copy up to date, and queries it.
+
+mod output;
+
+use std::{
+    env,
+    fs::DirBuilder,
+    io,
+    os::unix::fs::DirBuilderExt as _,
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
+use minidlt_client::{ClientError, Progress as _, Session, block_on, export::Format};
+use minidlt_mirror::{Fault, Keeping, LocalCopy, Mirror, MirrorError, Target};
+use minidlt_protocol::types::Height;
+
+use crate::{
+    failure::Failure,
+    flags::{connect::Connect, export},
+    progress::PacedMeter,
+    say,
+};
+
+/// Limit: the wait for another command that brings the same copy up to date.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// Limit: the longest query on standard input.
+const MAX_QUERY_BYTES: u64 = 1 << 20;
+
+/// Query the ledger in SQL, without a server
+///
+/// It first brings a copy in SQLite up to date, and checks each block on the way. Each record type is a view of its current
+/// records, such as lot; one with a key also has lot_history. "select * from ledger_columns" lists their columns. Sums of
+/// decimals are exact. A query can change nothing.
+#[derive(Debug, clap::Args)]
+pub struct SqlCommand {
+    /// One statement in SQLite's dialect; - reads it from standard input
+    #[arg(value_name = "QUERY")]
+    query: String,
+    #[command(flatten)]
+    connect: Connect,
+    /// Ask this node, https://HOST:PORT; may be repeated [default: all of the user's own]
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
+    /// Keep the copy in this file [default: one for each network in ~/.cache/minidlt/sql]
+    #[arg(long, value_name = "FILE")]
+    copy: Option<PathBuf>,
+    /// Query the copy as it is, and ask no node
+    #[arg(long, conflicts_with = "node")]
+    offline: bool,
+    /// Also query the private records of the user's organisation, as in invoice_private
+    ///
+    /// They are fetched each time, and stay in memory. To keep them on disk, make a file with minidlt mirror --private, and
+    /// name it with --copy.
+    #[arg(long, conflicts_with = "offline")]
+    private: bool,
+    /// Write the rows in this format [default: a table for people, or by the ending of --out]
+    #[arg(long, value_parser = export::format(), requires_if("xlsx", "out"))]
+    format: Option<Format>,
+    /// Write them to this file, which must not exist
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+impl SqlCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        let query = if self.query == "-" { read_query()? } else { self.query.clone() };
+        block_on(async {
+            let session = self.connect.session(&self.node)?;
+            let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
+            let copy = if self.offline { LocalCopy::open(&path).await? } else { self.update(session, &path).await? };
+            let mut answer = copy.query(query).await?;
+            match (&self.out, self.format) {
+                (Some(out), format) => {
+                    let is_private = self.private || self.copy.is_some();
+                    output::write(&mut answer, format.unwrap_or_else(|| export::format_of(out)), out, is_private)
+                        .await?;
+                }
+                (None, Some(format)) => output::print(&mut answer, format).await?,
+                (None, None) => output::print_table(&mut answer).await?,
+            }
+            if answer.is_rounded() {
+                say::warn(
+                    "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of them. Products are not exact, \
+                     so round these: sum(round(price * volume, 2))",
+                );
+            }
+            Ok(())
+        })
+    }
+
+    async fn update(&self, session: Session, path: &Path) -> Result<LocalCopy, Failure> {
+        let mut mirror = Mirror::new(session, Target::Sqlite(path.into()), self.private.then_some(Keeping::Memory));
+        let (mut progress, began, mut has_told) = (PacedMeter::new("blocks"), Instant::now(), false);
+        while mirror.coverage().complete_at.is_none() {
+            match mirror.advance(&mut progress).await {
+                Ok(()) => {}
+                Err(MirrorError::Database { fault: Fault::Occupied, .. }) if began.elapsed() < PATIENCE => {
+                    if !std::mem::replace(&mut has_told, true) {
+                        say::note(format_args!(
+                            "waiting for another command that writes to {}; --offline does not",
+                            path.display()
+                        ));
+                    }
+                }
+                Err(MirrorError::OtherChain(_))
+                    if self.copy.is_none() && mirror.coverage().height > Height::GENESIS =>
+                {
+                    progress.note("the chain was replaced, so the copy is made anew");
+                    mirror.redo_from(Height::GENESIS);
+                }
+                Err(error) => {
+                    if matches!(&error, MirrorError::Follow(error) if error.may_pass()) {
+                        let height = mirror.coverage().height;
+                        say::note(format_args!("--offline queries the copy as it is, with the blocks up to {height}"));
+                    }
+                    return Err(error.into());
+                }
+            }
+        }
+        progress.finish();
+        match mirror.into_copy() {
+            Some(copy) => Ok(copy),
+            None => Ok(LocalCopy::open(path).await?),
+        }
+    }
+}
+
+fn read_query() -> Result<String, ClientError> {
+    let unreadable = |reason| ClientError::Unreadable { path: "standard input".into(), reason };
+    match io::read_to_string(io::Read::take(io::stdin(), MAX_QUERY_BYTES + 1)).map_err(unreadable)? {
+        query if query.len() as u64 > MAX_QUERY_BYTES => Err(ClientError::Usage("a query has at most 1 MiB".into())),
+        query => Ok(query.trim_start_matches('\u{feff}').into()),
+    }
+}
+
+/// The file for the user's network, which keeps its name across a recovery.
+fn cache(session: &Session) -> Result<PathBuf, ClientError> {
+    let place = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let caches = place("XDG_CACHE_HOME").or_else(|| place("HOME").map(|home| home.join(".cache")));
+    let directory = caches
+        .ok_or_else(|| ClientError::Usage("HOME is not set; name a file with --copy".into()))?
+        .join("minidlt/sql");
+    let made = DirBuilder::new().recursive(true).mode(0o700).create(&directory);
+    made.map_err(|reason| ClientError::File { path: directory.clone(), action: "be made", reason })?;
+    let founding = session.user.genesis.at(Height::GENESIS);
+    Ok(directory.join(format!("{}-{}.sqlite", founding.network, &founding.id().to_string()[..16])))
+}

@@ -29,7 +29,7 @@ trap 'rm -rf "$stage"' EXIT
 put() { install -D -m 644 "$1" "$stage/$2"; }
 
 lay_out() {
-    local manual="$stage/manual" page
+    local manual="$stage/manual" page unit
     install -D -m 755 "$CARGO_TARGET_DIR/release/minidlt" "$stage/usr/bin/minidlt"
     "$CARGO_TARGET_DIR/release/minidlt" manual "$manual"
     strip "$stage/usr/bin/minidlt"
@@ -40,15 +40,16 @@ lay_out() {
     put "$manual/minidlt.fish" usr/share/fish/vendor_completions.d/minidlt.fish
     rm -r "$manual"
     put "$here/package/minidlt@.service" usr/lib/systemd/system/minidlt@.service
-    put "$here/package/minidlt-archive@.service" usr/lib/systemd/system/minidlt-archive@.service
-    put "$here/package/minidlt-deliver@.service" usr/lib/systemd/system/minidlt-deliver@.service
+    for unit in minidlt-{archive,deliver,mirror}@.service; do
+        put <(cat "$here/package/$unit" "$here/package/follower.conf") "usr/lib/systemd/system/$unit"
+    done
     put "$here/package/needrestart.conf" etc/needrestart/conf.d/minidlt.conf
     put "$here/package/monitoring/alerts.yml" usr/share/minidlt/monitoring/alerts.yml
     put "$here/package/monitoring/dashboard.json" usr/share/minidlt/monitoring/dashboard.json
     put integration/data/trades.csv usr/share/minidlt/trades.csv
     put integration/data/README.md usr/share/minidlt/README.md
     # The directories are as in the repository, so that links between the pages work; links to sources do not.
-    find README.md protocol config actors node integration \( -name '*.md' -o -path 'node/docs/pictures/*' \) -not -path '*/node_modules/*' -not -path '*/target/*' \
+    find README.md protocol config actors node integration \( -name '*.md' -o -name '*.sql' -o -path 'node/docs/pictures/*' \) -not -path '*/node_modules/*' -not -path '*/target/*' \
         -print0 | while IFS= read -r -d '' page; do put "$page" "usr/share/doc/minidlt/$page"; done
     "$here/package/licences.sh" >"$stage/copyright"
     put "$stage/copyright" usr/share/doc/minidlt/copyright

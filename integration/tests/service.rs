@@ -123,7 +123,9 @@ fn service_journal_lines_have_levels_and_no_times() {
 
 /// Writes a unit file of the package for one instance, with the path of the built program.
 fn unit(directory: &Path, name: &str) -> PathBuf {
-    let unit = fs::read_to_string(root().join(format!("node/package/{name}@.service"))).expect("the unit");
+    let read = |file: &str| fs::read_to_string(root().join("node/package").join(file)).expect("a part of the unit");
+    let unit =
+        read(&format!("{name}@.service")) + &if name == "minidlt" { String::new() } else { read("follower.conf") };
     let path = directory.join(format!("{name}@node0.service"));
     let program = binary().display().to_string();
     fs::write(&path, unit.replace("/usr/bin/minidlt", &program)).expect("written");
@@ -133,7 +135,8 @@ fn unit(directory: &Path, name: &str) -> PathBuf {
 #[test]
 fn service_unit_is_valid_and_has_low_exposure() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let units = ["minidlt", "minidlt-archive", "minidlt-deliver"].map(|name| unit(directory.path(), name));
+    let units =
+        ["minidlt", "minidlt-archive", "minidlt-deliver", "minidlt-mirror"].map(|name| unit(directory.path(), name));
     // The manual page exists only after the package is installed. The threshold is ten times the exposure level that
     // systemd prints. It leaves room for checks that later versions add.
     let checks = [&["verify", "--man=no"][..], &["security", "--offline=true", "--threshold=20", "--no-pager"]];

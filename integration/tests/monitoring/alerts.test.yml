@@ -124,3 +124,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="MinidltWebhooksLate", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltWebhooksLate", instance="down"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'minidlt_mirror_last_success_timestamp_seconds{instance="bad"}', values: 0x25}
+      - {series: 'minidlt_mirror_last_success_timestamp_seconds{instance="good"}', values: 600x25}
+      - {series: 'up{job="minidlt-mirror", instance="down"}', values: 0x25}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="MinidltMirrorOld", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltMirrorOld", instance="down"}', value: 1}

@@ -42,11 +42,12 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let page = read("node/docs/operate/monitoring.md");
     let nodes: Vec<_> = (0..4).map(|node| format!("\"127.0.0.1:{}\"", cluster.health_port(node))).collect();
-    let [archive, sender] = [(); 2].map(|()| format!("127.0.0.1:{}", free_base_port(1)));
+    let [archive, mirror, sender] = [(); 3].map(|()| format!("127.0.0.1:{}", free_base_port(1)));
     let settings = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("the settings");
     let settings = settings
         .replace("\"127.0.0.1:3403\"", &nodes.join(", "))
         .replace("127.0.0.1:3404", &archive)
+        .replace("127.0.0.1:3405", &mirror)
         .replace("127.0.0.1:3406", &sender)
         .replace("/usr/share/minidlt", &root().join("node/package").to_string_lossy());
     let prometheus = Prometheus::start(cluster.directory.path(), &settings);
@@ -58,10 +59,13 @@ fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     assert_eq!(cluster.post(0, "trader", "?wait=committed", CBOR, &transaction).status, 200);
     transaction.pop();
     assert_eq!(cluster.post(0, "trader", "", CBOR, &transaction).status, 400);
-    let mut follow = program(&[]);
-    follow.args(["archive", "backup", "--follow", "--health-listen", &archive, "--as"]).arg(cluster.user("trader"));
-    follow.current_dir(&cluster.directory);
-    let _following = Foreground::start(follow);
+    let followers = [(["archive", "backup", "--follow"], &archive), (["mirror", "--to", "ledger.sqlite"], &mirror)];
+    let _following = followers.map(|(words, address)| {
+        let mut follow = program(&[]);
+        follow.args(words).args(["--health-listen", address, "--as"]).arg(cluster.user("trader"));
+        follow.current_dir(&cluster.directory);
+        Foreground::start(follow)
+    });
     webhooks::configure(&cluster, &[("erp", free_base_port(1), "events: [{event: contract}]")]);
     let _sending = webhooks::deliver(&cluster, "trader", &["--health-listen", &sender]);
 

@@ -158,3 +158,15 @@ groups:
         annotations:
           summary: 'Webhooks of {{ $labels.instance }} do not reach {{ or $labels.receiver "anybody" }}'
           description: Their events wait on the ledger. Read why with `journalctl -u 'minidlt-deliver@*'`. A new receiver may still be catching up.
+
+  - name: minidlt-mirror
+    rules:
+      - alert: MinidltMirrorOld
+        expr: time() - minidlt_mirror_last_success_timestamp_seconds > 900 or up{job="minidlt-mirror"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.instance }} is not up to date"
+          description: >-
+            Its database lacks new records, and may still have purged ones. Read why with `journalctl -u 'minidlt-mirror@*'`. A
+            new mirror may still be catching up.

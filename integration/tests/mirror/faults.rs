@@ -34,6 +34,7 @@ fn unfit_database_is_refused_in_one_line() {
         ("postgresql:///latin", 2, "its encoding is LATIN1"),
         ("postgresql:///ledger?sslmode=require", 1, "TLS"),
         (&format!("mysql://analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "give postgresql://"),
+        (&format!("postgresql:/analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "give postgresql://"),
         ("network/genesis.yaml", 2, "no database of SQLite"),
         ("none/ledger.sqlite", 2, "its directory is not there"),
     ] {
@@ -162,8 +163,8 @@ fn edits_by_hand_are_found_and_mended_and_lies_are_not_copied() {
             ("update ledger_registry set standing = 'revoked' where name = 'trader@Org01'", "differs in standing", 0),
             (
                 "insert into ledger_blocks select 9, network, hash, created, proposer, 0 from ledger_blocks where height = 1",
-                "height 9: the ledger has no such row",
-                9,
+                "the copy has block 9, and the nodes have only 4",
+                5,
             ),
         ] {
             site.query(to, edit);

@@ -2,7 +2,7 @@
 
 use std::{io::Write as _, process::Stdio};
 
-use minidlt_integration::{PATIENCE, until};
+use minidlt_integration::{Author, PATIENCE, until};
 use serde_json::{Map, Value, json};
 
 use super::{POSTGRES, SQLITE, Site};
@@ -113,4 +113,34 @@ fn changed_type_breaks_no_view_of_users_and_waits_for_no_reader() {
     assert!(reader.wait().expect("it ends").success());
     mirrors[0].wait_for("has all blocks", PATIENCE);
     site.both_give("select kg, note, kg_2, farm, _flaws from lot order by _height", "1.5|old|||\n||heavy|north|");
+}
+
+#[test]
+fn reference_that_was_never_checked_stops_no_mirror() {
+    let site = Site::start(json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}}));
+    site.commit("trader", json!({"revise": [{"type": "lot", "content": {"number": "A", "of": "x\0"}}]}));
+    let keyed = json!({"key": ["number"], "references": {"of": "lot"}});
+    site.change(json!({"set_record_type": {"name": "lot", "revision": 0, "schema": true, "keyed": keyed}}));
+    site.expect(&["record", "cancel", "lot", "A"], 0, "");
+    site.mirror_both();
+    site.both_give("select count(*) from lot_history", "2");
+}
+
+#[test]
+fn block_with_many_tiny_records_is_written_in_parts() {
+    let site = Site::start(json!({}));
+    let author = Author::of(&site.cluster, "trader");
+    let tiny = json!({"record": {"contents": vec![0; 10_000]}});
+    let signed: Vec<u8> = (0..8).flat_map(|nonce| author.sign(&author.body_of(nonce, &tiny))).collect();
+    let answer = site.cluster.post(0, "trader", "", "application/cbor-seq", &signed);
+    assert_eq!(answer.json()["accepted"], 8, "{answer:?}");
+    until("all are committed", || {
+        site.cluster.chain(0).iter().filter_map(|block| block["content"].as_array()).flatten().count() >= 8
+    });
+    site.mirror_both();
+    site.both_give("select count(*) from ledger_records", "80000");
+    let largest: u64 = site.server.query("select max(transactions) from ledger_blocks").parse().expect("a number");
+    assert!(largest > 3, "a batch holds three of them");
+    site.query(SQLITE, "update ledger_records set content = '1' where position = 3 and item = 9999");
+    site.mirror(SQLITE, "--verify", 1, "position 3, item 9999: differs in content");
 }

@@ -1,4 +1,4 @@
-//! The rows of blocks that follow each other. No I/O.
+//! The rows of blocks that follow each other.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -15,27 +15,46 @@ use minidlt_protocol::{
 };
 
 use crate::{
-    layout::{BLOCKS, COMMITMENTS, CUSTODY, ENDORSEMENTS, EVENTS, RECORDS, REGISTRY, TRANSACTIONS, Table},
-    links::Referrer,
-    registry,
+    database::Database,
+    error::MirrorError,
+    layout::{
+        BLOCKS, COMMITMENTS, ENDORSEMENTS, EVENTS, HOLDERS, PURGES, RECORDS, REFERENCES, REGISTRY, TRANSACTIONS, Table,
+    },
+    links::{self, Referrer},
+    private, registry,
     row::{Cells, Row, bytes_of},
 };
 
 /// Where a transaction is: its block, and its position there.
 pub type Place = (Height, usize);
 
+/// Limit: the memory of a batch. It ends with the transaction that reaches this.
+const BATCH_BYTES: usize = 12 << 20;
+/// What a member takes of a copy of the registry, roughly.
+const MEMBER_BYTES: usize = 1_024;
+
 #[derive(Default)]
 pub struct Batch {
-    /// The block before the first one. `None` if it begins with the genesis.
+    /// The last whole block before it, and with it. `None` before the genesis.
     pub after: Option<Position>,
     pub last: Option<Position>,
-    /// Without the references, which `referrers` stand for.
-    pub rows: BTreeMap<Table, Vec<Row>>,
-    pub referrers: Vec<Referrer>,
+    /// Its last transaction, if that block goes on in the next batch.
+    pub partial: Option<Place>,
     /// The record types that were set.
     pub types: Vec<Name>,
-    pub has_purge: bool,
-    pub bytes: usize,
+    rows: BTreeMap<Table, Vec<Row>>,
+    referrers: Vec<Referrer>,
+    purges: Vec<(Place, Hash)>,
+    bytes: usize,
+}
+
+/// A block on its way into batches.
+pub struct Block {
+    checked: Box<CheckedBlock>,
+    /// The position of the next transaction.
+    next: usize,
+    /// Records are judged by the types before their block.
+    before: Arc<Registry>,
 }
 
 impl Batch {
@@ -44,7 +63,20 @@ impl Batch {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.last == self.after
+        self.bytes == 0
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.bytes >= BATCH_BYTES
+    }
+
+    /// The rows of a table. The database must have this batch's rows of those before it in [`crate::layout::CHAIN`].
+    pub async fn take(&mut self, table: Table, database: &Database) -> Result<Vec<Row>, MirrorError> {
+        match table {
+            REFERENCES => links::rows(database, &self.referrers).await,
+            PURGES => private::purges(database, &self.purges).await,
+            _ => Ok(self.rows.remove(&table).unwrap_or_default()),
+        }
     }
 
     /// Adds block 0, and returns its registry.
@@ -61,74 +93,87 @@ impl Batch {
         registry
     }
 
-    /// `registry` is the one before the block, and becomes the one after it. An error says why it cannot be this chain's.
-    pub fn add_block(
+    /// `registry` is the one before the block, and becomes the one after it.
+    pub fn begin_block(
         &mut self,
-        block: &CheckedBlock,
+        checked: Box<CheckedBlock>,
         lineage: &Lineage,
         registry: &mut Arc<Registry>,
-    ) -> Result<(), String> {
-        let (header, height) = (&block.certified.block.header, block.position.height);
-        let cells = block_cells(block.position).time(Some(header.created)).plain(&header.proposer);
-        self.add(BLOCKS, cells.plain(block.transactions.len()).row());
+    ) -> Block {
+        let (rules, height) = (checked.certified.block.header.rules, checked.position.height);
         // A recovery has suspended the nodes that were gone.
         for node in lineage.successor_after(Height::new(height.get() - 1)).iter().flat_map(|genesis| &genesis.nodes) {
             if registry.nodes.get(&node.identity()) != Some(node) {
                 self.put((height, None), Entry::Node(node.clone()), registry);
             }
         }
-        // Records are judged by the types before their block.
-        let before = registry.clone();
-        let all = block.transactions.iter().zip(&block.results).zip(&block.certified.block.transactions);
-        for (position, (((id, body), result), bytes)) in all.enumerate() {
-            let place = (height, position);
-            self.add_transaction(place, id, body, result);
-            for endorsement in open(bytes.as_slice()).iter().flat_map(|(signed, _)| &signed.endorsements) {
-                let endorser = &endorsement.endorser;
-                self.add(ENDORSEMENTS, cells_at(place).plain(endorser).plain(&endorser.organisation).row());
-            }
-            match &body.operation {
-                _ if !result.is_ok() => {}
-                Operation::Record { record_type, contents } => self.add_records(place, record_type.as_ref(), contents),
-                Operation::Revise(edits) => self.add_edits(place, edits, &body.author, &before)?,
-                Operation::Private(private) => self.add_commitment(place, id, private),
-                Operation::Custody(change) => self.add_custody(place, change),
-                Operation::Change(change) => {
-                    let entries = governance::entries(change, registry, header.created);
-                    for entry in entries.map_err(|refused| refused.to_string())? {
-                        self.put((height, Some(position)), entry, registry);
-                    }
-                }
-                Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
-                Operation::Evidence(_) => {}
+        // New rules count only after their first block, but their row comes before its transactions.
+        if rules != registry.rules {
+            let mut adopted = Registry::clone(registry);
+            adopted.rules = rules;
+            self.add_entry(height, None, &EntryKey::Rules, &adopted);
+        }
+        Block { checked, next: 0, before: registry.clone() }
+    }
+
+    /// Adds as much as it has room for, and returns the rest. An error says why `registry` cannot be this chain's.
+    pub fn add_block(&mut self, mut block: Block, registry: &mut Arc<Registry>) -> Result<Option<Block>, String> {
+        let (position, header) = (block.checked.position, &block.checked.certified.block.header);
+        while block.next < block.checked.transactions.len() {
+            let at = block.next;
+            self.add_transaction((position.height, at), &block, registry)
+                .map_err(|why| format!("ledger_registry does not fit block {}: {why}", position.height))?;
+            block.next += 1;
+            if self.is_full() {
+                self.partial = Some((position.height, at));
+                return Ok(Some(block));
             }
         }
         if header.rules != registry.rules {
             Arc::make_mut(registry).rules = header.rules;
-            self.add_entry(height, None, &EntryKey::Rules, registry);
         }
-        self.last = Some(block.position);
+        if !self.referrers.is_empty() && !Arc::ptr_eq(registry, &block.before) {
+            self.bytes += MEMBER_BYTES * registry.keys().count();
+        }
+        let cells = block_cells(position).time(Some(header.created)).plain(&header.proposer);
+        self.add(BLOCKS, cells.plain(block.next).row());
+        self.last = Some(position);
+        Ok(None)
+    }
+
+    fn add_transaction(&mut self, place: Place, block: &Block, registry: &mut Arc<Registry>) -> Result<(), String> {
+        let CheckedBlock { certified, transactions, results, .. } = &*block.checked;
+        let ((id, body), result) = (&transactions[place.1], &results[place.1]);
+        self.add(TRANSACTIONS, transaction_row(place, id, body, result));
+        for (signed, _) in open(certified.block.transactions[place.1].as_slice()).iter() {
+            for endorser in signed.endorsements.iter().map(|endorsement| &endorsement.endorser) {
+                self.add(ENDORSEMENTS, cells_at(place).plain(endorser).plain(&endorser.organisation).row());
+            }
+        }
+        match &body.operation {
+            _ if !result.is_ok() => {}
+            Operation::Record { record_type, contents } => self.add_records(place, record_type.as_ref(), contents),
+            Operation::Revise(edits) => self.add_edits(place, edits, &body.author, &block.before)?,
+            Operation::Private(private) => self.add_commitment(place, id, private),
+            Operation::Custody(change) => match &**change {
+                CustodyChange::Share(share) => self.add_holders(place, [&share.with], &share.record),
+                CustodyChange::Purge(purge) => self.purges.push((place, purge.record)),
+            },
+            Operation::Change(change) => {
+                let entries = governance::entries(change, registry, certified.block.header.created);
+                for entry in entries.map_err(|refused| refused.to_string())? {
+                    self.put((place.0, Some(place.1)), entry, registry);
+                }
+            }
+            Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
+            Operation::Evidence(_) => {}
+        }
         Ok(())
     }
 
     fn add(&mut self, table: Table, row: Row) {
         self.bytes += bytes_of(&row);
         self.rows.entry(table).or_default().push(row);
-    }
-
-    fn add_transaction(&mut self, place: Place, id: &Hash, body: &Body, result: &ExecutionResult) {
-        let (status, output) = match result {
-            ExecutionResult::Ok => ("ok", None),
-            ExecutionResult::Returned(call) => ("ok", Some(call.result.as_str())),
-            ExecutionResult::Failed { reason } => ("failed", Some(reason.as_str())),
-        };
-        let has_rows = result.is_ok() && matches!(body.operation, Operation::Record { .. } | Operation::Revise(_));
-        let cells = cells_at(place).plain(id).plain(&body.author).plain(&body.author.organisation);
-        let cells = cells.optional(body.operation.kind().names().last()).plain(status).text("output", output);
-        self.add(
-            TRANSACTIONS,
-            cells.json("details", (!has_rows).then_some(&Readable(&body.operation))).with_original(),
-        );
     }
 
     fn add_records(&mut self, place: Place, record_type: Option<&Name>, contents: &[Content]) {
@@ -174,22 +219,12 @@ impl Batch {
         let cells =
             cells.optional(keyed.as_ref().and_then(PrivateEdit::tag)).optional(keyed.map(|edit| edit.revision()));
         self.add(COMMITMENTS, cells.flag(matches!(keyed, Some(PrivateEdit::Cancel { .. }))).time(*until).row());
-        self.add_actions(place, holders, "hold", id);
+        self.add_holders(place, holders, id);
     }
 
-    fn add_custody(&mut self, place: Place, change: &CustodyChange) {
-        match change {
-            CustodyChange::Share(share) => self.add_actions(place, [&share.with], "share", &share.record),
-            CustodyChange::Purge(purge) => {
-                self.has_purge = true;
-                self.add_actions(place, &purge.holders, "purge", &purge.record);
-            }
-        }
-    }
-
-    fn add_actions<'a>(&mut self, place: Place, of: impl IntoIterator<Item = &'a Name>, action: &str, record: &Hash) {
-        for organisation in of {
-            self.add(CUSTODY, cells_at(place).plain(organisation).plain(action).plain(record).row());
+    fn add_holders<'a>(&mut self, place: Place, holders: impl IntoIterator<Item = &'a Name>, record: &Hash) {
+        for holder in holders {
+            self.add(HOLDERS, cells_at(place).plain(holder).plain(record).row());
         }
     }
 
@@ -214,6 +249,18 @@ impl Batch {
         let cells = position.map_or_else(|| Cells::default().plain(height).plain(-1), |at| cells_at((height, at)));
         self.add(REGISTRY, registry::row(cells, key, registry));
     }
+}
+
+fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResult) -> Row {
+    let (status, output) = match result {
+        ExecutionResult::Ok => ("ok", None),
+        ExecutionResult::Returned(call) => ("ok", Some(call.result.as_str())),
+        ExecutionResult::Failed { reason } => ("failed", Some(reason.as_str())),
+    };
+    let has_rows = result.is_ok() && matches!(body.operation, Operation::Record { .. } | Operation::Revise(_));
+    let cells = cells_at(place).plain(id).plain(&body.author).plain(&body.author.organisation);
+    let cells = cells.optional(body.operation.kind().names().last()).plain(status).text("output", output);
+    cells.json("details", (!has_rows).then_some(&Readable(&body.operation))).with_original()
 }
 
 fn block_cells(Position { network, height, hash }: Position) -> Cells {

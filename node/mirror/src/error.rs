@@ -15,6 +15,11 @@ pub enum MirrorError {
          you need what it has, and make it anew with minidlt mirror --redo-from 0"
     )]
     OtherChain(Height),
+    #[error(
+        "the copy has block {copy}, and the nodes have only {nodes}, up to which all rows are right; ask other nodes, or if \
+         the rest is not the ledger's, run minidlt mirror --redo-from {}", .nodes.next()
+    )]
+    Ahead { copy: Height, nodes: Height },
     #[error("the views of record type {0} are not up to date, while its rows are: {1}")]
     View(Name, Box<MirrorError>),
     /// It never repeats the address, which may have a password.
@@ -64,7 +69,7 @@ impl MirrorError {
             Self::Database { fault, .. } => {
                 !matches!(fault, Fault::OtherNetwork(_) | Fault::Newer(_) | Fault::Unfit(_))
             }
-            Self::View(..) => true,
+            Self::Ahead { .. } | Self::View(..) => true,
             Self::OtherChain(_) | Self::Address(_) | Self::Query(_) => false,
         }
     }

@@ -1,6 +1,6 @@
 //! Reads and checks blocks while the last ones are written. It holds two batches; then it waits, and asks nodes for nothing.
 
-use std::{mem::replace, sync::Arc};
+use std::{future::pending, mem::replace, sync::Arc};
 
 use minidlt_client::{
     Session,
@@ -13,10 +13,10 @@ use minidlt_protocol::{
 };
 use tokio::sync::mpsc;
 
-use crate::{batch::Batch, error::MirrorError};
-
-/// Limit: the memory of a batch. It ends with the block that reaches this.
-const BATCH_BYTES: usize = 12 << 20;
+use crate::{
+    batch::{Batch, Block},
+    error::{Fault, MirrorError},
+};
 
 pub struct Delivery {
     pub batch: Batch,
@@ -31,13 +31,12 @@ pub enum News {
     Current(Timestamp),
     Recovery(Recovery),
     Trouble(FollowError),
-    /// Why the registry that it began with cannot be this chain's. Nothing follows.
-    Misfit(String),
 }
 
 pub struct Feed {
     deliveries: mpsc::Receiver<Delivery>,
-    task: Task<()>,
+    /// It ends only if the registry that it began with cannot be this chain's, and says why.
+    task: Task<String>,
 }
 
 struct Reader {
@@ -45,6 +44,7 @@ struct Reader {
     lineage: Lineage,
     registry: Arc<Registry>,
     batch: Batch,
+    block: Option<Block>,
     news: Option<News>,
 }
 
@@ -55,54 +55,52 @@ impl Feed {
         let (follower, mut batch) = (Follower::new(session.clone(), after)?, Batch::after(after));
         let registry = Arc::new(registry.unwrap_or_else(|| batch.add_genesis(&lineage)));
         let (sender, deliveries) = mpsc::channel(1);
-        let reader = Reader { follower, lineage, registry, batch, news: None };
+        let reader = Reader { follower, lineage, registry, batch, block: None, news: None };
         Ok(Self { deliveries, task: Task::spawn(reader.run(sender, until)) })
     }
 
-    /// Nothing is lost if the future is dropped.
-    pub async fn next(&mut self) -> Delivery {
+    /// Nothing is lost if the future is dropped. After an error, it must not be called again.
+    pub async fn next(&mut self) -> Result<Delivery, Fault> {
         match self.deliveries.recv().await {
-            Some(delivery) => delivery,
-            None => {
-                self.task.output().await;
-                unreachable!("the task ends only by a panic")
-            }
+            Some(delivery) => Ok(delivery),
+            None => Err(Fault::Edited(self.task.output().await)),
         }
     }
 }
 
 impl Reader {
-    async fn run(mut self, sender: mpsc::Sender<Delivery>, until: Height) {
-        let mut has_ended = false;
+    async fn run(mut self, sender: mpsc::Sender<Delivery>, until: Height) -> String {
         loop {
+            if let Some(block) = self.block.take_if(|_| self.batch.partial.is_none()) {
+                match self.batch.add_block(block, &mut self.registry) {
+                    Ok(rest) => self.block = rest,
+                    Err(why) => return why,
+                }
+            }
             let (height, head) = (self.batch.last.map_or(Height::GENESIS, |last| last.height), self.follower.head());
-            has_ended |= height >= until || matches!(self.news, Some(News::Misfit(_)));
-            let is_full = has_ended || self.news.is_some() || self.batch.bytes >= BATCH_BYTES;
+            let is_closed = height >= until || self.news.is_some() || self.batch.is_full();
             // The last block may be held back until its results are certified.
-            let is_due = self.news.is_some() || (!self.batch.is_empty() && (is_full || height.next() >= head));
+            let is_due = self.news.is_some() || (!self.batch.is_empty() && (is_closed || height.next() >= head));
             tokio::select! {
                 biased;
                 Ok(room) = sender.reserve(), if is_due => {
                     let next = Batch::after(self.batch.last);
                     room.send(Delivery { batch: replace(&mut self.batch, next), head, news: self.news.take() });
                 }
-                step = self.follower.next(), if !is_full => self.take(step),
-                () = sender.closed() => return,
+                step = self.follower.next(), if !is_closed => self.take(step),
+                else => pending().await,
             }
         }
     }
 
     fn take(&mut self, step: Result<Step, FollowError>) {
-        self.news = match step {
+        match step {
             Ok(Step::Block(block)) => {
-                self.batch.add_block(&block, &self.lineage, &mut self.registry).err().map(|why| {
-                    self.batch = Batch::after(self.batch.after);
-                    News::Misfit(format!("ledger_registry does not fit block {}: {why}", block.position.height))
-                })
+                self.block = Some(self.batch.begin_block(block, &self.lineage, &mut self.registry))
             }
-            Ok(Step::Recovery(recovery)) => Some(News::Recovery(recovery)),
-            Ok(Step::Current(at)) => Some(News::Current(at)),
-            Err(error) => Some(News::Trouble(error)),
-        };
+            Ok(Step::Recovery(recovery)) => self.news = Some(News::Recovery(recovery)),
+            Ok(Step::Current(at)) => self.news = Some(News::Current(at)),
+            Err(error) => self.news = Some(News::Trouble(error)),
+        }
     }
 }

@@ -120,7 +120,9 @@ pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Row
 }
 
 async fn namesakes(database: &Database, referrers: &[Referrer]) -> Result<Namesakes, MirrorError> {
-    let bare = referrers.iter().flat_map(Referrer::mentions).filter(|mention| mention.owner.is_none());
+    // A cancellation resolves nothing, so nobody has checked that its names are keys.
+    let resolving = referrers.iter().filter(|referrer| referrer.edit.content.is_some());
+    let bare = resolving.flat_map(Referrer::mentions).filter(|mention| mention.owner.is_none());
     let wanted: BTreeSet<_> = bare.map(|mention| (mention.record_type, mention.key)).collect();
     let select = "r.type, r.key, r.height, r.position, r.owner, r.revision";
     let found =

@@ -1,6 +1,6 @@
 //! Keeps a copy up. After any failure of the database it begins again from what is there, so nothing is lost or doubled.
 
-use std::time::Duration;
+use std::{mem::take, time::Duration};
 
 use minidlt_client::{Progress, Session};
 use minidlt_protocol::{
@@ -10,12 +10,10 @@ use minidlt_protocol::{
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::{
-    batch::Batch,
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, News},
-    layout::{self, REFERENCES},
-    links,
+    layout::{self, CHAIN},
     private::{Contents, Keeping},
     query::LocalCopy,
     registry,
@@ -110,13 +108,17 @@ impl Mirror {
             layout::delete_from(&database, height).await?;
             self.redo_from = None;
         }
+        let mut contents = Contents::open(&database, self.private).await?;
+        // Terms hold also while something else fails each time.
+        if let Some(contents) = &mut contents {
+            contents.expire(&database).await?;
+        }
         let after = match layout::position(&database).await? {
             Some(position) => Some((position, registry::load(&database, &lineage).await?)),
             None => None,
         };
         let began = after.as_ref().map_or(Height::GENESIS, |(position, _)| position.height);
         self.coverage.height = began;
-        let contents = Contents::open(&database, self.private).await?;
         let types = after.iter().flat_map(|(_, registry)| registry.record_types.keys().cloned());
         let views = Views::new(types, contents.as_ref().map(Contents::keeping));
         let feed = Feed::start(&self.session, after, Height::new(u64::MAX))?;
@@ -133,11 +135,9 @@ impl Writer {
     ) -> Result<(), MirrorError> {
         let has_work = self.current_at.is_some() && self.contents.as_ref().is_some_and(Contents::is_due);
         let mut trouble = None;
-        if let Ok(Delivery { batch, head, news }) =
-            timeout(if has_work { Duration::ZERO } else { LONGEST_WAIT }, self.feed.next()).await
-        {
-            coverage.head = head;
-            coverage.height = self.write(batch).await?;
+        if let Ok(first) = timeout(if has_work { Duration::ZERO } else { LONGEST_WAIT }, self.feed.next()).await {
+            let Delivery { batch, head, news } = self.write(first.map_err(|fault| self.database.fault(fault))?).await?;
+            (coverage.height, coverage.head) = (batch.last.map_or(Height::GENESIS, |last| last.height), head);
             if self.current_at.is_none() {
                 let since = |height: Height| height.get().saturating_sub(self.began.get());
                 progress.update(since(coverage.height), since(head), "copied");
@@ -149,7 +149,6 @@ impl Writer {
                     progress.note(&format!("the network was recovered after block {height}, as {after}"));
                 }
                 Some(News::Trouble(error)) => trouble = Some(error),
-                Some(News::Misfit(why)) => return Err(self.database.fault(Fault::Edited(why))),
             }
         }
         let Self { database, views, contents, current_at, .. } = self;
@@ -169,22 +168,28 @@ impl Writer {
         trouble.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// Returns the height after it. An empty batch still shows that the database is there, and is as it was left.
-    async fn write(&mut self, batch: Batch) -> Result<Height, MirrorError> {
+    /// Writes batches in one transaction, until one ends with a block, and returns that. An empty one still shows that the
+    /// database is there, and is as it was left.
+    async fn write(&mut self, mut delivery: Delivery) -> Result<Delivery, MirrorError> {
         let database = &self.database;
         database.begin().await?;
-        if layout::position(database).await? != batch.after {
+        if layout::position(database).await? != delivery.batch.after {
             return Err(database.fault(Fault::Edited("its last block is not the one that was written last".into())));
         }
-        for (table, rows) in &batch.rows {
-            database.insert(*table, rows).await?;
+        loop {
+            let batch = &mut delivery.batch;
+            for table in CHAIN {
+                let rows = batch.take(table, database).await?;
+                database.insert(table, &rows).await?;
+                if let Some(contents) = self.contents.as_mut().filter(|_| !rows.is_empty()) {
+                    contents.heed(database, table, &rows).await?;
+                }
+            }
+            self.views.outdate(take(&mut batch.types));
+            if batch.partial.is_none() {
+                return database.execute("commit").await.map(|()| delivery);
+            }
+            delivery = self.feed.next().await.map_err(|fault| database.fault(fault))?;
         }
-        database.insert(REFERENCES, &links::rows(database, &batch.referrers).await?).await?;
-        if let Some(contents) = &mut self.contents {
-            contents.heed(database, &batch).await?;
-        }
-        database.execute("commit").await?;
-        self.views.outdate(batch.types);
-        Ok(batch.last.map_or(Height::GENESIS, |last| last.height))
     }
 }

@@ -1,7 +1,10 @@
 //! The contents of private records. The public tables say which ones an organisation holds, so this needs no position of its
 //! own: it fetches what is missing, and deletes what must go.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_client::{
@@ -11,15 +14,16 @@ use minidlt_client::{
 };
 use minidlt_protocol::{
     private::PrivateContent,
-    types::{Hash, Height, Name},
+    types::{Hash, Height, Name, Timestamp},
 };
+use serde_json::json;
 use tokio::time::Instant;
 
 use crate::{
-    batch::{Batch, Place},
+    batch::{Place, cells_at},
     database::{Database, literal},
     error::MirrorError,
-    layout::{CUSTODY, PRIVATE, PRIVATE_STEP},
+    layout::{HOLDERS, PRIVATE, PRIVATE_STEP, PURGES, Table},
     row::{Cells, Row},
 };
 
@@ -31,6 +35,9 @@ const AFTER_FAILURE: Duration = Duration::from_secs(10);
 const AFTER_LACK: Duration = Duration::from_secs(60);
 /// Limit: how often terms are looked at.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
+
+/// Whether the purge `p` is of a revision of the same record as the commitment `c`.
+const IS_OF_SERIES: &str = "p.tag = c.tag and p.type = c.type and p.holders = c.holders";
 
 /// Where private records are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -115,13 +122,20 @@ impl Contents {
         self.lacking
     }
 
-    /// Is called within the transaction that writes the batch, so a purge is never there without its effect.
-    pub async fn heed(&mut self, database: &Database, batch: &Batch) -> Result<(), MirrorError> {
-        if self.fetches && batch.rows.contains_key(&CUSTODY) {
+    /// Is called within the transaction that writes these rows, so a purge is never there without its effect.
+    pub async fn heed(&mut self, database: &Database, table: Table, rows: &[Row]) -> Result<(), MirrorError> {
+        if table == HOLDERS && self.fetches {
             self.due.get_or_insert_with(Instant::now);
         }
-        if batch.has_purge {
-            self.delete(database, "id in (select id from ledger_purged)").await?;
+        if let Some(first) = rows.first().filter(|_| table == PURGES) {
+            let (height, position): (u64, u64) = (database.cell(first, 0)?, database.cell(first, 1)?);
+            let new = format!("ledger_purges where (height, position) >= ({height}, {position})");
+            let purged = format!(
+                "id in (select record from {new} union all
+                 select c.id from (select distinct tag, type, holders from {new}) p cross join ledger_commitments c
+                 where {IS_OF_SERIES})"
+            );
+            self.delete(database, &purged).await?;
         }
         Ok(())
     }
@@ -170,7 +184,7 @@ impl Contents {
         }
         self.asked = page.last().map_or(self.asked, |last| last.place);
         if page.len() == PAGE {
-            let last = database.value("select max(height) from ledger_custody").await?.unwrap_or_default();
+            let last = database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
             progress.update(self.asked.0.get(), last, "searched for private records");
             return Ok(());
         }
@@ -184,18 +198,28 @@ impl Contents {
     }
 }
 
-/// Whether an organisation holds the commitment `c` now, if the row `h` of `ledger_custody` is about it.
-pub fn is_held(organisation: &Name) -> String {
+/// The rows of `ledger_purges`. The database must have the commitments that they name.
+pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec<Row>, MirrorError> {
+    let records: BTreeSet<&Hash> = purges.iter().map(|(_, record)| record).collect();
+    let (wanted, found) =
+        (records.iter().map(|one| json!([one])).collect(), "ledger_commitments c where c.id = w.value ->> 0");
+    let named = database.look_up("c.id, c.type, c.holders, c.tag", wanted, found).await?;
+    let named: BTreeMap<_, _> = named.iter().map(|row| (row[0].clone(), &row[1..])).collect();
+    let row = |(place, record): &(Place, Hash)| {
+        let series = named.get(&Some(record.to_string())).copied().unwrap_or(&[None, None, None]);
+        [&cells_at(*place).plain(record).row(), series].concat()
+    };
+    Ok(purges.iter().map(row).collect())
+}
+
+/// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders` is about it.
+pub fn is_held(organisation: &Name, time: Timestamp) -> String {
     format!(
-        "h.organisation = {} and h.action <> 'purge' and (c.until is null or c.until > {})
-         and not exists (select 1 from ledger_custody p where p.action = 'purge' and p.record = c.id)
-         and not exists (
-             select 1 from ledger_commitments named cross join ledger_custody p
-             where named.tag = c.tag and named.type = c.type and named.holders = c.holders
-             and p.action = 'purge' and p.record = named.id
-         )",
+        "h.organisation = {} and (c.until is null or c.until > {})
+         and not exists (select 1 from ledger_purges p where p.record = c.id)
+         and not exists (select 1 from ledger_purges p where {IS_OF_SERIES})",
         literal(organisation.as_str()),
-        literal(&rfc3339(now()))
+        literal(&rfc3339(time))
     )
 }
 
@@ -207,10 +231,10 @@ pub async fn holdings(
     condition: &str,
 ) -> Result<Vec<Holding>, MirrorError> {
     let select = format!(
-        "select h.height, h.position, c.id, c.root, c.until from ledger_custody h cross join ledger_commitments c
+        "select h.height, h.position, c.id, c.root, c.until from ledger_holders h cross join ledger_commitments c
          where c.id = h.record and (h.height, h.position) > ({height}, {position}) and {} and {condition}
          order by h.height, h.position limit {PAGE}",
-        is_held(organisation)
+        is_held(organisation, now())
     );
     let read = |row: &Row| {
         let place = (Height::new(database.cell(row, 0)?), database.cell(row, 1)?);

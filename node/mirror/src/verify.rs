@@ -3,22 +3,28 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client::{Progress, Session};
-use minidlt_protocol::{genesis::Lineage, types::Height};
+use minidlt_client::{Progress, Session, time::now};
+use minidlt_protocol::{
+    genesis::Lineage,
+    types::{Height, Timestamp},
+};
 
 use crate::{
     batch::Place,
     database::{Access, Database, Target, literal},
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, News},
-    layout::{self, CHAIN, PRIVATE, REFERENCES, Table},
-    links,
+    layout::{self, BLOCKS, CHAIN, PRIVATE, Table},
     private::{holdings, is_held, rows},
     row::Row,
 };
 
 /// Limit: most differences that are named. Then the check ends.
 const MOST_NAMED: usize = 20;
+/// A private record may be there for so long after its term.
+const GRACE_MILLIS: u64 = 60_000;
+/// A position after all transactions of a block.
+const END: usize = i32::MAX as usize;
 
 #[derive(Debug, Default)]
 pub struct Verdict {
@@ -47,7 +53,7 @@ pub async fn verify(
     layout::check_network(database, &Lineage::of(&session.user.genesis)).await?;
     let last = database.value::<u64>("select max(height) from ledger_blocks").await?;
     let height = Height::new(last.ok_or_else(|| database.fault(Fault::Empty))?);
-    let mut check = Check { database, verdict: Verdict { height, ..Verdict::default() } };
+    let mut check = Check { database, began: now(), verdict: Verdict { height, ..Verdict::default() } };
     check.chain(session, progress).await?;
     if database.has(PRIVATE.name).await? && check.verdict.differences.is_empty() {
         match private {
@@ -62,52 +68,55 @@ pub async fn verify(
 
 struct Check<'a> {
     database: &'a Database,
+    began: Timestamp,
     verdict: Verdict,
 }
 
 impl Check<'_> {
     async fn chain(&mut self, session: &Session, progress: &mut dyn Progress) -> Result<(), MirrorError> {
-        let (goal, mut reached) = (self.verdict.height, None);
-        let mut feed = Feed::start(session, None, goal)?;
-        while reached < Some(goal) && self.verdict.differences.len() < MOST_NAMED {
-            let Delivery { mut batch, news, .. } = feed.next().await;
-            if let Some(last) = batch.last.map(|last| last.height).filter(|_| !batch.is_empty()) {
-                let from = reached.map_or("true".into(), |reached| format!("height > {reached}"));
-                for table in CHAIN {
-                    let rows = match table {
-                        // They are found among rows that must be right.
-                        REFERENCES if !self.verdict.differences.is_empty() => continue,
-                        REFERENCES => links::rows(self.database, &batch.referrers).await?,
-                        _ => batch.rows.remove(&table).unwrap_or_default(),
-                    };
-                    self.compare(table, rows, &format!("{from} and height <= {last}")).await?;
+        let (database, goal) = (self.database, self.verdict.height);
+        let (mut feed, mut reached) = (Feed::start(session, None, goal)?, None);
+        while reached < Some((goal, END)) {
+            let Delivery { mut batch, news, .. } = feed.next().await.map_err(|fault| database.fault(fault))?;
+            let last = batch.last.map_or(Height::GENESIS, |last| last.height);
+            let end = batch.partial.unwrap_or((last, END));
+            for table in CHAIN {
+                let condition = between(table, reached, Some(end));
+                match batch.take(table, database).await {
+                    // These are found among others, which have differences.
+                    Err(_) if self.verdict.redo_from.is_some() => self.doubt(reached.unwrap_or_default().0),
+                    rows => self.compare(table, rows?, &condition).await?,
                 }
-                reached = Some(last);
-                progress.update(last.get(), goal.get(), "compared");
             }
+            reached = Some(end);
+            progress.update(last.get(), goal.get(), "compared");
             match news {
-                // The nodes have no more, so the rest of the copy is not the ledger's.
-                Some(News::Current(_)) => break,
+                _ if self.verdict.differences.len() >= MOST_NAMED => return Ok(()),
+                Some(News::Current(_)) if last < goal => {
+                    return self.verdict.redo_from.map(drop).ok_or(MirrorError::Ahead { copy: goal, nodes: last });
+                }
                 Some(News::Trouble(error)) => return Err(error.into()),
-                Some(News::Misfit(why)) => return Err(self.database.fault(Fault::Other(why))),
-                Some(News::Recovery(_)) | None => {}
+                _ => {}
             }
         }
         for table in CHAIN {
-            self.compare(table, Vec::new(), &format!("height > {}", reached.unwrap_or_default())).await?;
+            self.compare(table, Vec::new(), &between(table, reached, None)).await?;
         }
         Ok(())
     }
 
     async fn contents(&mut self, session: &Session) -> Result<(), MirrorError> {
         let (database, own, mut after) = (self.database, &session.user.identity.organisation, Place::default());
-        let held = format!(
-            "select c.id from ledger_custody h join ledger_commitments c on c.id = h.record where {}",
-            is_held(own)
-        );
+        let is_held = is_held(own, Timestamp::from_millis(self.began.millis().saturating_sub(GRACE_MILLIS)));
+        let held =
+            format!("select c.id from ledger_holders h join ledger_commitments c on c.id = h.record where {is_held}");
         self.compare(PRIVATE, Vec::new(), &format!("id in (select id from ledger_private except {held})")).await?;
+        // A mirror fetches by itself what is missing.
+        let is_there = "exists (select 1 from ledger_private p where p.id = c.id)";
+        self.verdict.unchecked =
+            database.value(&format!("select count(*) from ({held} and not {is_there}) m")).await?.unwrap_or(0);
         while self.verdict.differences.len() < MOST_NAMED {
-            let page = holdings(database, own, after, "true").await?;
+            let page = holdings(database, own, after, is_there).await?;
             let Some(last) = page.last() else { break };
             after = last.place;
             let (rows, failure) = rows(session, &page).await;
@@ -121,9 +130,6 @@ impl Check<'_> {
 
     /// Compares these rows with all that meet a condition.
     async fn compare(&mut self, table: Table, mut rows: Vec<Row>, condition: &str) -> Result<(), MirrorError> {
-        if self.verdict.differences.len() >= MOST_NAMED {
-            return Ok(());
-        }
         let Table { name, columns, key } = table;
         let (order, most) = (table.column_names().take(key).collect::<Vec<_>>().join(", "), rows.len() + MOST_NAMED);
         let select = format!("select {columns} from {name} where {condition} order by {order} limit {most}");
@@ -146,12 +152,15 @@ impl Check<'_> {
         Ok(())
     }
 
+    fn doubt(&mut self, from: Height) {
+        self.verdict.redo_from = Some(self.verdict.redo_from.map_or(from, |earlier| earlier.min(from)));
+    }
+
     fn note(&mut self, table: Table, row: &Row, what: &str) {
-        let Verdict { height, differences, redo_from, .. } = &mut self.verdict;
         // Any redo fetches all private records again.
-        let of_row = row[0].as_deref().filter(|_| table != PRIVATE).map(|text| Height::new(text.parse().unwrap_or(0)));
-        let of_row = of_row.unwrap_or(height.next());
-        *redo_from = Some(redo_from.map_or(of_row, |earlier| earlier.min(of_row)));
+        let height = row[0].as_deref().filter(|_| table != PRIVATE).map(|text| Height::new(text.parse().unwrap_or(0)));
+        self.doubt(height.unwrap_or(self.verdict.height.next()));
+        let differences = &mut self.verdict.differences;
         if differences.len() < MOST_NAMED {
             let cells = table.column_names().zip(row).take(table.key);
             let place: Vec<String> =
@@ -159,4 +168,15 @@ impl Check<'_> {
             differences.push(format!("{}, {}: {what}", table.name, place.join(", ")));
         }
     }
+}
+
+/// The condition for the rows after one place, up to and with another. A block's own row comes at its end.
+fn between(table: Table, after: Option<Place>, last: Option<Place>) -> String {
+    let bound = |(place, sign): (Option<Place>, &str)| {
+        place.map(|(height, position)| match table {
+            BLOCKS => format!("height {sign} {}", height.get() - u64::from(position < END)),
+            _ => format!("(height, position) {sign} ({height}, {position})"),
+        })
+    };
+    [(after, ">"), (last, "<=")].into_iter().filter_map(bound).collect::<Vec<_>>().join(" and ")
 }

@@ -118,7 +118,7 @@ impl MirrorCommand {
             return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), from)));
         }
         if unchecked > 0 {
-            let why = if self.private { "no node of yours has them" } else { "add --private" };
+            let why = if self.private { "the copy or your nodes lack them" } else { "add --private" };
             say::warn(format_args!("not compared: {}; {why}", counted(unchecked, "private record")));
         }
         Ok(writeln!(say::out(), "ok: all {rows} rows up to block {height} are what the ledger says")?)

@@ -38,7 +38,10 @@ impl FromStr for Target {
                 let address = Address::parse(rest, |name| std::env::var(name).ok());
                 Ok(Self::Postgres(address.map_err(MirrorError::Address)?.into()))
             }
-            None if !text.is_empty() && !text.contains('=') => Ok(Self::Sqlite(text.into())),
+            // Errors name a file, so it must not be a misspelt address with a password.
+            None if !text.is_empty() && !text.contains('=') && !(text.contains(':') && text.contains('@')) => {
+                Ok(Self::Sqlite(text.into()))
+            }
             _ => Err(MirrorError::Address(refused.into())),
         }
     }
@@ -66,12 +69,16 @@ pub enum Dialect {
     Sqlite,
 }
 
+/// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to find the next.
+const SQLITE: [(&str, &str); 4] =
+    [(" jsonb", " text"), (" timestamptz", " text"), (" using hash", ""), (" and n.revision > 1", "")];
+
 impl Dialect {
     /// A step of the layout, which is written for PostgreSQL.
     pub fn of(self, step: &str) -> String {
         match self {
             Self::Postgres => step.into(),
-            Self::Sqlite => step.replace(" jsonb", " text").replace(" timestamptz", " text").replace(" using hash", ""),
+            Self::Sqlite => SQLITE.iter().fold(step.into(), |step, (from, to)| step.replace(from, to)),
         }
     }
 }

@@ -8,28 +8,29 @@ insert into ledger_mirror values (1);
 
 -- Block 0 is the genesis. `network` changes with each recovery.
 create table ledger_blocks (
-    height bigint primary key, network text not null, hash text not null, created timestamptz not null,
+    height bigint not null primary key, network text not null, hash text not null, created timestamptz not null,
     proposer text, transactions integer not null
 );
 
 -- `result` is `ok` or `failed`. `output` is the reason of a failure, or what a contract returned. `details` is the operation
 -- as signed, unless it consists of records that took effect.
 create table ledger_transactions (
-    height bigint, position integer, id text not null, author text not null, organisation text not null,
-    operation text not null, result text not null, output text, details jsonb, original text,
+    height bigint not null, position integer not null, id text not null, author text not null,
+    organisation text not null, operation text not null, result text not null, output text, details jsonb,
+    original text,
     primary key (height, position)
 );
 create index ledger_transactions_by_id on ledger_transactions using hash (id);
 
 create table ledger_endorsements (
-    height bigint, position integer, endorser text, organisation text not null,
+    height bigint not null, position integer not null, endorser text not null, organisation text not null,
     primary key (height, position, endorser)
 );
 
 -- All public records that took effect. With a key, each revision is a row, and a cancellation repeats the content.
 create table ledger_records (
-    height bigint, position integer, item integer, type text, key text, owner text, revision bigint,
-    cancelled boolean not null, content jsonb not null, original text,
+    height bigint not null, position integer not null, item integer not null, type text, key text, owner text,
+    revision bigint, cancelled boolean not null, content jsonb not null, original text,
     primary key (height, position, item)
 );
 create index ledger_records_by_key on ledger_records (type, key, owner, revision) where type is not null;
@@ -37,8 +38,9 @@ create index ledger_records_amending on ledger_records (type, key, owner, revisi
 
 -- The records that each revision names.
 create table ledger_references (
-    height bigint, position integer, item integer, field text, target_type text, target_key text, target_owner text,
-    type text not null, key text not null, owner text not null, revision bigint not null,
+    height bigint not null, position integer not null, item integer not null, field text not null,
+    target_type text not null, target_key text not null, target_owner text not null, type text not null,
+    key text not null, owner text not null, revision bigint not null,
     primary key (height, position, item, field, target_type, target_key, target_owner)
 );
 create index ledger_references_out on ledger_references (type, key, owner, revision);
@@ -46,8 +48,8 @@ create index ledger_references_in on ledger_references (target_type, target_key,
 
 -- What contracts emitted. `data` is usually JSON.
 create table ledger_events (
-    height bigint, position integer, item integer, contract text not null, name text not null, data text not null,
-    original text,
+    height bigint not null, position integer not null, item integer not null, contract text not null,
+    name text not null, data text not null, original text,
     primary key (height, position, item)
 );
 create index ledger_events_by_name on ledger_events (contract, name);
@@ -55,32 +57,40 @@ create index ledger_events_by_name on ledger_events (contract, name);
 -- Members, policies, record types and the version of the rules, after each change. `position` is -1 for what a genesis or a
 -- block itself sets. `encoded` is the entry as the state has it.
 create table ledger_registry (
-    height bigint, position integer, kind text, name text, organisation text, standing text, entry jsonb not null,
-    encoded text not null, original text,
+    height bigint not null, position integer not null, kind text not null, name text not null, organisation text,
+    standing text, entry jsonb not null, encoded text not null, original text,
     primary key (height, position, kind, name)
 );
 create index ledger_registry_by_name on ledger_registry (kind, name, height, position);
 
 -- What all members see of a private record. The revisions of one have the same `type`, `holders` and `tag`.
 create table ledger_commitments (
-    height bigint, position integer, id text not null unique, root text not null, type text, holders text not null,
-    tag text, revision bigint, cancelled boolean not null, until timestamptz,
+    height bigint not null, position integer not null, id text not null unique, root text not null, type text,
+    holders text not null, tag text, revision bigint, cancelled boolean not null, until timestamptz,
     primary key (height, position)
 );
 create index ledger_commitments_by_tag on ledger_commitments (tag, revision) where tag is not null;
 
--- `action` is `hold`, `share` or `purge`, with a row for each organisation.
-create table ledger_custody (
-    height bigint, position integer, organisation text, action text not null, record text not null,
+-- The holders that a private record names, and those with which it was shared.
+create table ledger_holders (
+    height bigint not null, position integer not null, organisation text not null, record text not null,
     primary key (height, position, organisation)
 );
-create index ledger_custody_purges on ledger_custody (record) where action = 'purge';
+
+-- A purge covers all revisions of the `record` that it names.
+create table ledger_purges (
+    height bigint not null, position integer not null, record text not null, type text, holders text, tag text,
+    primary key (height, position)
+);
+create index ledger_purges_by_record on ledger_purges (record);
+create index ledger_purges_by_tag on ledger_purges (tag, type, holders) where tag is not null;
 
 -- The names of each type's views and columns. `note` says why one is not the type's or the field's own. Columns after the
 -- first `initial` ones came with later revisions of the type.
-create table ledger_views (type text primary key, name text not null unique, initial integer not null, note text);
+create table ledger_views (type text not null primary key, name text not null unique, initial integer not null, note text);
 create table ledger_columns (
-    type text, ordinal integer, field text not null, name text not null, kind text not null, note text,
+    type text not null, ordinal integer not null, field text not null, name text not null, kind text not null,
+    note text,
     primary key (type, ordinal)
 );
 
@@ -126,13 +136,3 @@ where not exists (
 
 create view ledger_members as
 select kind, name, organisation, standing, height, entry from ledger_entries where kind in ('organisation', 'node', 'user');
-
--- A purge covers all revisions.
-create view ledger_purged as
-select record as id from ledger_custody where action = 'purge'
-union all
-select c.id
-from ledger_custody p
-join ledger_commitments named on named.id = p.record
-join ledger_commitments c on c.tag = named.tag and c.type = named.type and c.holders = named.holders
-where p.action = 'purge';

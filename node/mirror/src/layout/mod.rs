@@ -51,14 +51,15 @@ pub const REGISTRY: Table =
     Table::new("ledger_registry", 4, "height, position, kind, name, organisation, standing, entry, encoded, original");
 pub const COMMITMENTS: Table =
     Table::new("ledger_commitments", 2, "height, position, id, root, type, holders, tag, revision, cancelled, until");
-pub const CUSTODY: Table = Table::new("ledger_custody", 3, "height, position, organisation, action, record");
+pub const HOLDERS: Table = Table::new("ledger_holders", 3, "height, position, organisation, record");
+pub const PURGES: Table = Table::new("ledger_purges", 2, "height, position, record, type, holders, tag");
 pub const VIEWS: Table = Table::new("ledger_views", 1, "type, name, initial, note");
 pub const COLUMNS: Table = Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
 pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, original");
 
-/// Those whose rows follow from the blocks. References come last: they are found among the records.
-pub const CHAIN: [Table; 9] =
-    [BLOCKS, TRANSACTIONS, ENDORSEMENTS, RECORDS, EVENTS, REGISTRY, COMMITMENTS, CUSTODY, REFERENCES];
+/// Those whose rows follow from the blocks. The last two are found among those before them.
+pub const CHAIN: [Table; 10] =
+    [BLOCKS, TRANSACTIONS, ENDORSEMENTS, RECORDS, EVENTS, REGISTRY, COMMITMENTS, HOLDERS, REFERENCES, PURGES];
 
 /// Makes the tables, or brings them to today's layout: wholly, or not at all.
 pub async fn migrate(database: &Database) -> Result<(), MirrorError> {

@@ -1,5 +1,7 @@
 -- What `--private` adds: the contents of private records. Rows go with a purge, and at their term.
-create table ledger_private (id text primary key, until timestamptz, content jsonb not null, attachments jsonb, original text);
+create table ledger_private (
+    id text not null primary key, until timestamptz, content jsonb not null, attachments jsonb, original text
+);
 create index ledger_private_by_term on ledger_private (until) where until is not null;
 
 create view ledger_private_revisions as

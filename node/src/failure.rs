@@ -238,9 +238,7 @@ impl From<DeliveryError> for Failure {
     fn from(error: DeliveryError) -> Self {
         match error {
             DeliveryError::Client(error) => error.into(),
-            DeliveryError::Follow { error: ref cause, .. }
-                if !matches!(**cause, FollowError::Outdated { .. } | FollowError::OtherChain(_)) =>
-            {
+            DeliveryError::Follow { error: ref cause, .. } if !matches!(**cause, FollowError::OtherChain(_)) => {
                 Self::failed(error)
             }
             DeliveryError::Occupied(_) | DeliveryError::Follow { .. } => Self::usage(error),
@@ -252,6 +250,7 @@ impl From<MirrorError> for Failure {
     fn from(error: MirrorError) -> Self {
         match error {
             MirrorError::Follow(FollowError::Client(error)) => error.into(),
+            MirrorError::Follow(FollowError::Outdated { .. }) => Self::usage(error),
             _ if error.may_pass() => Self::failed(error),
             _ => Self::usage(error),
         }

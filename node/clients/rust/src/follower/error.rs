@@ -29,7 +29,7 @@ pub enum FollowError {
     Uncertified(Height),
     #[error(
         "{url} says that the network was recovered after block {after}, and its id is now {network}; if your own \
-         administrators confirm that, replace the user's genesis file with the one that they give you"
+         administrators confirm that, replace the user's genesis file with the one that they give you, and start again"
     )]
     Outdated { url: String, after: Height, network: Hash },
     #[error(
@@ -61,12 +61,12 @@ pub enum Flaw {
 }
 
 impl FollowError {
-    /// Whether waiting may help. If not, somebody has to change the user's files, or where it resumes.
+    /// Whether waiting may help. If not, somebody has to change the user's files, or where it resumes. A node's word of a
+    /// recovery may pass: it may be a lie while the others are away.
     pub fn may_pass(&self) -> bool {
         match self {
             Self::NoNode { one, .. } => one.may_pass(),
             Self::Client(ClientError::RefusesUs { .. } | ClientError::Usage(_))
-            | Self::Outdated { .. }
             | Self::OtherChain(_)
             | Self::Genesis(_) => false,
             _ => true,

@@ -23,6 +23,7 @@ webhook, chance, counts, printing = Webhook(secret), random.Random(seed), Counte
 def answer(name, event):
     """Return the status and the headers. With 0, the connection is closed instead."""
     counts[name] += 1
+    events = event if isinstance(event, list) else [event]
     if name == "random" and chance.random() < 0.005:
         counts["outage"] = 4
     if name == "random" and (counts["outage"] > 0 or chance.random() < 0.02):
@@ -30,7 +31,7 @@ def answer(name, event):
         return chance.choice([0, 400, 429, 500]), {}
     if name == "busy" and counts[name] == 1:
         return 503, {"retry-after": "2"}
-    if name == "picky" and event["data"]["content"]["number"] == 1:
+    if name == "picky" and any(one["data"]["content"]["number"] == 1 for one in events):
         return 400, {}
     return {
         "broken": (500, {}),
@@ -56,6 +57,9 @@ class Receiver(BaseHTTPRequestHandler):
         if status == 0 or name == "hanging":
             self.close_connection = True
             return
+        if name == "hinting":
+            self.send_response_only(103)
+            self.end_headers()
         self.send_response(status)
         for header in (headers if name == "endless" else {**headers, "content-length": "0"}).items():
             self.send_header(*header)

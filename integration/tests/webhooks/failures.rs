@@ -6,6 +6,7 @@ use minidlt_integration::{Cluster, Mode, Random, figures, free_base_port, run, u
 use serde_json::{Value, json};
 
 use super::{Receiver, SECRETS, commit, configure, deliver, says};
+use crate::archive::{expect, follower::liar, make_recovery};
 
 const RECORDS: &str = "events: [{event: record}]";
 
@@ -61,7 +62,8 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
     let (port, health) = (receiver.port, format!("127.0.0.1:{}", free_base_port(1)));
-    let mut all = ["good", "broken", "busy", "endless", "gone", "moved"].map(|name| (name, port, RECORDS)).to_vec();
+    let mut all =
+        ["good", "broken", "busy", "endless", "gone", "hinting", "moved"].map(|name| (name, port, RECORDS)).to_vec();
     all.extend([("hanging", port, "events: [{event: record}], timeout: 1s"), ("away", free_base_port(1), RECORDS)]);
     configure(&cluster, &all);
     commit_numbers(&cluster, 0..3);
@@ -76,6 +78,7 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
             "receiver endless: it takes events, but its answers are too long",
             "receiver gone: it answers 410",
             "receiver hanging: no answer within 1s",
+            "receiver hinting: it answers 103 before its final status",
             "receiver moved: it answers 307, and redirects are not followed",
         ],
     );
@@ -144,4 +147,56 @@ fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
     refused(&other, "no positions of receivers");
     fs::write(secrets, "whsec_short123").unwrap();
     refused(&other, "24 to 64 bytes in base64");
+}
+
+#[test]
+fn batch_is_halved_down_to_the_event_that_is_refused() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let mut receiver = Receiver::in_python(0);
+    let id = commit_numbers(&cluster, 0..5);
+    commit_numbers(&cluster, 5..6);
+    configure(&cluster, &[("picky", receiver.port, &format!("{RECORDS}, batch: 10"))]);
+    says(&mut deliver(&cluster, "trader", &[]), &[&format!("it answers 400; event {id}_1 waits")]);
+    configure(&cluster, &[("picky", receiver.port, &format!("{RECORDS}, batch: 10, skip: [{id}]"))]);
+    let _sender = deliver(&cluster, "trader", &[]);
+    while number(&receiver.next()["body"][0]) != 5 {}
+    let taken = receiver.requests.iter().filter(|request| request["status"] == 204);
+    assert_eq!(taken.flat_map(|request| request["body"].as_array().unwrap()).map(number).collect::<Vec<_>>(), [0, 5]);
+}
+
+#[test]
+fn events_sort_after_those_that_a_recovery_has_left_out() {
+    let mut cluster = Cluster::start(1, Mode::Bft);
+    let mut receiver = Receiver::in_python(0);
+    let records = "events: [{event: record}], receipt: true";
+    configure(&cluster, &[("early", receiver.port, records)]);
+    commit_numbers(&cluster, 0..1);
+    cluster.wait_agreed();
+    says(&mut deliver(&cluster, "trader", &[]), &["it has all events"]);
+    assert_eq!(cluster.stop_node(0), 0);
+    run(Command::new("cp").args(["-r", "network/node0/data/ledger", "backup"]).current_dir(&cluster.directory));
+    make_recovery(&cluster);
+    // The old network goes on for a while, and only `late` sees that.
+    cluster.start_all();
+    (1..3).for_each(|at| drop(commit_numbers(&cluster, at..at + 1)));
+    configure(&cluster, &[("late", receiver.port, records)]);
+    let mut sender = deliver(&cluster, "trader", &[]);
+    says(&mut sender, &["it has all events"]);
+    assert_eq!((sender.interrupt(), cluster.stop_node(0)), (Some(130), 0));
+
+    fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
+    fs::copy(cluster.directory.path().join("next.yaml"), cluster.network().join("genesis.yaml")).unwrap();
+    expect(&cluster, None, "restore network/node0 --from backup", 0, "");
+    cluster.start_node_with(0, &["--vote-from", "3"]);
+    cluster.wait_ready(0);
+    configure(&cluster, &[("early", receiver.port, &format!("{records}, from: 2")), ("late", receiver.port, records)]);
+    // A node that gives no receipts is passed over.
+    let mute = liar(&cluster, |path, body| body.retain(|_| !path.ends_with("/receipt")));
+    let mut sender = deliver(&cluster, "trader", &["--node", &mute, "--node", &cluster.api(0)]);
+    says(&mut sender, &["receiver late: block "]);
+    commit_numbers(&cluster, 10..11);
+    let (lost, new) = (receiver.first(3, "late").remove(2), receiver.first(2, "early").remove(1));
+    assert_eq!((number(&lost["body"]), number(&new["body"])), (2, 10));
+    assert!(new["body"]["data"]["height"].as_u64() < lost["body"]["data"]["height"].as_u64());
+    assert!(new["body"]["sequence"].as_str() > lost["body"]["sequence"].as_str());
 }

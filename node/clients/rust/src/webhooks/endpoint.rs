@@ -1,7 +1,7 @@
 //! One request to a receiver, and what its answer means. No message has the address, which may hold a token, or any of the
 //! receiver's words.
 
-use std::{path::Path, time::Duration};
+use std::{cell::RefCell, path::Path, time::Duration};
 
 use awc::{
     Client, Connector,
@@ -36,10 +36,18 @@ const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
 const MAX_CA_BYTES: usize = 1 << 20;
 
 pub struct Endpoint {
-    http: Client,
+    http: RefCell<Client>,
+    tls: SslConnector,
     url: Uri,
     secrets: Secrets,
     timeout: Duration,
+}
+
+pub enum Answer {
+    /// With whether it ended within its limits.
+    Success { is_whole: bool },
+    /// The receiver objects to the body.
+    Refusal(Setback),
 }
 
 impl Endpoint {
@@ -48,16 +56,17 @@ impl Endpoint {
         if let Some(ca) = ca {
             tls.set_cert_store(authorities(ca)?);
         }
-        let connector = Connector::new().openssl(tls.build()).timeout(*timeout).handshake_timeout(*timeout);
-        let http = Client::builder().connector(connector).disable_timeout().disable_redirects().finish();
-        Ok(Self { http, url: url.clone(), secrets: Secrets::load(secrets)?, timeout: *timeout })
+        let tls = tls.build();
+        let http = RefCell::new(client(&tls, *timeout));
+        Ok(Self { http, tls, url: url.clone(), secrets: Secrets::load(secrets)?, timeout: *timeout })
     }
 
-    /// Succeeds if the receiver takes it. Returns whether the answer ended within its limits.
-    pub async fn post(&self, id: &str, media_type: &'static str, body: &str) -> Result<bool, Setback> {
+    /// An error if it should be sent again as it is.
+    pub async fn post(&self, id: &str, media_type: &'static str, body: &str) -> Result<Answer, Setback> {
         let seconds = now().millis() / 1_000;
         let request = self
             .http
+            .borrow()
             .post(&self.url)
             .insert_header((CONTENT_TYPE, media_type))
             .insert_header(("webhook-id", id))
@@ -70,13 +79,30 @@ impl Endpoint {
         let is_whole = matches!(timeout(BODY_TIME, answer.body().limit(MAX_ANSWER_BYTES)).await, Ok(Ok(_)));
         let asked = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
         let (advice, wait) = match answer.status() {
-            status if status.is_success() => return Ok(is_whole),
+            status if status.is_success() => return Ok(Answer::Success { is_whole }),
+            status @ (StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE | StatusCode::UNPROCESSABLE_ENTITY) => {
+                return Ok(Answer::Refusal(setback(status, "", asked.unwrap_or_default())));
+            }
+            // The library would take the final answer for that to the next request on this connection.
+            status if status.is_informational() => {
+                self.http.replace(client(&self.tls, self.timeout));
+                (" before its final status, which is not read: turn interim answers off", Duration::ZERO)
+            }
             StatusCode::GONE => (", so it gets nothing more until the sender is restarted", Duration::MAX),
             status if status.is_redirection() => (", and redirects are not followed: correct its url", Duration::ZERO),
             _ => ("", asked.unwrap_or_default()),
         };
-        Err(Setback { why: format!("it answers {}{advice}", answer.status().as_u16()), wait })
+        Err(setback(answer.status(), advice, wait))
     }
+}
+
+fn setback(status: StatusCode, advice: &str, wait: Duration) -> Setback {
+    Setback { why: format!("it answers {}{advice}", status.as_u16()), wait }
+}
+
+fn client(tls: &SslConnector, timeout: Duration) -> Client {
+    let connector = Connector::new().openssl(tls.clone()).timeout(timeout).handshake_timeout(timeout);
+    Client::builder().connector(connector).disable_timeout().disable_redirects().finish()
 }
 
 fn authorities(path: &Path) -> Result<X509Store, ClientError> {

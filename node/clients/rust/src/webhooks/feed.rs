@@ -1,20 +1,23 @@
 //! The events of the ledger for one receiver, in order.
 
 use std::{
+    cell::Cell,
     collections::BTreeMap,
     convert::Infallible,
     mem::{replace, take},
+    slice,
     time::Duration,
 };
 
 use minidlt_protocol::{
+    genesis::Lineage,
     registry::{EntryKey, KeyRules, RecordType},
     transaction::Body,
-    types::{Hash, Name, Timestamp},
+    types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_wire::RecordEvent;
 use serde_json::{Value, json};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::{
     event::{Event, Fact},
@@ -23,6 +26,7 @@ use super::{
     status::{Setback, Work},
 };
 use crate::{
+    error::ClientError,
     follower::{CheckedBlock, FollowError, Follower, Step},
     proofs::{receipts, state},
     session::Session,
@@ -32,8 +36,10 @@ use crate::{
 const LINGER: Duration = Duration::from_millis(50);
 /// Limit: most bytes of the events of a batch. A larger event goes alone.
 const BATCH_BYTES: usize = 1 << 20;
-/// Limit: the time for a receipt. Then a warning is given, and it is asked for again.
-const RECEIPT_TIME: Duration = Duration::from_secs(60);
+/// Limit: the time for a node to give a receipt. Then the next one is asked.
+const RECEIPT_TIME: Duration = Duration::from_secs(20);
+/// Limit: a larger receipt is only in the first event of its transaction, which may have thousands.
+const REPEATED_RECEIPT_BYTES: usize = 64 << 10;
 
 pub struct Feed<'a> {
     receiver: &'a Receiver,
@@ -48,13 +54,30 @@ pub struct Feed<'a> {
     reached: Timestamp,
     /// Only `key` and `common` are used. They never change, so today's hold for all blocks.
     keys: BTreeMap<Name, KeyRules>,
+    /// The last block before each recovery.
+    recoveries: Vec<Height>,
+    /// The node that gave the last receipt.
+    prover: Cell<usize>,
 }
 
 impl<'a> Feed<'a> {
     pub fn new(receiver: &'a Receiver, session: &'a Session, positions: &'a Positions) -> Self {
         let (cursor, reached) = (positions.of(&receiver.name).cursor, receiver.reporter.status.borrow().reached);
-        let (batch, keys) = Default::default();
-        Self { receiver, session, positions, batch, bytes: 0, due: Instant::now(), cursor, reached, keys }
+        let (batch, keys, prover) = Default::default();
+        let recoveries = Lineage::of(&session.user.genesis).recoveries().iter().map(|one| one.height).collect();
+        Self {
+            receiver,
+            session,
+            positions,
+            batch,
+            bytes: 0,
+            due: Instant::now(),
+            cursor,
+            reached,
+            keys,
+            recoveries,
+            prover,
+        }
     }
 
     pub async fn run(mut self) -> Result<Infallible, FollowError> {
@@ -109,7 +132,12 @@ impl<'a> Feed<'a> {
         let (receiver, session, done) = (self.receiver, self.session, self.cursor.event);
         let (height, hash, created) =
             (block.position.height, block.position.hash, block.certified.block.header.created);
+        if done.is_some_and(|(of, ..)| of != hash) {
+            receiver.reporter.warn(format!("it got events of a block {height} that a recovery has left out"));
+        }
         let done = done.filter(|(of, ..)| *of == hash);
+        // A recovery may use heights again.
+        let era = self.recoveries.iter().filter(|last| **last < height).count();
         for (((transaction, body), result), position) in block.transactions.iter().zip(&block.results).zip(0..) {
             let mut receipt = None;
             for (fact, index) in Fact::all(body, result, &session.user.identity.organisation).into_iter().zip(0..) {
@@ -125,10 +153,15 @@ impl<'a> Feed<'a> {
                     receipt = Some(self.receipt(transaction).await);
                 }
                 let origin = json!({ "transaction": transaction, "height": height, "position": position, "author": body.author });
-                let proof = receipt.as_ref().map(|text| json!({ "receipt": text })).unwrap_or_default();
+                let proof = receipt
+                    .as_ref()
+                    .filter(|text| !text.is_empty())
+                    .map(|text| json!({ "receipt": text }))
+                    .unwrap_or_default();
+                receipt.iter_mut().filter(|text| text.len() > REPEATED_RECEIPT_BYTES).for_each(String::clear);
                 let data =
                     merged([fact.data(), self.revision(fact, (*transaction, position, body)).await, origin, proof]);
-                let sequence = format!("{:020}-{position:05}-{index:05}", height.get());
+                let sequence = format!("{era:03}-{:020}-{position:05}-{index:05}", height.get());
                 self.add(Event::new(receiver.ledger, id, fact.kind(), created, Some(sequence), data), place).await;
             }
         }
@@ -173,8 +206,18 @@ impl<'a> Feed<'a> {
     async fn receipt(&self, id: &Hash) -> String {
         let Session { nodes, user, .. } = self.session;
         let fetch = async || {
-            let fetched = timeout(RECEIPT_TIME, receipts::fetch_from_any(nodes, id, &user.genesis, RECEIPT_TIME / 2));
-            Ok(fetched.await.map_err(|_| Setback::of(format_args!("no node gives the receipt of {id} in time")))??)
+            let mut failure = ClientError::no_node();
+            for (at, node) in nodes.iter().enumerate().cycle().skip(self.prover.get()).take(nodes.len()) {
+                let asked = receipts::fetch_from_any(slice::from_ref(node), id, &user.genesis, RECEIPT_TIME / 2);
+                match node.within(RECEIPT_TIME, asked).await {
+                    Ok(receipt) => {
+                        self.prover.set(at);
+                        return Ok(receipt);
+                    }
+                    Err(error) => failure = error,
+                }
+            }
+            Err(Setback::of(format_args!("no node gives the receipt of {id}: {failure}")))
         };
         self.receiver.reporter.insist(Work::Blocks, fetch).await
     }

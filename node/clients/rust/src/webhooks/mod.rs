@@ -22,13 +22,13 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::{join3, select_all};
+use futures_util::future::{join_all, join3};
 use minidlt_protocol::types::Name;
 use thiserror::Error;
 use tokio::{sync::watch, time::sleep};
 
 pub use self::status::Status;
-use self::{feed::Feed, positions::Positions, receiver::Receiver};
+use self::{feed::Feed, positions::Positions, receiver::Receiver, status::Work};
 use crate::{error::ClientError, follower::FollowError, notices::Progress, session::Session};
 
 #[derive(Debug, Error)]
@@ -61,12 +61,12 @@ impl Sender {
         self.receivers.iter().map(|one| (one.name.clone(), one.reporter.status.subscribe())).collect()
     }
 
-    /// Runs until it is dropped, or meets an error that waiting cannot mend. Call [`Self::save`] afterwards.
+    /// Runs until it is dropped, or each receiver has met an error that waiting cannot mend. Call [`Self::save`] afterwards.
     pub async fn run(&self, progress: &mut dyn Progress) -> Result<Infallible, DeliveryError> {
-        let deliveries = select_all(self.receivers.iter().map(|receiver| Box::pin(self.deliver(receiver))));
+        let deliveries = join_all(self.receivers.iter().map(|receiver| self.deliver(receiver)));
         let chores = join3(self.positions.keep_saved(&self.session.notices), self.check_names(), self.show(progress));
         tokio::select! {
-            (error, ..) = deliveries => Err(error),
+            mut errors = deliveries => Err(errors.swap_remove(0)),
             (never, ..) = chores => Ok(never),
         }
     }
@@ -86,6 +86,11 @@ impl Sender {
             ended = Feed::new(receiver, &self.session, &self.positions).run() => ended,
             never = proposals => Ok(never),
         };
+        if self.receivers.len() > 1 {
+            let why =
+                format!("{error}; it gets nothing more, and its position is in {}", self.positions.path.display());
+            receiver.reporter.fail(Work::Blocks, why);
+        }
         DeliveryError::Follow {
             receiver: receiver.name.clone(),
             positions: self.positions.path.clone(),

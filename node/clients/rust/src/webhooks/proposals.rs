@@ -1,7 +1,7 @@
 //! Announces the proposals that wait for the user's organisation. They are not on the ledger: who is still asked is a node's
 //! word, and one that comes and goes while the sender is away is missed. What is proposed, and by whom, is verified.
 
-use std::{convert::Infallible, time::Duration};
+use std::{cell::Cell, convert::Infallible, slice, time::Duration};
 
 use minidlt_protocol::{
     draft::Draft,
@@ -20,20 +20,24 @@ use super::{
     status::Work,
 };
 use crate::{
-    api::proposals::Proposal, error::ClientError, proofs::state, session::Session, transport::node::NodeClient,
+    api::proposals::Proposal, error::ClientError, proofs::state, session::Session, time::now,
+    transport::node::NodeClient,
 };
 
 /// Limit: the time for the list or for one proposal. A node waits for a change for 20 s.
 const ANSWER_TIME: Duration = Duration::from_secs(60);
 /// Limit: the least time between two questions for the list.
 const PAUSE: Duration = Duration::from_millis(250);
+/// Limit: while a receiver does not take a proposal, it is asked so often whether that still waits.
+const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
 pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positions) -> Infallible {
-    let (own, mut changes) = (&session.user.identity.organisation, None);
+    let (own, mut changes, turn) = (&session.user.identity.organisation, None, Cell::new(0));
     loop {
         let list = async || {
-            let (node, _) = session.first_alive().await?;
-            Ok((node.within(ANSWER_TIME, node.proposals(changes)).await?, node))
+            let node = &session.nodes[turn.get() % session.nodes.len()];
+            let asked = node.within(ANSWER_TIME, node.proposals(changes)).await;
+            Ok((asked.inspect_err(|_| turn.set(turn.get() + 1))?, node))
         };
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;
         changes = Some(listed.changes);
@@ -41,18 +45,32 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         positions.change(&receiver.name, |bookmark| bookmark.proposals.retain(is_listed));
         let announced = positions.of(&receiver.name).proposals;
         for proposal in listed.proposals.iter().filter(|one| !announced.contains(&one.id) && waits_for(one, own)) {
-            match event(receiver, session, &node, &proposal.id).await {
+            match event(receiver, session, node, &proposal.id).await {
                 // It is tried again in the next round, and holds up no other.
                 Err(error) => receiver.reporter.warn(format!("proposal {} is not announced yet: {error}", proposal.id)),
                 Ok(event) => {
                     if !receiver.skips(&event.id) {
-                        receiver.send(&[event]).await;
+                        tokio::select! {
+                            () = receiver.send(slice::from_ref(&event)) => {}
+                            () = ended(node, &proposal.id) => receiver.reporter.mend(Work::Sending),
+                        }
                     }
                     positions.change(&receiver.name, |bookmark| bookmark.proposals.extend([proposal.id]));
                 }
             }
         }
         sleep(PAUSE).await;
+    }
+}
+
+/// A proposal that a receiver does not take holds up its other events only as long as it waits.
+async fn ended(node: &NodeClient, id: &Hash) {
+    loop {
+        sleep(LOOK_AGAIN).await;
+        let listed = node.within(ANSWER_TIME, node.proposals(None)).await;
+        if listed.is_ok_and(|listed| listed.proposals.iter().all(|one| one.id != *id)) {
+            return;
+        }
     }
 }
 
@@ -75,6 +93,9 @@ async fn event(receiver: &Receiver, session: &Session, node: &NodeClient, id: &H
     let author: User = state::entry_from_any(session, &EntryKey::User(body.author.clone())).await?;
     if draft.id != *id || author.public_key.verify(&draft.statement(), &signed.signature).is_err() {
         return Err(node.unexpected("a proposal that its author's key has not signed"));
+    }
+    if body.expires < now() || !author.standing.is_active() {
+        return Err(node.unexpected("a proposal that has expired, or whose author is not active"));
     }
     let operation = Readable(&body.operation);
     let data = json!({ "transaction": id, "author": body.author, "expires": body.expires, "operation": operation });

@@ -5,7 +5,7 @@ use openssl::sha::sha256;
 use tokio::sync::Mutex;
 
 use super::{
-    endpoint::Endpoint,
+    endpoint::{Answer, Endpoint},
     event::Event,
     settings::Settings,
     status::{Reporter, Setback, Work},
@@ -33,36 +33,55 @@ impl Receiver {
         })
     }
 
-    /// Whether a person has said that this event is not to be sent.
+    /// Whether a person has said that this event is not to be sent, by its id or that of its transaction.
     pub fn skips(&self, id: &str) -> bool {
-        let is_named = self.settings.skip.contains(id);
+        let is_named = id.split('_').take(1).chain([id]).any(|name| self.settings.skip.contains(name));
         if is_named {
             self.reporter.note(format_args!("event {id} is skipped, as the settings say"));
         }
         is_named
     }
 
-    /// Sends one event, or one batch.
+    /// Sends one event, or one batch. A batch that is refused is halved, until the event is alone that is at fault.
     pub async fn send(&self, events: &[Event]) {
-        let Some(first) = events.first() else { return };
+        let mut parts = vec![events];
+        while let Some(part) = parts.pop() {
+            if !self.offer(part).await {
+                let (first, second) = part.split_at(part.len() / 2);
+                parts.extend([second, first]);
+            }
+        }
+    }
+
+    /// Returns `false` if the receiver refuses several events.
+    async fn offer(&self, events: &[Event]) -> bool {
+        let Some(first) = events.first() else { return true };
         let all = |part: fn(&Event) -> &str| events.iter().map(part).collect::<Vec<_>>().join(",");
-        let (id, media_type, body, what) = match self.settings.batch {
-            None => (first.id.clone(), "application/cloudevents+json", first.text.clone(), "event"),
+        let (id, media_type, body) = match self.settings.batch {
+            None => (first.id.clone(), "application/cloudevents+json", first.text.clone()),
             // Batches may be cut differently next time, and a receiver may drop a request whose id it knows.
             Some(_) => {
                 let id = format!("batch_{}", Hash::from_bytes(sha256(all(|event| &event.id).as_bytes())));
-                let body = format!("[{}]", all(|event| &event.text));
-                (id, "application/cloudevents-batch+json", body, "the batch from event")
+                (id, "application/cloudevents-batch+json", format!("[{}]", all(|event| &event.text)))
             }
         };
         let endpoint = self.endpoint.lock().await;
         let explained = |Setback { why, wait }| {
-            let why = format!("{why}; {what} {} waits until it is taken, or is listed in 'skip'", first.id);
+            let why = match events.len() {
+                1 => format!("{why}; event {} waits until it is taken, or is listed in 'skip'", first.id),
+                count => format!("{why}; {count} events wait until they are taken"),
+            };
             Setback { why, wait }
         };
-        let post = async || endpoint.post(&id, media_type, &body).await.map_err(explained);
-        if !self.reporter.insist(Work::Sending, post).await {
+        let post = async || match endpoint.post(&id, media_type, &body).await {
+            Ok(Answer::Success { is_whole }) => Ok(Some(is_whole)),
+            Ok(Answer::Refusal(setback)) if events.len() > 1 && setback.wait.is_zero() => Ok(None),
+            Ok(Answer::Refusal(setback)) | Err(setback) => Err(explained(setback)),
+        };
+        let taken = self.reporter.insist(Work::Sending, post).await;
+        if taken == Some(false) {
             self.reporter.warn("it takes events, but its answers are too long or slow; let it answer 204".into());
         }
+        taken.is_some()
     }
 }

@@ -4008,10 +4008,14 @@ export interface operations {
                 from?: number;
                 /** @description Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`. */
                 proposals?: boolean;
-                /** @description Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from`. */
+                /** @description Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from` and `where`. */
+                revisions?: components["schemas"]["Name"];
+                /** @description Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and purges name no type, and are all kept. Not with `view=ids` or `contract`. */
                 type?: components["schemas"]["Name"];
                 /** @description Not with `contract`. */
                 view?: "full" | "ids";
+                /** @description The same for a record that meets these conditions, written as in `GET /v1/transactions`. A private record whose content the frame does not show is kept, whatever it holds. */
+                where?: string[];
             };
             header?: never;
             path?: never;

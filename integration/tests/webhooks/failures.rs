@@ -200,3 +200,17 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
     assert!(new["body"]["data"]["height"].as_u64() < lost["body"]["data"]["height"].as_u64());
     assert!(new["body"]["sequence"].as_str() > lost["body"]["sequence"].as_str());
 }
+
+#[test]
+fn filter_that_the_schema_rules_out_is_warned_of() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let types = json!({"shipment": {"schema": {"properties": {"status": {"enum": ["packed", "received"]}}}}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
+    cluster.start_all();
+    let events = "events: [{event: record.amended, type: shipment, changed: staus, where: 'status:eq:recieved'}]";
+    configure(&cluster, &[("erp", free_base_port(1), events)]);
+    says(
+        &mut deliver(&cluster, "trader", &[]),
+        &[r#"has no field "staus""#, r#"has only ["packed","received"] as status"#],
+    );
+}

@@ -74,7 +74,15 @@ impl Endpoint {
             .insert_header(("webhook-signature", self.secrets.sign(id, seconds, body).map_err(Setback::of)?));
         let answer = timeout(self.timeout, request.send_body(body.to_owned())).await;
         let answer = answer.map_err(|_| Setback::of(format_args!("no answer within {:?}", self.timeout)))?;
-        let mut answer = answer.map_err(Setback::of)?;
+        let mut answer = answer.map_err(|error| match error.to_string() {
+            said if said.contains("disconnected") => {
+                Setback::of("it closes the connection without an answer; is its secret ours?")
+            }
+            said if said.contains("wrong version number") => {
+                Setback::of("it does not speak TLS; does its url begin with http://?")
+            }
+            said => Setback::of(said),
+        })?;
         // Only then can the connection be used again.
         let is_whole = matches!(timeout(BODY_TIME, answer.body().limit(MAX_ANSWER_BYTES)).await, Ok(Ok(_)));
         let asked = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));

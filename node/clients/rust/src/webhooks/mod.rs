@@ -23,13 +23,19 @@ use std::{
 };
 
 use futures_util::future::{join_all, join3};
-use minidlt_protocol::types::Name;
+use minidlt_protocol::{registry::EntryKey, types::Name};
 use thiserror::Error;
 use tokio::{sync::watch, time::sleep};
 
 pub use self::status::Status;
 use self::{feed::Feed, positions::Positions, receiver::Receiver, status::Work};
-use crate::{error::ClientError, follower::FollowError, notices::Progress, session::Session};
+use crate::{
+    api::record_types::{existing_type, fields},
+    error::ClientError,
+    follower::FollowError,
+    notices::Progress,
+    session::Session,
+};
 
 #[derive(Debug, Error)]
 pub enum DeliveryError {
@@ -102,9 +108,19 @@ impl Sender {
     async fn check_names(&self) {
         let Ok((node, _)) = self.session.first_answering().await else { return };
         for receiver in &self.receivers {
-            for key in receiver.settings.events.iter().filter_map(|one| one.entry()) {
+            for (key, subscription) in receiver.settings.events.iter().filter_map(|one| one.entry().zip(Some(one))) {
                 if let Ok(None) = node.revision(&key).await {
                     receiver.reporter.warn(format!("there is no {key} yet; check its spelling"));
+                } else if let EntryKey::RecordType(name) = &key
+                    && let Ok(found) = existing_type(&node, name).await
+                {
+                    let again = format!(
+                        "to get past events once that is mended, remove the receiver from {}",
+                        self.positions.path.display()
+                    );
+                    for doubt in subscription.doubts(&fields(&found)) {
+                        receiver.reporter.warn(format!("type {name} {doubt}; {again}"));
+                    }
                 }
             }
         }

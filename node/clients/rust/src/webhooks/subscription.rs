@@ -1,5 +1,8 @@
 //! Which events a receiver wants.
 
+use std::slice;
+
+use minidlt_import::Fields;
 use minidlt_protocol::{
     keyed::{Edit, is_same},
     registry::EntryKey,
@@ -7,7 +10,7 @@ use minidlt_protocol::{
     types::Name,
 };
 use minidlt_wire::{
-    conditions::{ConditionError, Filter, field_name},
+    conditions::{ConditionError, Filter, field_name, meets},
     limits::CONDITIONS,
 };
 use serde::Deserialize;
@@ -16,16 +19,23 @@ use serde_json::json;
 use super::event::{AMENDED, CREATED, EMITTED, Fact, KINDS, PRIVATE};
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "an entry of `events`, such as {event: proposal}")]
 struct Entry {
     event: String,
     #[serde(rename = "type")]
     record_type: Option<Name>,
-    #[serde(default, rename = "where")]
-    conditions: Vec<String>,
+    #[serde(rename = "where")]
+    conditions: Option<Conditions>,
     changed: Option<String>,
     contract: Option<Name>,
     name: Option<Name>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "where: a list of conditions is expected, such as [status:eq:received]")]
+enum Conditions {
+    One(String),
+    List(Vec<String>),
 }
 
 #[derive(Deserialize)]
@@ -48,6 +58,11 @@ impl TryFrom<Entry> for Subscription {
         if !KINDS.iter().any(|kind| covers(&event, kind)) {
             return Err(format!("event: one of {} is expected, or its part before the dot", KINDS.join(", ")));
         }
+        let conditions = match conditions {
+            None => Vec::new(),
+            Some(Conditions::One(one)) => vec![one],
+            Some(Conditions::List(all)) => all,
+        };
         let is_like = |kind: &str| family(&event) == family(kind);
         let misplaced = [
             ("type", record_type.is_some() && !is_like(CREATED) && !covers(&event, PRIVATE)),
@@ -86,6 +101,23 @@ impl Subscription {
     pub fn entry(&self) -> Option<EntryKey> {
         let record_type = self.filter.record_type.clone().map(EntryKey::RecordType);
         record_type.or_else(|| self.contract.clone().map(EntryKey::Contract))
+    }
+
+    /// Why it will probably bring no events, by the fields of its type.
+    pub fn doubts(&self, fields: &Fields) -> Vec<String> {
+        let (known, conditions) = (fields.names(), &self.filter.conditions);
+        let is_known = |field: &str| known.iter().any(|name| name == field || field.starts_with(&format!("{name}.")));
+        let named = conditions.iter().map(|condition| &condition.field).chain(&self.changed);
+        let unknown = named.filter(|field| !known.is_empty() && !is_known(field));
+        let unknown = unknown.map(|field| format!("has no field {field:?}, but {}", known.join(", ")));
+        let unmet = conditions.iter().filter_map(|condition| {
+            let choices = fields.get(&condition.field).shape.choices;
+            let fits =
+                |value| meets(slice::from_ref(condition), &Content::from_json(&json!({ &condition.field: value })));
+            let is_unmet = !choices.is_empty() && !choices.iter().any(fits);
+            is_unmet.then(|| format!("has only {} as {}", json!(choices), condition.field))
+        });
+        unknown.chain(unmet).collect()
     }
 
     pub fn wants(&self, fact: Fact<'_>) -> bool {

@@ -38,6 +38,7 @@ fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
         "B|2|1|Org01|trader@Org01\nC|4.5|2|Org01|trader@Org01",
     );
     let history = "select number, kg from lot_history where _height = 1 and _replaced is not null order by 1";
+    site.both_give("select count(*) from lot_history where _created <= _replaced", "2");
     site.both_give(history, "A|1\nC|3");
     site.both_give("select number, _revision from lot_history where _cancelled", "A|2");
     site.both_give("select _id from lot where number = 'B'", &id);

@@ -52,6 +52,12 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
         "1|secret of D-1\n2|secret of D-1, amended",
     );
     site.both_give("select count(*) from memo_private", "0");
+    site.server.administer("create role bi; grant bi to analyst");
+    site.server.query("grant select on all tables in schema public to bi");
+    let seen = || site.server.query("set role bi; select count(*) from deal_private");
+    assert_eq!(seen(), "0");
+    site.server.query("create policy readers on ledger_private for select to bi using (true)");
+    assert_eq!(seen(), "1");
     assert_eq!(fs::metadata(here.join(SQLITE)).expect("a file").permissions().mode() & 0o777, 0o600);
     let memos_become = |expected: &str| {
         for database in [POSTGRES, SQLITE] {

@@ -25,7 +25,16 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
     let read = "import openpyxl; print(list(openpyxl.load_workbook('fees.xlsx').active.values)[2][:2])";
     assert_eq!(run(python_client(&site.cluster).args(["-c", read])), "('007', 0.2)\n");
 
+    site.expect(&["sql", "select date(_created), _created from fee", "--out", "times.xlsx"], 0, "3 rows");
+    let read = "import openpyxl; print([cell.is_date for cell in openpyxl.load_workbook('times.xlsx').active[2]])";
+    assert_eq!(run(python_client(&site.cluster).args(["-c", read])), "[True, True]\n");
+    site.expect(&["sql", "select count(*) as n from fee where _created < datetime('now', '+1 second')"], 0, "n\n3\n");
+    site.expect(&["sql", "pragma table_info(fee)"], 0, "_flaws");
+    site.expect(&["sql", "select name from pragma_table_info('ledger_blocks')"], 0, "proposer");
+
     for (query, part) in [
+        ("select \"from\" from fee", "such as from_"),
+        ("show tables", "pragma table_list"),
         ("delete from ledger_records", "it can only read"),
         ("with one as (select 1) update ledger_records set content = '1'", "it can only read"),
         ("drop view fee", "it can only read"),

@@ -74,7 +74,7 @@ fn odd_values_and_names_stop_no_mirror() {
     let original = site.query(POSTGRES, "select original from ledger_records where original is not null");
     assert_eq!(serde_json::from_str::<Value>(&original).expect("JSON")["content"]["price"], "a\0b");
     assert_eq!(site.query(POSTGRES, "select at from odd where n = 1"), "2026-02-01 01:30:00.25+00");
-    assert_eq!(site.query(SQLITE, "select at from odd where n = 1"), "2026-02-01T01:30:00.250Z");
+    assert_eq!(site.query(SQLITE, "select at from odd where n = 1"), "2026-02-01 01:30:00.250");
     for database in [POSTGRES, SQLITE] {
         let query = |sql: &str| site.query(database, sql);
         assert_eq!(

@@ -7,11 +7,7 @@ use std::{
 };
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_client::{
-    ClientError, NodeClient, Progress, Session, counted,
-    time::{now, rfc3339},
-    wire::ProblemKind,
-};
+use minidlt_client::{ClientError, NodeClient, Progress, Session, counted, time::now, wire::ProblemKind};
 use minidlt_protocol::{
     private::PrivateContent,
     types::{Hash, Height, Name, Timestamp},
@@ -24,7 +20,7 @@ use crate::{
     database::{Database, literal},
     error::MirrorError,
     layout::{HOLDERS, PRIVATE, PRIVATE_STEP, PURGES, Table},
-    row::{Cells, Row},
+    row::{Cells, Row, time_text},
 };
 
 /// Limit: contents that are written together, and those of them that are asked for at the same time.
@@ -144,7 +140,7 @@ impl Contents {
     pub async fn expire(&mut self, database: &Database) -> Result<(), MirrorError> {
         if self.expired_at.is_none_or(|last| last.elapsed() >= EXPIRE_EVERY) {
             self.expired_at = Some(Instant::now());
-            self.delete(database, &format!("until <= {}", literal(&rfc3339(now())))).await?;
+            self.delete(database, &format!("until <= {}", literal(&time_text(now())))).await?;
         }
         self.has_remains = self.has_remains && !database.clear_log().await?;
         Ok(())
@@ -219,7 +215,7 @@ pub fn is_held(organisation: &Name, time: Timestamp) -> String {
          and not exists (select 1 from ledger_purges p where p.record = c.id)
          and not exists (select 1 from ledger_purges p where {IS_OF_SERIES})",
         literal(organisation.as_str()),
-        literal(&rfc3339(time))
+        literal(&time_text(time))
     )
 }
 

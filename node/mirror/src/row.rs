@@ -36,7 +36,7 @@ impl Cells {
     }
 
     pub fn time(self, time: Option<Timestamp>) -> Self {
-        self.optional(time.map(|time| rfc3339(time.min(LAST_TIME))))
+        self.optional(time.map(time_text))
     }
 
     pub fn text(mut self, column: &str, text: Option<&str>) -> Self {
@@ -69,6 +69,11 @@ impl Cells {
     pub fn row(self) -> Row {
         self.row
     }
+}
+
+/// In UTC, as SQLite writes times: it compares them as text, also with `current_timestamp`.
+pub fn time_text(time: Timestamp) -> String {
+    rfc3339(time.min(LAST_TIME)).replace('T', " ").replace('Z', "")
 }
 
 /// `None` if this JSON has no NUL.

@@ -70,8 +70,14 @@ pub enum Dialect {
 }
 
 /// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to find the next.
-const SQLITE: [(&str, &str); 4] =
-    [(" jsonb", " text"), (" timestamptz", " text"), (" using hash", ""), (" and n.revision > 1", "")];
+const SQLITE: [(&str, &str); 6] = [
+    (" jsonb", " text"),
+    (" timestamptz", " text"),
+    (" using hash", ""),
+    (" with (security_invoker)", ""),
+    ("alter table ledger_private enable row level security;", ""),
+    (" and n.revision > 1", ""),
+];
 
 impl Dialect {
     /// A step of the layout, which is written for PostgreSQL.

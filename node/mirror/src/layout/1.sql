@@ -106,13 +106,13 @@ where not r.cancelled and not exists (
     where n.type = r.type and n.key = r.key and n.owner = r.owner and n.revision = r.revision + 1 and n.revision > 1
 );
 
--- `replaced` is the height of the next revision.
+-- `replaced` is the time of the next revision.
 create view ledger_revisions as
 select r.*,
     (select b.created from ledger_blocks b where b.height = r.height) as created,
     (select t.id from ledger_transactions t where t.height = r.height and t.position = r.position) as id,
     (select t.author from ledger_transactions t where t.height = r.height and t.position = r.position) as author,
-    (select n.height from ledger_records n
+    (select b.created from ledger_records n join ledger_blocks b on b.height = n.height
      where n.type = r.type and n.key = r.key and n.owner = r.owner and n.revision = r.revision + 1) as replaced
 from ledger_records r
 where r.key is not null;

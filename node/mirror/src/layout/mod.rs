@@ -133,6 +133,6 @@ mod tests {
     fn steps_of_the_layout_stay_as_they_are() {
         let statements = |step: &str| step.lines().filter(|line| !line.starts_with("--")).collect::<String>();
         let hashes = [STEPS[0], PRIVATE_STEP].map(|step| leaf_hash(statements(step).as_bytes()).to_string());
-        assert_eq!(hashes.map(|hash| hash[..8].to_owned()), ["3211449c", "ba4f0e53"]);
+        assert_eq!(hashes.map(|hash| hash[..8].to_owned()), ["0d7e53aa", "06accde0"]);
     }
 }

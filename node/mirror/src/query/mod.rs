@@ -23,6 +23,7 @@ use crate::{
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
     layout,
+    views::is_keyword,
 };
 
 /// Limit: rows that wait for their reader. Then the query waits.
@@ -94,6 +95,7 @@ fn prepare(connection: &mut Connection, is_rounded: Arc<AtomicBool>) -> Result<(
         AuthAction::Select | AuthAction::Read { .. } | AuthAction::Function { .. } | AuthAction::Recursive => {
             Authorization::Allow
         }
+        AuthAction::Pragma { pragma_name: "table_info" | "table_list", .. } => Authorization::Allow,
         _ => Authorization::Deny,
     }))
 }
@@ -122,6 +124,8 @@ fn value_of(value: ValueRef<'_>) -> Value {
     match value {
         ValueRef::Null => Value::Null,
         ValueRef::Integer(number) => number.into(),
+        // As PostgreSQL shows a sum of whole numbers.
+        ValueRef::Real(number) if number.fract() == 0.0 && number.abs() < 1e15 => (number as i64).into(),
         ValueRef::Real(number) => Number::from_f64(number).map_or_else(|| number.to_string().into(), Value::Number),
         ValueRef::Text(text) => String::from_utf8_lossy(text).into(),
         ValueRef::Blob(bytes) => hex::encode(bytes).into(),
@@ -133,6 +137,7 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
     let list = |select: &str| {
         connection.query_row(select, [], |row| row.get::<_, String>(0)).unwrap_or_else(|_| "none".into())
     };
+    let quoted = said.split('"').nth(1);
     let writes = matches!(error, Error::InvalidQuery) || said == "not authorized" || said.starts_with("cannot modify");
     MirrorError::Query(match error {
         _ if writes => "it can only read: begin with `select` or `with`".into(),
@@ -147,11 +152,11 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
                 "select group_concat(name, ', ' order by name) from sqlite_schema where type <> 'index' and name glob 'ledger_*'"
             )
         ),
-        _ if said.starts_with("no such column") => {
-            format!("{said}; \"select * from ledger_columns\" lists those of record types")
-        }
-        _ if said.starts_with("near ") => {
-            format!("{said}; a name that is a keyword has _ after it, as in from_ and order_")
+        _ if quoted.is_some_and(is_keyword) => format!("{said}; as a name, a keyword has _ after it, such as from_"),
+        _ if said.starts_with("no such column") || said.starts_with("near ") => {
+            format!(
+                "{said}; \"pragma table_list\" names the tables and views, and \"pragma table_info(NAME)\" the columns of one"
+            )
         }
         _ if error.sqlite_error_code() == Some(ErrorCode::OutOfMemory) => {
             format!("it needs more than {} GiB of memory; narrow it, or mirror to PostgreSQL", QUERY_BYTES >> 30)

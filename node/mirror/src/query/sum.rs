@@ -28,8 +28,6 @@ enum Function {
 struct Total {
     sum: BigDecimal,
     count: i64,
-    /// How many of them were no integers.
-    fractions: i64,
 }
 
 pub fn add_to(connection: &Connection, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
@@ -52,7 +50,6 @@ impl Total {
             number.ok_or_else(|| Error::UserFunctionError("a value of a sum or an average is no number".into()))?;
         self.sum += if sign < 0 { -number } else { number };
         self.count += sign;
-        self.fractions += sign * i64::from(!matches!(value, ValueRef::Integer(_)));
         Ok(())
     }
 }
@@ -82,7 +79,7 @@ impl Aggregate<Total, Value> for Function {
 
 impl WindowAggregate<Total, Value> for Function {
     fn value(&self, total: Option<&mut Total>) -> Result<Value, Error> {
-        let Some(Total { sum, count, fractions }) = total.filter(|total| total.count > 0) else {
+        let Some(Total { sum, count }) = total.filter(|total| total.count > 0) else {
             return Ok(Value::Null);
         };
         Ok(match self {
@@ -91,8 +88,8 @@ impl WindowAggregate<Total, Value> for Function {
             Self::Sum(is_rounded) => {
                 let (near, whole) = (nearest(sum), sum.to_i64().filter(|_| sum.is_integer()));
                 let is_exact = decimal(near).is_some_and(|near| near == *sum);
-                // As in SQLite, only integers make an integer: dividing one cuts the rest off.
-                match whole.filter(|_| *fractions == 0 || !is_exact) {
+                // An integer only where nothing else is exact: dividing one cuts the rest off.
+                match whole.filter(|_| !is_exact) {
                     Some(whole) => whole.into(),
                     None => {
                         is_rounded.fetch_or(!is_exact, Ordering::Relaxed);
@@ -122,7 +119,7 @@ mod tests {
         assert_eq!(of("sum(value)", "[0.1, 0.2, null]"), Ok(Value::Real(0.3)));
         assert_eq!(of("avg(value)", "[0.1, 0.2]"), Ok(Value::Real(0.15)));
         assert_eq!(of("sum(value)", "[9007199254740993, 2]"), Ok(Value::Integer(9_007_199_254_740_995)));
-        assert_eq!(of("sum(value) / 2", "[0.5, 0.5]"), Ok(Value::Real(0.5)));
+        assert_eq!(of("sum(value) / 2", "[0, 1]"), Ok(Value::Real(0.5)));
         assert_eq!(of("sum(value)", "[]"), Ok(Value::Null));
         let window = "sum(value) over (order by key rows 1 preceding) as s from json_each('[1e20, 0.1, 0.2]') order by key desc --";
         assert!(!is_rounded.load(Ordering::Relaxed));

@@ -99,7 +99,7 @@ impl Column {
             Kind::Date => format!("case when {is_day} and length({value}) = 10 then {value} end"),
             Kind::Time => format!(
                 "case when {is_day} and upper({value}) glob '??????????T[0-2]?:??:??*[Z+-]*' \
-                 then strftime('%Y-%m-%dT%H:%M:%fZ', upper({value})) end"
+                 then strftime('%Y-%m-%d %H:%M:%f', upper({value})) end"
             ),
             Kind::Number => {
                 // An integer from 2^63 on would be rounded, so it stays text. With two paths, it comes as it was written.

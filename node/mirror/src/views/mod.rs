@@ -12,6 +12,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use self::column::{Column, Kind};
+pub use self::names::is_keyword;
 use crate::{
     database::{Database, Dialect, identifier, literal},
     error::MirrorError,
@@ -128,10 +129,11 @@ impl Views {
                 }
                 Dialect::Sqlite => format!("drop view if exists {view}; create view"),
             };
+            let rights = if form.is_private && dialect == Dialect::Postgres { " with (security_invoker)" } else { "" };
             let (columns, of_type) = (plan.select(form, dialect), literal(name.as_str()));
             database
                 .execute(&format!(
-                    "{create} {view} as select {columns} from {} r where r.type = {of_type}",
+                    "{create} {view}{rights} as select {columns} from {} r where r.type = {of_type}",
                     form.source
                 ))
                 .await?;

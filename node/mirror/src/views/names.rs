@@ -43,6 +43,10 @@ pub fn of_view(record_type: &Name, number: usize, room: usize) -> Choice {
     }
 }
 
+pub fn is_keyword(word: &str) -> bool {
+    KEYWORDS.split(' ').any(|keyword| keyword.eq_ignore_ascii_case(word))
+}
+
 fn plain(text: &str, number: usize, most: usize) -> Choice {
     // Both databases ignore the case of ASCII alone.
     let lower = text.to_ascii_lowercase();
@@ -51,9 +55,8 @@ fn plain(text: &str, number: usize, most: usize) -> Choice {
     if name.is_empty() || name.starts_with(|first: char| first.is_ascii_digit()) {
         name.insert(0, '_');
     }
-    let is_keyword = KEYWORDS.split(' ').any(|keyword| keyword == name);
     let (ending, note) = match number {
-        1 if is_keyword => ("_".into(), Some("it is a keyword of SQL")),
+        1 if is_keyword(&name) => ("_".into(), Some("it is a keyword of SQL")),
         1 if name.len() > most => (String::new(), Some("it is too long")),
         1 => (String::new(), (name != lower).then_some("it would need quotes")),
         _ => (format!("_{number}"), Some("the name is taken")),

@@ -30,7 +30,7 @@ const MAX_QUERY_BYTES: u64 = 1 << 20;
 /// Query the ledger in SQL, without a server
 ///
 /// It first brings a copy in SQLite up to date, and checks each block on the way. Each record type is a view of its current
-/// records, such as lot; one with a key also has lot_history. "select * from ledger_columns" lists their columns. Sums of
+/// records, such as lot; one with a key also has lot_history. "pragma table_info(lot)" lists its columns. Sums of
 /// decimals are exact. A query can change nothing.
 #[derive(Debug, clap::Args)]
 pub struct SqlCommand {
@@ -65,6 +65,9 @@ pub struct SqlCommand {
 impl SqlCommand {
     pub fn run(self) -> Result<(), Failure> {
         let query = if self.query == "-" { read_query()? } else { self.query.clone() };
+        if self.private && !query.to_lowercase().contains("_private") {
+            say::warn("private records are only in views such as invoice_private, and this query names none");
+        }
         block_on(async {
             let session = self.connect.session(&self.node)?;
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;

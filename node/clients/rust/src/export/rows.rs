@@ -48,6 +48,7 @@ impl Format {
         let ending = out.extension()?.to_str()?.to_ascii_lowercase();
         let fits = match ending.as_str() {
             "xlsx" => self == Self::Xlsx,
+            "xls" | "ods" => return Some(format!("{} will not be what its ending says; take .xlsx", out.display())),
             "csv" => matches!(self, Self::Csv | Self::Spreadsheet),
             _ => true,
         };

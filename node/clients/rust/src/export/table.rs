@@ -55,14 +55,22 @@ impl Table {
     /// How a workbook shows the columns.
     pub fn sheet_columns(&self) -> Vec<Column> {
         let style = |name: &String| if name == TIME && self.what.is_some() { Style::Time } else { Style::General };
-        let own = self.columns.iter().map(|name| Column { style: style(name), choices: Vec::new() });
+        let own = self.columns.iter().map(|name| Column {
+            style: style(name),
+            choices: Vec::new(),
+            finds_times: self.what.is_none(),
+        });
         let typed = self.typed.iter().map(|TypedColumn { writer, choices, .. }| {
             let style = match writer.kind() {
                 Kind::Text if writer.has_dates() => Style::Date,
                 Kind::Text | Kind::Json => Style::Text,
                 Kind::Number | Kind::Boolean => Style::General,
             };
-            Column { style, choices: choices.iter().filter(|one| !one.is_null()).cloned().map(text_of).collect() }
+            Column {
+                style,
+                choices: choices.iter().filter(|one| !one.is_null()).cloned().map(text_of).collect(),
+                finds_times: false,
+            }
         });
         own.chain(typed).collect()
     }

@@ -15,6 +15,7 @@ use thiserror::Error;
 use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
 
 use super::formulas::defuse;
+use crate::time::parse_time;
 
 /// Most rows of a sheet, the heading included.
 const MAX_ROWS: u64 = 1 << 20;
@@ -64,6 +65,8 @@ pub struct Column {
     pub style: Style,
     /// What a drop-down offers.
     pub choices: Vec<String>,
+    /// Whether each text that is a date or a time, as SQL writes them, becomes one.
+    pub finds_times: bool,
 }
 
 pub fn check_rows(rows: u64) -> Result<(), TooLarge> {
@@ -148,7 +151,14 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
         let row: Vec<Value> = serde_json::from_str(&line?)?;
         sheet.write_all(b"<row>")?;
         for (value, column) in row.iter().zip(columns) {
-            write_cell(&mut sheet, value, if at == 0 { Style::General } else { column.style })?;
+            let text = value.as_str().filter(|_| column.finds_times).unwrap_or_default();
+            let time = (text.len() > 10).then(|| parse_time(&format!("{text}Z")).ok()).flatten();
+            match time {
+                _ if at == 0 => write_cell(&mut sheet, value, Style::General)?,
+                Some(time) => write_cell(&mut sheet, &time.millis().into(), Style::Time)?,
+                None if Day::serial(text).is_some() => write_cell(&mut sheet, value, Style::Date)?,
+                None => write_cell(&mut sheet, value, column.style)?,
+            }
         }
         sheet.write_all(b"</row>")?;
     }

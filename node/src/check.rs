@@ -83,6 +83,8 @@ fn show(shown: &mut Option<StageMeter>, progress: Progress) {
         Stage::Table(name) => ("rows", name, 0),
         Stage::Search => ("blocks", "checked again, to find a wrong row", 0),
     };
+    // By transactions alone, a few with thousands of records each would promise days.
+    let share = if stage == Stage::Blocks { share.midpoint(done as f64 / total.max(1) as f64) } else { share };
     drop(shown.take_if(|shown| shown.stage != stage));
     let begin = || StageMeter { stage, meter: Meter::new(unit), began: (Instant::now(), share) };
     let StageMeter { meter, began: (since, from), .. } = shown.get_or_insert_with(begin);

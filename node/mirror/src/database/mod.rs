@@ -39,7 +39,7 @@ impl FromStr for Target {
                 Ok(Self::Postgres(address.map_err(MirrorError::Address)?.into()))
             }
             // Errors name a file, so it must not be a misspelt address with a password.
-            None if !text.is_empty() && !text.contains('=') && !(text.contains(':') && text.contains('@')) => {
+            None if !(text.is_empty() || text.contains('=') || (text.contains(':') && text.contains('@'))) => {
                 Ok(Self::Sqlite(text.into()))
             }
             _ => Err(MirrorError::Address(refused.into())),

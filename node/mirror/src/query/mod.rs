@@ -112,7 +112,7 @@ fn run(
     if !statement.readonly() || count == 0 {
         return Err(Error::InvalidQuery);
     }
-    begin(statement.column_names().into_iter().map(Into::into).collect());
+    begin(statement.column_names().map(Into::into).collect());
     let mut rows = statement.query([])?;
     while let Some(row) = rows.next()?
         && give((0..count).map(|at| row.get_ref(at).map(value_of)).collect::<Result<_, _>>()?)

@@ -310,7 +310,11 @@ mod tests {
         }
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.xlsx");
-        let column = |at| Column { style: if at == 0 { Style::Time } else { Style::General }, choices: Vec::new() };
+        let column = |at| Column {
+            style: if at == 0 { Style::Time } else { Style::General },
+            choices: Vec::new(),
+            finds_times: false,
+        };
         write(Cursor::new(&rows), File::create(&path).unwrap(), &(0..10).map(column).collect::<Vec<_>>()).unwrap();
         let bytes = std::fs::read(&path).unwrap();
         let mut zip = zip::ZipArchive::new(Cursor::new(&bytes)).unwrap();

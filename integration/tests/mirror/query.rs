@@ -39,6 +39,7 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
         ("with one as (select 1) update ledger_records set content = '1'", "it can only read"),
         ("drop view fee", "it can only read"),
         ("pragma query_only = off", "it can only read"),
+        ("pragma busy_timeout = 1", "it can only read"),
         ("attach 'other.sqlite' as other", "it can only read"),
         ("vacuum into 'other.sqlite'", "it can only read"),
         ("select 1; select 2", "one statement"),

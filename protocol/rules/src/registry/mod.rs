@@ -12,6 +12,7 @@ mod policy;
 mod record_type;
 mod rules;
 mod validators;
+pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -26,6 +27,7 @@ pub use self::{
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     rules::{Agreement, UnfitRules},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
+    wording::waits_for,
 };
 use minidlt_core::{
     crypto::PublicKey,

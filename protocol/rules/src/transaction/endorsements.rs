@@ -7,7 +7,7 @@ use crate::{
     contract, governance,
     private::{PrivateRecord, PrivateRefused},
     record_type::{self, TypeRefused},
-    registry::{Explanation, NodeRole, Policy, PolicyContext, Registry, SignerRole},
+    registry::{Explanation, NodeRole, Policy, PolicyContext, Registry, SignerRole, wording},
 };
 use minidlt_core::types::{Identity, Name};
 
@@ -103,6 +103,12 @@ impl Transaction {
     /// The signatures that the policies still need: of which organisation, and in which role.
     pub fn missing_signers(&self, registry: &Registry) -> BTreeSet<(Name, SignerRole)> {
         self.explain(registry).iter().flat_map(|(_, explanation)| explanation.missing_signers()).collect()
+    }
+
+    /// The people who must still sign, in [plain words](wording::waits_for). No peer signs the change of a contract.
+    pub fn waits_for(&self, registry: &Registry) -> String {
+        let peers_sign = !matches!(self.effect, Effect::Contract(_));
+        wording::words(self.explain(registry).iter().map(|(_, policy)| policy), peers_sign)
     }
 
     /// Whether the rules of blocks may judge this transaction differently after the registry changed from `before` to

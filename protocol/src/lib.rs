@@ -18,7 +18,7 @@ pub mod state;
 pub mod view;
 
 pub use minidlt_consensus::{consensus, sync};
-pub use minidlt_core::{canonical_text, codec, crypto, hiding, limits, merkle, types, verified, vote};
+pub use minidlt_core::{calendar, canonical_text, codec, crypto, hiding, limits, merkle, types, verified, vote};
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, validator_history};
 pub use minidlt_rules::{block, draft, evidence, governance, keyed, load, record_type, registry, tagged, transaction};
 

@@ -3,6 +3,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod calendar;
 pub mod canonical_text;
 pub mod codec;
 pub mod content;

@@ -17,6 +17,7 @@ use crate::{
 };
 use minidlt_core::limits::contracts::{MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK};
 use minidlt_core::{
+    calendar::rfc3339,
     codec::{self, CodecError},
     crypto::{Domain, digest},
     limits::{BLOCK_OVERHEAD_BYTES, CLOCK_WINDOW_MILLIS, MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS},
@@ -130,10 +131,12 @@ pub struct Head {
 pub enum BlockError {
     #[error("its {what} is {found}, expected {expected}")]
     Mismatch { what: &'static str, found: String, expected: String },
-    #[error("it was created at {created} ms, before the block it follows ({previous} ms)")]
+    #[error("it was created at {}, before the block it follows ({})", rfc3339(*created), rfc3339(*previous))]
     GoesBack { created: Timestamp, previous: Timestamp },
     #[error(
-        "its time, {created} ms, is too far from that of this node ({now} ms): set the clock that is wrong, by NTP"
+        "its time, {}, is too far from that of this node ({}): set the clock that is wrong, by NTP",
+        rfc3339(*created),
+        rfc3339(*now)
     )]
     ClockWindow { created: Timestamp, now: Timestamp },
     #[error(transparent)]

@@ -4,6 +4,7 @@ use std::slice;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
+    calendar::rfc3339,
     limits::MAX_BULK_TRANSACTION_BYTES,
     transaction::{Refusal, TransactionBytes},
     types::{Hash, Identity, Timestamp},
@@ -73,7 +74,7 @@ pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
             (DumpReason::NotSeen, nobody, because.to_owned())
         }
     };
-    let detail = format!("no block created up to {expires} ms held it, so none ever will; {because}");
+    let detail = format!("no block created up to {} held it, so none ever will; {because}", rfc3339(expires));
     let clock = match cause {
         Cause::Clock { ahead_millis, proposer } => {
             Some(ClockSkew { ahead_ms: *ahead_millis, proposer: proposer.clone() })

@@ -6,9 +6,12 @@ use std::{
 };
 
 use awc::http::header::HttpDate;
-use minidlt_protocol::types::Timestamp;
+pub use minidlt_protocol::calendar::rfc3339;
+use minidlt_protocol::{
+    calendar::{DAY_MILLIS, days},
+    types::Timestamp,
+};
 
-const DAY_MILLIS: u64 = 86_400_000;
 /// These were meant as seconds, of 2001 and later. As milliseconds they are before 1973, and so before any ledger.
 const SECONDS: Range<u64> = 1_000_000_000..100_000_000_000;
 
@@ -24,36 +27,6 @@ pub fn seconds_ahead(date: &str) -> Option<i64> {
     let theirs: SystemTime = date.parse::<HttpDate>().ok()?.into();
     let theirs = theirs.duration_since(UNIX_EPOCH).ok()?.as_secs();
     Some((now().millis() / 1_000).cast_signed() - theirs.cast_signed())
-}
-
-/// RFC 3339 in UTC, such as `2026-03-01T12:00:00.250Z`.
-pub fn rfc3339(time: Timestamp) -> String {
-    let (days, millis) = (time.millis() / DAY_MILLIS, time.millis() % DAY_MILLIS);
-    let (year, month, day) = civil(days);
-    let (hours, minutes, seconds) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1000 % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z", millis % 1000)
-}
-
-/// The Gregorian date that is this number of days after 1970-01-01. Years are counted in eras of 400 that begin in
-/// March, so that leap days come last.
-fn civil(days: u64) -> (u64, u64, u64) {
-    let days = days + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    (era * 400 + year_of_era + u64::from(month <= 2), month, day)
-}
-
-/// The inverse of [`civil`]; `None` if there is no such date.
-fn days(year: u64, month: u64, day: u64) -> Option<u64> {
-    let (year_from_march, month_from_march) =
-        if month > 2 { (year, month - 3) } else { (year.checked_sub(1)?, month + 9) };
-    let leap_days = year_from_march / 4 - year_from_march / 100 + year_from_march / 400;
-    let days = 365 * year_from_march + leap_days + (153 * month_from_march + 2) / 5 + day;
-    days.checked_sub(719_469).filter(|days| civil(*days) == (year, month, day))
 }
 
 /// Parses a time in one of these forms: RFC 3339; a date alone, which is its midnight UTC; milliseconds since 1970.
@@ -124,20 +97,6 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn rfc3339_dates_follow_the_calendar() {
-        let cases = [
-            (0, "1970-01-01T00:00:00.000Z"),
-            (951_782_400_000, "2000-02-29T00:00:00.000Z"),
-            (951_868_800_000, "2000-03-01T00:00:00.000Z"),
-            (1_767_225_599_999, "2025-12-31T23:59:59.999Z"),
-            (4_107_542_400_000, "2100-03-01T00:00:00.000Z"),
-        ];
-        for (millis, expected) in cases {
-            assert_eq!(rfc3339(Timestamp::from_millis(millis)), expected);
-        }
-    }
 
     #[test]
     fn time_is_a_date_or_has_a_zone_or_is_in_milliseconds() {

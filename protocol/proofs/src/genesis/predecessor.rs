@@ -44,6 +44,7 @@ use crate::{
     validator_history::{ValidatorHistoryError, ValidatorSetChange},
 };
 use minidlt_core::{
+    calendar::rfc3339,
     codec::{self, CodecError},
     crypto::{CryptoError, Domain, SecretKey, Signature, Statement},
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_PREDECESSORS},
@@ -127,7 +128,7 @@ pub enum RecoveryGenesisError {
     Genesis(Box<GenesisError>),
     #[error("{what} is not as it was; a successor changes nothing but who votes")]
     Setting { what: &'static str },
-    #[error("created {created} ms, before the last block ({last} ms)")]
+    #[error("created {}, before the last block ({})", rfc3339(*created), rfc3339(*last))]
     GoesBack { created: Timestamp, last: Timestamp },
     #[error("last.header.height: 0; a network without blocks has nothing to carry on: begin it anew")]
     NoBlock,

@@ -7,6 +7,7 @@ use crate::{
     private::PrivateRefused, record_type::TypeRefused, registry::Role,
 };
 use minidlt_core::{
+    calendar::rfc3339,
     crypto::CryptoError,
     types::{Hash, Identity, Name, Timestamp},
 };
@@ -20,9 +21,13 @@ pub enum Refusal {
     Oversized { size: usize, limit: usize },
     #[error("the transaction is for network {theirs}, this is {ours}")]
     WrongNetwork { theirs: Hash, ours: Hash },
-    #[error("the transaction expired at {expires} ms, it is {now} ms now; prepare and sign it anew")]
+    #[error("the transaction expired at {}, it is {} now; prepare and sign it anew", rfc3339(*expires), rfc3339(*now))]
     Expired { expires: Timestamp, now: Timestamp },
-    #[error("the transaction was created at {created} ms, which is in the future ({now} ms now); check the clock")]
+    #[error(
+        "the transaction was created at {}, which is in the future ({} now); check the clock",
+        rfc3339(*created),
+        rfc3339(*now)
+    )]
     FarFuture { created: Timestamp, now: Timestamp },
     #[error("nobody called {0} is enrolled on this ledger")]
     UnknownAuthor(Identity),

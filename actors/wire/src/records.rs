@@ -45,9 +45,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::new("compareRecords", "POST /v1/record-types/{name}/compare", "What would become of these rows")
             .details(
                 "Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the \
-                 operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat.",
+                 operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat. If the type \
+                 has no key, each row is `new` or `refused`, and this tells whom it needs.",
             )
-            .variable::<Name>(TYPE)
+            .variable::<Name>("A record type.")
             .takes::<Rows>()
             .answers::<ComparedRows>(200, "The verdict on each row, in their order. Large records end it early.")
             .problems([NotFound, WrongOperation, PayloadTooLarge]),
@@ -188,8 +189,7 @@ pub struct Rows {
     /// The rows name records that are to be cancelled. Those that can be are `changed`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub cancel: bool,
-    /// Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no
-    /// key.
+    /// Compare with the private records that exactly these organisations hold, and the caller's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holders: Vec<Name>,
 }
@@ -226,10 +226,14 @@ pub struct ComparedRow {
     /// How it differs from the record.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FieldChange>,
-    /// For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people
-    /// must be asked by a proposal.
+    /// For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the
+    /// same parties.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<NeededSigner>,
+    /// The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed.
+    /// Peers sign by themselves.
+    #[serde(default)]
+    pub waits_for: String,
     /// For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the
     /// `name` of a row of the sheet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -270,4 +274,7 @@ pub enum RowStatus {
 pub struct NeededSigner {
     pub organisation: Name,
     pub role: SignerRole,
+    /// How many different people are missing. Left out for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<usize>,
 }

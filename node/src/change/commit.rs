@@ -54,7 +54,8 @@ pub enum NeedsPeople {
 
 impl NeedsPeople {
     pub fn of<'a>(people: impl IntoIterator<Item = &'a NeededSigner>, is_private: bool) -> Self {
-        let each = people.into_iter().map(|NeededSigner { organisation, role }| format!("{role} of {organisation}"));
+        let each =
+            people.into_iter().map(|NeededSigner { organisation, role, .. }| format!("{role} of {organisation}"));
         let all = each.collect::<Vec<_>>().join(", ");
         if is_private { Self::Private(all) } else { Self::Public(all) }
     }

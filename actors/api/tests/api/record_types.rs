@@ -102,3 +102,21 @@ async fn a_schema_is_looked_at_before_it_is_signed() {
         }
     }
 }
+
+#[actix_web::test]
+async fn comparison_tells_whom_a_record_without_a_key_needs() {
+    let node = Node::start();
+    publish(&node, MemberStatus::Active);
+    let compare = async |user| {
+        let contents =
+            [json!({"seller": "Org01"}), json!({"seller": "Nobody"}), json!({"seller": "Org01", "price": 0})];
+        let rows = json!({"rows": contents.map(|content| json!({ "content": content }))});
+        let path = "/v1/record-types/trade/compare";
+        node.call(user, Method::POST, path, "application/json", rows.to_string()).await.json()["rows"].clone()
+    };
+    let rows = compare(TRADER).await;
+    let needs = json!([{"organisation": "Org01", "role": "admin"}]);
+    assert_eq!(rows[0], json!({"status": "new", "name": null, "needs": needs, "waits_for": "an admin of Org01"}));
+    assert_eq!([&rows[1]["status"], &rows[2]["refusal"]["kind"]], ["refused", "record-does-not-fit"]);
+    assert_eq!(compare(ADMIN).await[0], json!({"status": "new", "name": null, "waits_for": ""}));
+}

@@ -784,7 +784,7 @@ export interface paths {
         put?: never;
         /**
          * What would become of these rows
-         * @description Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat.
+         * @description Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat. If the type has no key, each row is `new` or `refused`, and this tells whom it needs.
          */
         post: operations["compareRecords"];
         delete?: never;
@@ -1424,7 +1424,7 @@ export interface components {
             current?: components["schemas"]["KeyedRecord"];
             /** @description The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet. */
             name: string | null;
-            /** @description For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people must be asked by a proposal. */
+            /** @description For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties. */
             needs?: components["schemas"]["NeededSigner"][];
             /** @description With `holders`, for `new` and `changed`: what the operation `private` must have for this row. */
             private?: components["schemas"]["PrivateFields"];
@@ -1435,6 +1435,8 @@ export interface components {
              * @enum {string}
              */
             status: "new" | "changed" | "unchanged" | "outdated" | "cancelled" | "refused";
+            /** @description The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers sign by themselves. */
+            waits_for: string;
         };
         ComparedRows: {
             height: number;
@@ -2056,6 +2058,8 @@ export interface components {
             rule: string;
         };
         NeededSigner: {
+            /** @description How many different people are missing. Left out for one. */
+            count?: number;
             organisation: components["schemas"]["Name"];
             role: components["schemas"]["SignerRole"];
         };
@@ -2561,7 +2565,7 @@ export interface components {
             cancel?: boolean;
             /** @description The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content. */
             fields?: string[];
-            /** @description Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no key. */
+            /** @description Compare with the private records that exactly these organisations hold, and the caller's. */
             holders?: components["schemas"]["Name"][];
             /** @description Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private record with its key. */
             insist: boolean;
@@ -4676,7 +4680,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A record type. */
                 name: components["schemas"]["Name"];
             };
             cookie?: never;

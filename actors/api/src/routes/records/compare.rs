@@ -1,6 +1,9 @@
 //! Compares the rows of a sheet with the records on the ledger.
 
-use std::{collections::BTreeSet, slice};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    slice,
+};
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_import::exact;
@@ -8,9 +11,10 @@ use minidlt_protocol::{
     contract::SharedReader,
     keyed::{Comparison, Demand, RecordId, RecordTable, Row, Sheet, Verdict},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{Policy, PolicyContext, RecordType, Registry},
+    record_type,
+    registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
     tagged::{Holdings, HoldingsError, Scope, needs},
-    transaction::Content,
+    transaction::{Content, Refusal},
     types::{Hash, Identity, Name},
 };
 use minidlt_storage::ledger::reader::ReadError;
@@ -68,11 +72,12 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     let (registry, reader) = (&*state.api.members.registry(), state.api.ledger.state());
     let (moment, height) = moment(state, RecordQuery::default())?;
     let judge = Judge { caller, registry };
-    let unkeyed = registry.record_types.get(name).filter(|found| found.keyed.is_none() && !cancel);
+    let is_unkeyed = registry.record_types.get(name).is_some_and(|found| found.keyed.is_none() && !cancel);
     // This tells nothing of what is held, so whoever submits may ask.
-    if let Some(record_type) = unkeyed.filter(|_| !holders.is_empty()) {
-        let scope = scope(caller, name, holders)?;
-        let rows = rows.iter().map(|row| judge.without_key(&row.content, record_type, &scope)).collect();
+    if is_unkeyed {
+        let found = record_type::active(name, registry).map_err(|refused| Problem::refused(&Refusal::from(refused)))?;
+        let scope = (!holders.is_empty()).then(|| scope(caller, name, holders)).transpose()?;
+        let rows = rows.iter().map(|row| judge.without_key(&row.content, (name, found), scope.as_ref())).collect();
         return Ok(ComparedRows { height, rows, secret_missing: false });
     }
     let holders = (!holders.is_empty()).then(|| Holders::new(state, caller, name, holders)).transpose()?;
@@ -109,8 +114,8 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
         });
         let signing = |demands: &[Demand]| {
             let policies = demands.iter().map(|demand| demand.policy.clone());
-            let (signers, fields) = judge.private(policies, &holders.scope, keyed)?;
-            Ok((signers, fields.filter(|_| keyed.is_some())))
+            let signers = judge.private(policies, &holders.scope, keyed)?;
+            Ok(Signers { private: signers.private.filter(|_| keyed.is_some()), ..signers })
         };
         Ok((comparison.read, shown(comparison, signing)))
     });
@@ -147,14 +152,22 @@ fn each(
     Ok(compared)
 }
 
-/// Who must sign a row besides the caller, and its fields if it is private; or why it is refused.
-type Signing = Result<(Vec<NeededSigner>, Option<PrivateFields>), Objection>;
+/// Who must sign a row besides the caller, and its fields if it is private.
+#[derive(Default)]
+struct Signers {
+    needs: Vec<NeededSigner>,
+    waits_for: String,
+    private: Option<PrivateFields>,
+}
+
+/// That, or why the row is refused.
+type Signing = Result<Signers, Objection>;
 
 fn shown(
     Comparison { id, current, changes, verdict, awaits, .. }: Comparison,
     sign: impl Fn(&[Demand]) -> Signing,
 ) -> ComparedRow {
-    let passed = |status| row_of(status, Ok((vec![], None)));
+    let passed = |status| row_of(status, Ok(Signers::default()));
     let row = match verdict {
         Verdict::New(demands) => row_of(RowStatus::New, sign(&demands)),
         Verdict::Changed(demands) => row_of(RowStatus::Changed, sign(&demands)),
@@ -169,11 +182,21 @@ fn shown(
 }
 
 fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
-    let (status, (needs, private), refusal) = match signing {
+    let (status, Signers { needs, waits_for, private }, refusal) = match signing {
         Ok(signing) => (status, signing, None),
-        Err(objection) => (RowStatus::Refused, (vec![], None), Some(objection)),
+        Err(objection) => (RowStatus::Refused, Signers::default(), Some(objection)),
     };
-    ComparedRow { status, name: None, current: None, changes: vec![], needs, awaits: vec![], refusal, private }
+    ComparedRow {
+        status,
+        name: None,
+        current: None,
+        changes: vec![],
+        needs,
+        waits_for,
+        awaits: vec![],
+        refusal,
+        private,
+    }
 }
 
 fn objection(kind: &str, detail: &impl ToString) -> Objection {
@@ -190,7 +213,7 @@ impl Judge<'_> {
     fn public(&self, demands: &[Demand]) -> Signing {
         let meetable = demands.iter().try_for_each(|demand| demand.check_meetable(self.registry));
         meetable.map_err(|refusal| objection(refusal.kind(), &refusal))?;
-        Ok((self.missing(demands.iter().map(|demand| &demand.policy)), None))
+        Ok(self.missing(demands.iter().map(|demand| &demand.policy)))
     }
 
     fn private(
@@ -209,21 +232,48 @@ impl Judge<'_> {
         let record = PrivateRecord { record_type, keyed: stand_in, needs, ..PrivateRecord::new(Hash::ZERO, holders) };
         record.permit(self.caller, self.registry).map_err(refused)?;
         let peers = record.policy();
-        let mut missing =
-            self.missing(record.type_policy(self.registry).into_iter().chain(&record.needs).chain([&peers]));
-        missing.retain(|signer| scope.holders.contains(&signer.organisation));
-        Ok((missing, Some(PrivateFields { keyed, needs: record.needs })))
+        let policies = record.type_policy(self.registry).into_iter().chain(&record.needs).chain([&peers]);
+        let mut missing = self.missing(policies);
+        missing.needs.retain(|signer| scope.holders.contains(&signer.organisation));
+        Ok(Signers { private: Some(PrivateFields { keyed, needs: record.needs }), ..missing })
     }
 
-    fn without_key(&self, content: &Content, record_type: &RecordType, scope: &Scope) -> ComparedRow {
+    fn without_key(&self, content: &Content, of: (&Name, &RecordType), scope: Option<&Scope>) -> ComparedRow {
+        let (name, record_type) = of;
         let fits = record_type.schema.check_exactly(slice::from_ref(content));
         let fits = fits.map_err(|(_, misfit)| objection(ProblemKind::RecordDoesNotFit.name(), &misfit));
-        row_of(RowStatus::New, fits.and_then(|()| self.private(record_type.policy_for_private(content), scope, None)))
+        let demand = |policy: &Policy| {
+            let policy = policy.for_content(&content.to_json().unwrap_or_default());
+            Demand { record_type: name.clone(), rule: String::new(), policy }
+        };
+        let signing = fits.and_then(|()| match scope {
+            Some(scope) => self.private(record_type.policy_for_private(content), scope, None),
+            None => self.public(record_type.policy.as_ref().map(demand).as_slice()),
+        });
+        row_of(RowStatus::New, signing)
     }
 
-    fn missing<'a>(&self, policies: impl Iterator<Item = &'a Policy>) -> Vec<NeededSigner> {
+    fn missing<'a>(&self, policies: impl Iterator<Item = &'a Policy>) -> Signers {
         let context = PolicyContext::without_content(slice::from_ref(self.caller), self.registry);
-        let missing: BTreeSet<_> = policies.flat_map(|policy| policy.explain(&context).missing_signers()).collect();
-        missing.into_iter().map(|(organisation, role)| NeededSigner { organisation, role }).collect()
+        let explained: Vec<Explanation> = policies.map(|policy| policy.explain(&context)).collect();
+        let mut missing = BTreeMap::new();
+        explained.iter().for_each(|policy| count_missing(policy, &mut missing));
+        let needed =
+            |((organisation, role), count)| NeededSigner { organisation, role, count: (count > 1).then_some(count) };
+        Signers { needs: missing.into_iter().map(needed).collect(), waits_for: waits_for(&explained), private: None }
+    }
+}
+
+/// Notes for each organisation and role the most signatures that a part of a policy lacks.
+fn count_missing(part: &Explanation, missing: &mut BTreeMap<(Name, SignerRole), usize>) {
+    let lacks = match part.asks {
+        _ if part.met => return,
+        Requirement::Member { .. } => 1,
+        Requirement::Majority { .. } => 1,
+        _ => return part.parts.iter().for_each(|part| count_missing(part, missing)),
+    };
+    for signer in part.missing_signers() {
+        let most = missing.entry(signer).or_default();
+        *most = lacks.max(*most);
     }
 }

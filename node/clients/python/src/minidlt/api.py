@@ -597,6 +597,8 @@ class Module(TypedDict):
 
 
 class NeededSigner(TypedDict):
+    count: NotRequired[int]
+    """How many different people are missing. Left out for one."""
     organisation: Name
     role: SignerRole
 
@@ -908,7 +910,7 @@ class Rows(TypedDict):
     fields: NotRequired[list[str]]
     """The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content."""
     holders: NotRequired[list[Name]]
-    """Compare with the private records that exactly these organisations hold, and the caller's. The type then needs no key."""
+    """Compare with the private records that exactly these organisations hold, and the caller's."""
     insist: bool
     """Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private record with its key."""
     rows: list[SheetRow]
@@ -1146,13 +1148,15 @@ class ComparedRow(TypedDict):
     name: str | None
     """The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet."""
     needs: NotRequired[list[NeededSigner]]
-    """For `new` and `changed`: the signatures that would help besides the caller's. Peers sign by themselves; people must be asked by a proposal."""
+    """For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties."""
     private: NotRequired[PrivateFields]
     """With `holders`, for `new` and `changed`: what the operation `private` must have for this row."""
     refusal: NotRequired[Refusal]
     """For `refused`: why."""
     status: Literal["new", "changed", "unchanged", "outdated", "cancelled", "refused"]
     """`new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has changed since. `cancelled`: the record had this content when it was cancelled."""
+    waits_for: str
+    """The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers sign by themselves."""
 
 
 class ComparedRows(TypedDict):

@@ -43,6 +43,7 @@ mod organisations_cas;
 mod private;
 mod private_keys;
 mod proof;
+mod proposal_endings;
 mod proposals;
 mod proxy;
 mod questions;

@@ -381,6 +381,18 @@ pub fn lacks_only_peers(transaction: &Transaction, registry: &Registry) -> bool 
     hoped.explain(registry).iter().all(|(_, policy)| policy.met)
 }
 
+/// Whether the policies would be met if everybody signed who may, except these people.
+pub fn is_meetable_without(transaction: &Transaction, declined: &[&Identity], registry: &Registry) -> bool {
+    let (missing, mut hoped) = (transaction.missing_signers(registry), transaction.clone());
+    let helps = |user: &&Identity| {
+        missing.iter().any(|(organisation, role)| *organisation == user.organisation && registry.has_role(user, *role))
+            && !declined.contains(user)
+            && transaction.signed_by().all(|signer| signer != *user)
+    };
+    hoped.endorsements.extend(registry.users.keys().filter(helps).cloned().map(as_if_signed));
+    lacks_only_peers(&hoped, registry)
+}
+
 /// The signers of a call, and a peer of each organisation whose node will still endorse it by itself.
 pub fn with_peers(mut signers: Vec<Identity>, call: &Invocation, registry: &Registry) -> Vec<Identity> {
     let missing = |signers: &[Identity]| -> BTreeSet<_> {

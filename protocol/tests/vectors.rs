@@ -34,7 +34,7 @@ use minidlt_protocol::{
     private::{
         Attachment, CustodyChange, Disclosure, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share, WithContent,
     },
-    proposals::{ProposalDigest, ProposalMessage},
+    proposals::{Note, NoteKind, ProposalCopy, ProposalDigest, ProposalMessage, SignedNote},
     receipt::CertifiedHeader,
     record_type::{RecordType, Schema},
     registry::{MemberStatus, Policy, Role},
@@ -328,6 +328,13 @@ fn private(vectors: &mut Vectors, network: &Network) {
     vectors.encoded("content, proposals get", &Content::Proposals(ProposalMessage::Get(vec![shared.id])));
     let got = ProposalMessage::Got(vec![shared.bytes.clone()]);
     vectors.encoded("content, proposals got", &Content::Proposals(got));
+    let (created, by) = (shared.created, shared.author.clone());
+    let note = Note { created, by, kind: NoteKind::Decline, text: "zu früh".into(), replacement: None };
+    let statement = note.statement(&network.id, &shared.id);
+    vectors.text("note, digest", statement.digest().to_string());
+    let notes = vec![SignedNote { note, signature: common::key(TRADER.1).sign(&statement) }];
+    let copy = ProposalCopy { transaction: shared.bytes.clone(), notes, content: Some(content.clone()) };
+    vectors.encoded("content, proposals copies", &Content::Proposals(ProposalMessage::Copies(vec![copy])));
     let receipt = network.receipt(&network.chain(&[vec![shared], vec![]]), 0, 0);
     let disclosure = Disclosure::new(receipt, &content, &["price".into()]).expect("the field is there");
     disclosure.verify(&network.genesis).expect("it holds");

@@ -46,16 +46,17 @@ use minidlt_services::{
         endorsement::Collect,
         mempool::{FindPending, GetMempoolStatus, Submit},
         network::GetPeers,
-        proposals::{Propose, Withdraw},
+        proposals::Propose,
         signer::SignMessage,
         sync::{GetSyncStatus, Progress},
     },
     metrics::Metrics,
     private_records::PrivateRecords,
+    proposals::Inbox,
     quota::{Quotas, quota_of},
     tls::Live,
 };
-use minidlt_storage::{index::Index, ledger::reader::ReadError, panics, proposals::ProposalStore, vault::Vault};
+use minidlt_storage::{index::Index, ledger::reader::ReadError, panics, vault::Vault};
 use openssl::ssl::SslAcceptorBuilder;
 use socket2::SockRef;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -95,9 +96,8 @@ pub struct MempoolRecipients {
 /// The proposals of this node, and who changes them.
 #[derive(Clone)]
 pub struct ProposalLinks {
-    pub store: Arc<ProposalStore>,
+    pub inbox: Arc<Inbox>,
     pub propose: Recipient<Propose>,
-    pub withdraw: Recipient<Withdraw>,
 }
 
 /// Verifies the whole chain. Called on a blocking thread, one call at a time.

@@ -35,6 +35,7 @@ pub mod metrics;
 pub mod panic_hook;
 pub mod private_records;
 pub mod programs;
+pub mod proposals;
 pub mod quota;
 pub mod throttle;
 pub mod tls;

@@ -63,11 +63,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
             status: blocks.mempool.clone().recipient(),
         },
         endorsement: blocks.endorsement.clone().recipient(),
-        proposals: ProposalLinks {
-            store: node.proposals.clone(),
-            propose: blocks.proposals.clone().recipient(),
-            withdraw: blocks.proposals.clone().recipient(),
-        },
+        proposals: ProposalLinks { inbox: node.inbox.clone(), propose: blocks.proposals.clone().recipient() },
         consensus: blocks.consensus.clone().recipient(),
         peers: network.listener.clone().recipient(),
         sync: blocks.sync.clone().recipient(),

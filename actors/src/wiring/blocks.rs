@@ -1,21 +1,18 @@
 //! What brings transactions into blocks: Mempool, Endorsement, Reporter, Consensus and Sync. Custody, too, which keeps
 //! what private records hold, and Proposals, where transactions wait for people.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use actix::{Actor, Addr};
-use actix_rt::task::spawn_blocking;
 use minidlt_config::Endorse;
 use minidlt_protocol::{
     consensus::{Absences, Timeouts},
     genesis,
     mempool::{Bounds, Mempool as Pool},
-    registry::Registry,
     sync::BlockId,
     vote::ValidatorSet,
 };
 use minidlt_services::messages::{signer::ReadLog, sync::Progress};
-use minidlt_storage::{fatal, proposals::ProposalStore};
 use tokio::sync::watch;
 
 use super::{Arbiters, Node, StartError, network::Network};
@@ -65,7 +62,8 @@ pub async fn start(
     let custody = Custody::new(node.me.clone(), custody_links, node.metrics.clone());
     let custody = Custody::start_in_arbiter(&arbiters.endorsement.handle(), |_| custody);
     let endorsement = start_endorsement(node, arbiters, network, (&mempool, &custody), endorse);
-    let proposals = start_proposals(node, arbiters, network, (&mempool, &endorsement));
+    let (progress, told_progress) = watch::channel(Progress::Unknown);
+    let proposals = start_proposals(node, arbiters, network, (&mempool, &endorsement, &custody), told_progress.clone());
     let reporter_links = reporter::Links {
         signer: network.signer.clone().recipient(),
         mempool: mempool.clone().recipient(),
@@ -76,7 +74,6 @@ pub async fn start(
     let (absences, told_absences) = watch::channel(Absences::new());
     let consensus = start_consensus(node, arbiters, network, (&mempool, store, reporter), told_absences).await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
-    let (progress, told_progress) = watch::channel(Progress::Unknown);
     let sync = start_sync(node, arbiters, network, (&consensus, progress, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
     Ok(Blocks { mempool, endorsement, custody, proposals, consensus, sync, progress: told_progress })
@@ -127,33 +124,21 @@ fn start_proposals(
     node: &Node,
     arbiters: &Arbiters,
     network: &Network,
-    (mempool, endorsement): (&Addr<Mempool>, &Addr<Endorsement>),
+    (mempool, endorsement, custody): (&Addr<Mempool>, &Addr<Endorsement>, &Addr<Custody>),
+    progress: watch::Receiver<Progress>,
 ) -> Addr<Proposals> {
     let links = proposals::Links {
-        store: node.proposals.clone(),
-        reader: node.reader.clone(),
-        members: node.members.clone(),
+        inbox: node.inbox.clone(),
+        progress,
         verifiers: network.verifiers.bulk.clone().recipient(),
         near: network.verifiers.endorsement.clone().recipient(),
         signer: network.signer.clone().recipient(),
         mempool: mempool.clone().recipient(),
         endorsement: endorsement.clone().recipient(),
+        custody: custody.clone().recipient(),
     };
-    let _runs = arbiters.endorsement.spawn(renew_proposals(node.proposals.clone(), node.reader.registries()));
-    let proposals = Proposals::new(node.network, links, node.metrics.clone());
+    let proposals = Proposals::new(links, node.metrics.clone());
     Proposals::start_in_arbiter(&arbiters.endorsement.handle(), |_| proposals)
-}
-
-/// After each change of the members, some endorsements of proposals may not hold any more.
-async fn renew_proposals(store: Arc<ProposalStore>, mut registries: watch::Receiver<Arc<Registry>>) {
-    // Without the Store, there are no more changes.
-    while registries.changed().await.is_ok() {
-        let (store, registry) = (store.clone(), registries.borrow_and_update().clone());
-        let dropped = spawn_blocking(move || store.drop_outdated(&registry)).await;
-        dropped
-            .unwrap_or_else(|error| fatal::stop(error))
-            .unwrap_or_else(|error| log::warn!(error:%; "outdated endorsements of proposals: {error}"));
-    }
 }
 
 async fn start_consensus(

@@ -30,13 +30,14 @@ use minidlt_services::{
         store::Flush,
     },
     metrics::Metrics,
+    proposals::Inbox,
     tls::{Credentials, Live, Renewal, TlsError},
 };
 use minidlt_storage::{
     fork::ForkError,
     index::{self, IndexError, IndexerHandle},
     ledger::{self, Pruner, PrunerHandle, reader::Reader},
-    proposals::{ProposalStore, ProposalsError},
+    proposals::ProposalsError,
     vault::{self, Vault, VaultError},
     vote_log::VoteLogError,
 };
@@ -138,7 +139,7 @@ struct Node {
     data_dir: PathBuf,
     reader: Reader,
     vault: Arc<Vault>,
-    proposals: Arc<ProposalStore>,
+    inbox: Arc<Inbox>,
     members: Members,
     metrics: Arc<Metrics>,
 }

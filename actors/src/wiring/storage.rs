@@ -10,9 +10,9 @@ use minidlt_config::PrivateLimits;
 use minidlt_protocol::{
     genesis::Genesis,
     membership::MembershipProof,
-    types::{Hash, Identity},
+    types::{Hash, Identity, Timestamp},
 };
-use minidlt_services::{members::Members, metrics::Metrics};
+use minidlt_services::{clock, members::Members, metrics::Metrics, proposals::Inbox};
 use minidlt_storage::{
     index::{self, Index, Indexer},
     ledger::{self, Writer},
@@ -77,7 +77,16 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     let index_settings = index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
     let (index, follower) = index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
     let vault = open_vault(&data_dir, &me.organisation, &reader, private)?;
-    let proposals = Arc::new(ProposalStore::open(&data_dir, &network, &reader.registry())?);
-    let node = Node { me, network, genesis, data_dir, reader, vault, proposals, members, metrics };
+    let inbox = Arc::new(Inbox {
+        me: me.clone(),
+        network,
+        members: members.clone(),
+        store: ProposalStore::open(&data_dir, &network, &reader.registry(), clock::now())?.into(),
+        vault: vault.clone(),
+        ledger: Arc::new(reader.clone()),
+    });
+    // Before other nodes tell what they have.
+    inbox.forget_orphans(Timestamp::default());
+    let node = Node { me, network, genesis, data_dir, reader, vault, inbox, members, metrics };
     Ok((node, Storage { writer, index, follower, ports }))
 }

@@ -1,20 +1,18 @@
 //! The proposals of a node ([`minidlt_protocol::proposals`]), in memory and on disk: a file for each, so that a start brings
-//! them back. A change is on disk before anybody learns of it.
+//! them back. A change is on disk before anybody learns of it. The contents of private ones are in the vault.
 
 use std::{
     fs, io,
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use minidlt_protocol::{
-    block::SharedTransaction,
     codec,
-    limits::MAX_BULK_TRANSACTION_BYTES,
-    proposals::{NotKept, ProposalDigest, Proposals, Withdrawal, divide, endorsers, merge},
+    proposals::{Changes, MAX_COPIES_BYTES, NotKept, Outcome, Proposal, Proposals, StoredProposal, Withdrawal},
     registry::Registry,
-    transaction::{Endorsement, Refusal, SignedTransaction, Transaction, TransactionBytes, open},
-    types::{Hash, Identity, Timestamp},
+    transaction::TransactionBytes,
+    types::{Hash, Timestamp},
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -24,8 +22,6 @@ use crate::{atomic_file, own_files::own_files};
 
 const DIRECTORY: &str = "proposals";
 const MODE: u32 = 0o600;
-/// Room for the rest of a file.
-const MAX_FILE_BYTES: usize = MAX_BULK_TRANSACTION_BYTES + 1024;
 
 /// Why the proposals of the last run cannot be read.
 #[derive(Debug, Error)]
@@ -35,149 +31,140 @@ pub struct ProposalsError {
     reason: io::Error,
 }
 
-/// The content of a file.
+/// The content of a file. Release 0.2.0 reads the first two, and removes others.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum ProposalFile {
+    /// One without notes.
     Waiting(TransactionBytes),
     Withdrawn(Withdrawal),
+    Whole(StoredProposal),
 }
 
 pub struct ProposalStore {
     directory: PathBuf,
-    network: Hash,
     proposals: Mutex<Proposals>,
-    /// Held while a change is written. Readers need not wait for the disk.
+    /// Those that waited before the start, and do not hold by this ledger. Their files still say that they wait.
+    doubtful: Mutex<Vec<Hash>>,
+    /// Held while a change is made and written. Readers need not wait for the disk.
     writing: Mutex<()>,
-    changes: watch::Sender<u64>,
+    changes: watch::Sender<Changes>,
 }
 
 impl ProposalStore {
-    /// Reads the proposals of a node. What cannot be used any more is removed: other nodes have it, too.
-    pub fn open(data_dir: &Path, network: &Hash, registry: &Registry) -> Result<Self, ProposalsError> {
+    /// Reads the proposals of a node. What cannot be read is removed: other nodes have it, too.
+    pub fn open(
+        data_dir: &Path,
+        network: &Hash,
+        registry: &Arc<Registry>,
+        now: Timestamp,
+    ) -> Result<Self, ProposalsError> {
         let directory = data_dir.join(DIRECTORY);
         let failed = |reason| ProposalsError { path: directory.clone(), reason };
         fs::create_dir_all(&directory).map_err(failed)?;
-        let mut proposals = Proposals::default();
+        let (mut proposals, mut loaded, mut doubtful) = (Proposals::default(), Vec::new(), Vec::new());
         for path in own_files(&directory, |name| name.parse::<Hash>().is_ok()).map_err(failed)? {
             // An error of the disk says nothing about the proposal.
             let bytes = fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
-            if read(&path, &bytes, network, registry, &mut proposals).is_none() {
-                log::warn!(
-                    path:% = path.display();
-                    "{}: left out, since it is no proposal that can be committed", path.display()
-                );
+            let id = path.file_name().and_then(|name| name.to_str()?.parse::<Hash>().ok());
+            let stored = match (id, codec::decode(&bytes, MAX_COPIES_BYTES)) {
+                (Some(id), Ok(ProposalFile::Withdrawn(withdrawal))) => {
+                    proposals.put_withdrawal(id, withdrawal);
+                    continue;
+                }
+                (_, Ok(ProposalFile::Waiting(transaction))) => {
+                    Some(StoredProposal { transaction, notes: Vec::new(), asked: Vec::new(), ending: None })
+                }
+                (_, Ok(ProposalFile::Whole(stored))) => Some(stored),
+                _ => None,
+            };
+            let waited = stored.as_ref().is_some_and(|stored| stored.ending.is_none());
+            let proposal = stored.and_then(|stored| Proposal::load(stored, network, registry, now).ok());
+            let Some(proposal) = proposal.filter(|proposal| Some(proposal.id()) == id) else {
+                log::warn!(path:% = path.display(); "{}: left out, since it is no proposal", path.display());
                 // It does no harm there.
                 let _ = fs::remove_file(&path);
-            }
+                continue;
+            };
+            doubtful.extend((waited && proposal.outcome() == Some(Outcome::Failed)).then(|| proposal.id()));
+            loaded.push(proposal);
         }
+        // Where room is needed, the first go first.
+        loaded.sort_by_key(|proposal| proposal.ending().map(|ending| ending.time));
+        loaded.into_iter().for_each(|proposal| proposals.put(proposal.into()));
         let changes = watch::Sender::new(proposals.changes());
-        Ok(Self { directory, network: *network, proposals: proposals.into(), writing: Mutex::default(), changes })
+        Ok(Self {
+            directory,
+            proposals: proposals.into(),
+            doubtful: doubtful.into(),
+            writing: Mutex::default(),
+            changes,
+        })
     }
 
-    /// Shows the number of the last change.
-    pub fn changes(&self) -> watch::Receiver<u64> {
+    pub fn changes(&self) -> watch::Receiver<Changes> {
         self.changes.subscribe()
     }
 
     /// The proposals of this moment. Nobody else can use them meanwhile.
     pub fn now(&self) -> MutexGuard<'_, Proposals> {
-        self.proposals.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.proposals)
     }
 
-    /// Refuses endorsements that do not hold, so that whoever sends them learns of it. One that is known may hold no more, since
-    /// its signer has got another key: that is no fault of who sends it again.
-    pub fn check_new(
+    pub fn get(&self, id: &Hash) -> Option<Arc<Proposal>> {
+        self.now().get(id).cloned()
+    }
+
+    /// Those that did not hold at the start, once. The ledger may have been restored from an old copy, so they are to be
+    /// judged again when it has caught up.
+    pub fn take_doubtful(&self) -> Vec<Hash> {
+        std::mem::take(&mut lock(&self.doubtful))
+    }
+
+    /// Keeps what `change` makes of the proposal that is there, and returns it. No other change comes between.
+    pub fn update(
         &self,
-        transaction: &Transaction,
-        endorsements: &[Endorsement],
-        registry: &Registry,
-    ) -> Result<(), Refusal> {
-        let known = self.now().get(&transaction.id).map(|known| known.endorsements.clone()).unwrap_or_default();
-        let new: Vec<Endorsement> = endorsements.iter().filter(|one| !known.contains(one)).cloned().collect();
-        if new.is_empty() {
-            return Ok(());
+        id: &Hash,
+        now: Timestamp,
+        change: impl FnOnce(Option<&Arc<Proposal>>) -> Result<Proposal, NotKept>,
+    ) -> Result<Arc<Proposal>, NotKept> {
+        let _writing = lock(&self.writing);
+        let known = self.get(id);
+        let new = Arc::new(change(known.as_ref())?);
+        if known.is_none_or(|known| known.differs_from(&new)) {
+            self.make_room(&new, now)?;
+            self.write(&new)?;
         }
-        let (signed, body) = open(transaction.bytes.as_slice())?;
-        let endorsed = SignedTransaction { endorsements: new, ..signed };
-        Transaction::parse((&endorsed).into(), &body.network)?.verify_all_signatures(registry).map(drop)
+        self.change(|proposals| proposals.put(new.clone()));
+        Ok(new)
     }
 
-    /// Keeps a proposal, or adds endorsements to the one that is there. `transaction` itself has none. Returns it with all
-    /// that it has now.
-    pub fn take(
-        &self,
-        transaction: &SharedTransaction,
-        mut endorsements: Vec<Endorsement>,
-        registry: &Registry,
-    ) -> Result<SharedTransaction, NotKept> {
-        let _writing = self.write();
-        let (known, is_withdrawn) = {
-            let proposals = self.now();
-            (proposals.get(&transaction.id).cloned(), proposals.is_withdrawn(&transaction.id))
-        };
-        if is_withdrawn {
-            return Err(NotKept::Withdrawn);
-        }
-        endorsements.extend(known.iter().flat_map(|known| known.endorsements.clone()));
-        let merged = merge(transaction, endorsements, registry)?;
-        match &known {
-            Some(known) if endorsers(known).eq(endorsers(&merged)) => return Ok(merged),
-            Some(_) => {}
-            None => self.now().check_room(&merged)?,
-        }
-        self.keep(&merged.id, &ProposalFile::Waiting(merged.bytes.clone()))?;
-        self.change(|proposals| proposals.put(merged.clone()));
-        Ok(merged)
+    pub fn forget(&self, id: &Hash) {
+        let _writing = lock(&self.writing);
+        self.remove(id);
     }
 
-    /// Drops the endorsements that do not hold any more because their signers have got other keys, so that these are asked
-    /// again. To be called after each change of the members.
-    pub fn drop_outdated(&self, registry: &Registry) -> Result<(), NotKept> {
-        let _writing = self.write();
-        let all: Vec<SharedTransaction> = self.now().since(0).cloned().collect();
-        for known in all.iter().filter(|known| known.verify_all_signatures(registry).is_err()) {
-            // If its author has got another key, it can never be committed, whoever signs it.
-            if let Some(merged) = read_proposal(&known.bytes, &self.network, registry) {
-                self.keep(&merged.id, &ProposalFile::Waiting(merged.bytes.clone()))?;
-                self.change(|proposals| proposals.put(merged));
+    fn make_room(&self, new: &Proposal, now: Timestamp) -> Result<(), NotKept> {
+        loop {
+            let Some(oldest) = self.now().check_room(new, now)? else { return Ok(()) };
+            self.remove(&oldest);
+        }
+    }
+
+    fn remove(&self, id: &Hash) {
+        // A file that stays is forgotten again after the next start.
+        let _ = fs::remove_file(self.directory.join(id.to_string()));
+        self.change(|proposals| proposals.forget(id));
+    }
+
+    fn write(&self, proposal: &Proposal) -> Result<(), NotKept> {
+        let file = match proposal.stored() {
+            StoredProposal { transaction, notes, ending: None, .. } if notes.is_empty() => {
+                ProposalFile::Waiting(transaction)
             }
-        }
-        Ok(())
-    }
-
-    pub fn withdraw(&self, id: &Hash) -> Result<(), NotKept> {
-        let _writing = self.write();
-        let Some(proposal) = self.now().get(id).cloned() else { return Ok(()) };
-        let withdrawn = Withdrawal { author: proposal.author.clone(), expires: proposal.expires };
-        self.keep(id, &ProposalFile::Withdrawn(withdrawn.clone()))?;
-        self.change(|proposals| proposals.withdraw(*id, withdrawn));
-        Ok(())
-    }
-
-    /// Withdraws what another node says was withdrawn, if it may say so.
-    pub fn heed(&self, node: &Identity, theirs: &[ProposalDigest]) -> Result<(), NotKept> {
-        let withdrawn = self.now().withdrawn_by(node, theirs);
-        withdrawn.iter().try_for_each(|id| self.withdraw(id))
-    }
-
-    /// Forgets what is committed, and what has expired.
-    pub fn forget(&self, committed: &[Hash], now: Timestamp) {
-        let _writing = self.write();
-        let gone = [committed, &self.now().expired(now)].concat();
-        if !gone.is_empty() {
-            // A file that stays is left out by the next start.
-            gone.iter().for_each(|id| drop(fs::remove_file(self.directory.join(id.to_string()))));
-            self.change(|proposals| proposals.forget(&gone));
-        }
-    }
-
-    fn write(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn keep(&self, id: &Hash, stored: &ProposalFile) -> Result<(), NotKept> {
-        let kept = atomic_file::write(&self.directory, &id.to_string(), MODE, &codec::encode(stored));
+            stored => ProposalFile::Whole(stored),
+        };
+        let kept = atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &codec::encode(&file));
         kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
     }
 
@@ -187,23 +174,10 @@ impl ProposalStore {
             change(&mut proposals);
             proposals.changes()
         };
-        self.changes.send_replace(changes);
+        self.changes.send_if_modified(|known| std::mem::replace(known, changes) != changes);
     }
 }
 
-/// A proposal with those of its endorsements that hold now. `None` if it is of no use any more.
-fn read_proposal(bytes: &TransactionBytes, network: &Hash, registry: &Registry) -> Option<SharedTransaction> {
-    let (transaction, endorsements) = divide(bytes).ok()?;
-    let transaction = Transaction::parse(transaction, network).ok()?.verify(registry).ok()?;
-    merge(&transaction.into(), endorsements, registry).ok()
-}
-
-/// Reads a file. `None` if it is of no use.
-fn read(path: &Path, bytes: &[u8], network: &Hash, registry: &Registry, into: &mut Proposals) -> Option<()> {
-    let id: Hash = path.file_name()?.to_str()?.parse().ok()?;
-    match codec::decode(bytes, MAX_FILE_BYTES).ok()? {
-        ProposalFile::Withdrawn(withdrawn) => into.withdraw(id, withdrawn),
-        ProposalFile::Waiting(proposal) => into.put(read_proposal(&proposal, network, registry)?),
-    }
-    Some(())
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use minidlt_protocol::{
     contract::{FUEL_PER_KEPT_BYTE, MAX_FUEL_PER_BLOCK},
-    limits::{MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS, MAX_BULK_TRANSACTION_BYTES, MAX_LIFETIME_MILLIS},
+    limits::{LONGEST_LIFETIME_MILLIS, MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS, MAX_BULK_TRANSACTION_BYTES},
 };
 
 /// The limits of one node's API.
@@ -137,6 +137,8 @@ pub const PAGE_REVISIONS: usize = 100;
 /// Most records with a key in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
 pub const PAGE_RECORDS: usize = 1_000;
 pub const DEFAULT_PAGE_RECORDS: usize = 100;
+/// Most proposals in a page. A larger `limit` gets 400.
+pub const LISTED_PROPOSALS: usize = 1_024;
 /// Most links in a page; by default [`DEFAULT_PAGE_LINKS`]. A larger `limit` gets 400.
 pub const PAGE_LINKS: usize = 10_000;
 pub const DEFAULT_PAGE_LINKS: usize = 1_000;
@@ -166,14 +168,14 @@ pub const PREPARATION_BYTES: usize = 2 * MAX_BULK_TRANSACTION_BYTES;
 pub const EXPLANATION_BYTES: usize = PREPARATION_BYTES;
 /// The lifetime of a prepared transaction if the caller gives none, in seconds. One above [`MAX_LIFETIME_S`] gets 400.
 pub const DEFAULT_LIFETIME_S: u64 = 3_600;
-pub const MAX_LIFETIME_S: u64 = MAX_LIFETIME_MILLIS / 1_000;
+pub const MAX_LIFETIME_S: u64 = LONGEST_LIFETIME_MILLIS / 1_000;
 /// Transactions that are prepared at the same time. Parsed JSON can need 100 times its size. Others wait for
 /// [`PREPARATION_WAIT`], then 429.
 pub const PREPARATIONS: usize = 2;
 /// Those of one caller, with those that wait for a turn. Beyond it: 429.
 pub const PREPARATIONS_PER_CALLER: usize = 4;
 pub const PREPARATION_WAIT: Duration = Duration::from_secs(1);
-/// Largest body of an administrator's request. Beyond it: 413.
+/// Largest body of an administrator's request, or of a note. Beyond it: 413.
 pub const SMALL_BODY_BYTES: usize = 64 << 10;
 /// Largest control frame that a subscriber may send. A larger one closes the stream.
 pub const EVENT_MESSAGE_BYTES: usize = 4 << 10;

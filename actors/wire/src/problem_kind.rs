@@ -53,7 +53,7 @@ kinds! {
     /// A proof was asked for before the first block.
     NothingCertified("nothing-certified", 409, "There is nothing to prove it by yet")
         => "Ask again when a block is committed.",
-    /// The same work is being done already, or a proposal that is to be withdrawn is submitted.
+    /// The same work is being done already, or a proposal that is to be ended is submitted.
     Busy("busy", 409, "This is already under way") => "Wait for its outcome.",
     /// The query would have to read too many transactions without an index.
     NotIndexed("not-indexed", 409, "The node has no index for the question")
@@ -70,6 +70,8 @@ kinds! {
     /// The file is not the one that the private record names.
     BadAttachment("bad-attachment", 422, "The attachment was refused")
         => "It was changed after it was signed for: submit the record anew.",
+    /// A decline, a remark or a replacement is too long, is not signed, or is not for its author to make.
+    BadNote("bad-note", 422, "The note was refused") => "The detail says who may say what.",
     /// A queried function failed, wrote, trapped or went over a limit.
     ContractFailed("contract-failed", 422, "The contract's function gave no answer")
         => "Check the arguments, or ask the contract's author.",

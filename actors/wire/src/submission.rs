@@ -146,7 +146,7 @@ macro_rules! operations {
         #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
         pub struct $name {
             pub $member: $of,
-            /// One hour if it is left out.
+            /// One hour if it is left out. More than a day needs version 3 of the rules.
             #[serde(skip_serializing_if = "Option::is_none")]
             #[schemars(range(min = 1, max = crate::limits::MAX_LIFETIME_S))]
             pub lifetime_s: Option<u64>,

@@ -127,6 +127,9 @@ fn handle(content: Content) {
         Content::Proposals(ProposalMessage::Got(list)) => {
             list.iter().for_each(|bytes| transaction::taken(bytes.as_slice()));
         }
+        Content::Proposals(ProposalMessage::Copies(copies)) => {
+            copies.iter().for_each(|copy| transaction::taken(copy.transaction.as_slice()));
+        }
         Content::Private(PrivateMessage::Got(got)) => {
             for (_, content) in got {
                 let _unfit = content.root();

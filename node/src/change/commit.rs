@@ -168,7 +168,7 @@ pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> 
 pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
     let (mut known, since) = (None, Instant::now());
     loop {
-        let WaitingProposals { changes, proposals } = node.proposals(known).await?;
+        let WaitingProposals { changes, proposals, .. } = node.proposals(known).await?;
         if !proposals.iter().any(|one| one.id == draft.id) {
             return print_fate(&draft.body.operation, node.transaction(&draft.id).await?);
         }

@@ -121,7 +121,7 @@ impl List {
         let node = self.connect.node().await?;
         let (mut known, mut before) = (None, Vec::new());
         loop {
-            let WaitingProposals { changes, proposals } = tokio::select! {
+            let WaitingProposals { changes, proposals, .. } = tokio::select! {
                 found = node.proposals(known) => found?,
                 () = nobody_reads() => return Ok(()),
             };

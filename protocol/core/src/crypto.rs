@@ -49,6 +49,7 @@ pub enum Domain {
     Message,
     Alive,
     RecoveryGenesis,
+    Note,
 }
 
 impl Domain {
@@ -62,6 +63,7 @@ impl Domain {
             Self::Message => "minidlt/message/v1",
             Self::Alive => "minidlt/alive/v1",
             Self::RecoveryGenesis => "minidlt/successor/v1",
+            Self::Note => "minidlt/note/v1",
         }
     }
 }

@@ -47,8 +47,12 @@ pub const MEMPOOL_BYTES: usize = 256 << 20;
 pub const MEMPOOL_USER_SHARE: usize = 4;
 /// Largest difference between the time of a message or transaction and the receiver's clock, in milliseconds.
 pub const CLOCK_WINDOW_MILLIS: u64 = 30_000;
-/// Longest time from `created` to `expires` of a transaction, in milliseconds: one day.
+/// Longest time from `created` to `expires` of a transaction in versions 1 and 2 of the rules, in milliseconds: one day.
 pub const MAX_LIFETIME_MILLIS: u64 = 24 * 3_600_000;
+/// The same from version 3 on: 90 days.
+pub const LONGEST_LIFETIME_MILLIS: u64 = 90 * MAX_LIFETIME_MILLIS;
+/// From version 3 on, the lifetime of what waits for people, unless its author gives another: 14 days.
+pub const PROPOSAL_LIFETIME_MILLIS: u64 = 14 * MAX_LIFETIME_MILLIS;
 /// Most organisations, most nodes and most users, each. From version 2 of the rules on, revoked ones do not count.
 pub const MAX_MEMBERS: usize = 10_000;
 /// Most users of one organisation, revoked ones included. So no organisation can use up the members that a network may
@@ -81,6 +85,11 @@ pub const MAX_GENESIS_BYTES: usize = 16 << 20;
 /// Most endorsements of one transaction by these rules.
 pub fn max_endorsements(rules: RulesVersion) -> usize {
     if rules.is_first() { FIRST_MAX_ENDORSEMENTS } else { MAX_ENDORSEMENTS }
+}
+
+/// Longest time from `created` to `expires` of a transaction by these rules, in milliseconds.
+pub fn max_lifetime_millis(rules: RulesVersion) -> u64 {
+    if rules < RulesVersion::THIRD { MAX_LIFETIME_MILLIS } else { LONGEST_LIFETIME_MILLIS }
 }
 
 const _: () = {

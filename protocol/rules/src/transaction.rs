@@ -57,7 +57,7 @@ use crate::{
 };
 use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
-    limits::{CLOCK_WINDOW_MILLIS, MAX_LIFETIME_MILLIS, max_endorsements},
+    limits::{CLOCK_WINDOW_MILLIS, LONGEST_LIFETIME_MILLIS, max_endorsements, max_lifetime_millis},
     merkle,
     types::{Hash, Identity, Name, RulesVersion, Timestamp},
     verified::Verified,
@@ -103,9 +103,8 @@ impl Transaction {
         if body.expires <= body.created {
             return Err(Refusal::Malformed("it expires before it is created".into()));
         }
-        if body.expires > body.created.plus_millis(MAX_LIFETIME_MILLIS) {
-            let limit = MAX_LIFETIME_MILLIS / 3_600_000;
-            return Err(Refusal::Malformed(format!("it lives longer than {limit} hours")));
+        if body.expires > body.created.plus_millis(LONGEST_LIFETIME_MILLIS) {
+            return Err(Refusal::Malformed("it lives longer than 90 days".into()));
         }
         if let Operation::Private(private) = &body.operation
             && private.until.is_some_and(|until| until < body.expires)
@@ -155,6 +154,10 @@ impl Transaction {
     /// that the author submitted it to; other nodes do not know it.
     pub fn authorise(&self, registry: &Registry, gateway: Option<&Identity>) -> Result<(), Refusal> {
         self.check_kind_of_key(registry)?;
+        if self.expires > self.created.plus_millis(max_lifetime_millis(registry.rules)) {
+            let what = "it lives longer than 24 hours, which is possible from version 3 of the rules on";
+            return Err(Refusal::Malformed(what.into()));
+        }
         let most = max_endorsements(registry.rules);
         if self.endorsements.len() > most {
             return Err(Refusal::Malformed(format!("more than {most} endorsements")));

@@ -102,16 +102,20 @@ pub async fn get(
         access.log(&id);
         Ok(file)
     });
-    let file = found.await?;
+    Ok(respond(name, found.await?, turn))
+}
+
+/// Sends a file in the reader's turn.
+pub fn respond(name: String, file: StoredFile, turn: Arc<Turn>) -> HttpResponse {
     let bytes = file.bytes;
     let value = ExtendedValue { charset: Charset::Ext("UTF-8".into()), language_tag: None, value: name.into() };
     let parameters = vec![DispositionParam::FilenameExt(value)];
-    Ok(HttpResponse::Ok()
+    HttpResponse::Ok()
         .content_type(OCTETS)
         .insert_header(ContentDisposition { disposition: DispositionType::Attachment, parameters })
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .no_chunking(bytes)
-        .streaming(pieces((Arc::new(file), turn))))
+        .streaming(pieces((Arc::new(file), turn)))
 }
 
 /// Reads one piece after another, as the reader takes them, and not too fast. Keeps the reader's turn until the end.

@@ -21,7 +21,7 @@ use minidlt_config::{Administrators, PrivateReading, Readers};
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{PeerRefusal, Reason},
-    proposals::{NotKept, divide},
+    proposals::{NotKept, Proposal, divide},
     registry::{Registry, Role},
     transaction::{Refusal, Transaction},
     types::{Hash, Height, Round, Timestamp},
@@ -33,11 +33,12 @@ use minidlt_services::{
         endorsement::{Collect, NotTaken},
         mempool::{Admission, Cause, FindPending, GetMempoolStatus, MempoolStatus, PoolStatus, Submit},
         network::{GetPeers, Peer, PeerState},
-        proposals::{Propose, Withdraw},
+        proposals::Propose,
         signer::SignMessage,
         sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
     metrics::Metrics,
+    proposals::Inbox,
     tls::{Authority, Live},
 };
 use minidlt_storage::{
@@ -61,7 +62,7 @@ pub struct Fake {
     members: Members,
     chain: Arc<Chain>,
     pub pending: BTreeMap<Hash, SharedTransaction>,
-    proposals: Arc<ProposalStore>,
+    inbox: Arc<Inbox>,
     pub dumped: Vec<Hash>,
     pub rejected: Option<Refusal>,
     pub cause: Cause,
@@ -134,21 +135,12 @@ impl Handler<Collect> for Fake {
 }
 
 impl Handler<Propose> for Fake {
-    type Result = Result<SharedTransaction, NotKept>;
+    type Result = Result<Arc<Proposal>, NotKept>;
 
-    fn handle(&mut self, Propose { transaction, .. }: Propose, _: &mut Context<Self>) -> Self::Result {
-        let (registry, (transaction, endorsements)) = (self.members.registry(), divide(&transaction)?);
-        let transaction = Transaction::parse(transaction, &self.network)?.verify(&registry)?;
-        self.proposals.check_new(&transaction, &endorsements, &registry)?;
-        self.proposals.take(&transaction.into(), endorsements, &registry)
-    }
-}
-
-impl Handler<Withdraw> for Fake {
-    type Result = Result<(), NotKept>;
-
-    fn handle(&mut self, Withdraw(id): Withdraw, _: &mut Context<Self>) -> Self::Result {
-        self.proposals.withdraw(&id)
+    fn handle(&mut self, Propose { by, submission }: Propose, _: &mut Context<Self>) -> Self::Result {
+        let (bare, endorsements) = divide(&submission.transaction)?;
+        let bare = Transaction::parse(bare, &self.network)?.verify(&self.members.registry())?;
+        self.inbox.propose(&by, (bare.into(), &endorsements), submission.content)
     }
 }
 
@@ -319,15 +311,29 @@ impl Node {
         ledger: Arc<impl Ledger + index::Chain>,
     ) -> Self {
         let (to_sign, directory) = (Arc::new(Mutex::default()), TempDir::new().unwrap());
-        let proposals = ProposalStore::open(directory.path(), &network.genesis.id(), &members.registry()).unwrap();
-        let proposals = Arc::new(proposals);
+        let room = vault::Limits { organisation_bytes: u64::MAX, attachment_bytes: 1 << 20 };
+        let own = identity(ME).organisation;
+        let vault = Arc::new(Vault::open(directory.path(), own, Hash::ZERO, room).unwrap());
+        // Never closed, for the same reason as the index below.
+        std::mem::forget(vault.clone());
+        let id = network.genesis.id();
+        let store =
+            ProposalStore::open(directory.path(), &id, &members.registry(), Timestamp::default()).unwrap().into();
+        let inbox = Arc::new(Inbox {
+            me: identity(ME),
+            network: id,
+            members: members.clone(),
+            store,
+            vault: vault.clone(),
+            ledger: ledger.clone(),
+        });
         let (progress, told_progress) = watch::channel(Progress::CaughtUp);
         let fake = Fake {
             network: network.genesis.id(),
             members: members.clone(),
             chain: chain.clone(),
             pending: BTreeMap::new(),
-            proposals: proposals.clone(),
+            inbox: inbox.clone(),
             dumped: Vec::new(),
             rejected: None,
             cause: Cause::Missing(Arc::from(vec![identity("node3@Org02")])),
@@ -353,11 +359,6 @@ impl Node {
         // closed while the process ends, so this one is never closed.
         std::mem::forget(index.clone());
         let following = follower.start().unwrap();
-        let room = vault::Limits { organisation_bytes: u64::MAX, attachment_bytes: 1 << 20 };
-        let own = identity(ME).organisation;
-        let vault = Arc::new(Vault::open(directory.path(), own, Hash::ZERO, room).unwrap());
-        // For the same reason as the index.
-        std::mem::forget(vault.clone());
         let api = Api {
             ledger,
             vault: vault.clone(),
@@ -378,11 +379,7 @@ impl Node {
                 status: fake.clone().recipient(),
             },
             endorsement: fake.clone().recipient(),
-            proposals: ProposalLinks {
-                store: proposals,
-                propose: fake.clone().recipient(),
-                withdraw: fake.clone().recipient(),
-            },
+            proposals: ProposalLinks { inbox, propose: fake.clone().recipient() },
             consensus: fake.clone().recipient(),
             peers: fake.clone().recipient(),
             sync: fake.clone().recipient(),

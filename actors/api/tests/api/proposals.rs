@@ -7,13 +7,10 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     crypto::Signature,
     governance::{Change, SetPolicy},
-    proposals::asks,
     registry::{Entry, Role, User, default_policy},
-    transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, id_of, statement_of},
+    transaction::{Body, Endorsement, Operation, SignedTransaction, id_of, statement_of},
 };
-use minidlt_storage::proposals::ProposalStore;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 use super::{
     events::{block, try_watch},
@@ -44,7 +41,8 @@ async fn proposal_waits_for_who_is_asked() {
     let node = Node::start();
     let (mut signed, network) = (change(&node.network), node.network.genesis.id());
     let id = id_of(&network, &signed.body).to_string();
-    assert_eq!(node.get(ADMIN, PATH).await.json(), json!({"changes": 0, "proposals": []}));
+    let none = node.get(ADMIN, PATH).await.json();
+    assert_eq!((&none["changes"], &none["proposals"]), (&json!(0), &json!([])));
     let waiting = format!("{PATH}?changes=0");
     let waiting = node.get(ADMIN2, &waiting);
     let (made, seen) = tokio::join!(propose(&node, ADMIN, &signed), waiting);
@@ -132,29 +130,34 @@ async fn bad_endorsement_of_a_proposal_is_refused() {
     }
 }
 
-/// Otherwise the proposal would count as complete for ever, and every submission would be refused.
-#[test]
-fn signer_of_a_proposal_is_asked_again_after_a_change_of_key() {
-    let (network, directory) = (Network::new(), TempDir::new().unwrap());
-    let (id, mut registry) = (network.genesis.id(), network.genesis.registry());
-    let signed = change(&network);
-    let transaction = Transaction::parse((&signed).into(), &id).unwrap().verify(&registry).unwrap().into();
-    let endorse = |key: &str| Endorsement {
-        endorser: identity(ADMIN2),
-        signature: key_of(key).sign(&statement_of(&id, &signed.body)),
-    };
-    let store = ProposalStore::open(directory.path(), &id, &registry).unwrap();
-    let taken = store.take(&transaction, vec![endorse(ADMIN2)], &registry).unwrap();
-    store.drop_outdated(&registry).unwrap();
-    assert_eq!((taken.endorsements.len(), store.changes().borrow().to_owned()), (1, 1), "it holds");
+#[actix_web::test]
+async fn proposals_are_listed_by_folder_and_in_pages() {
+    let node = Node::start();
+    let mut ids = Vec::new();
+    for nonce in 0..5 {
+        let created = node.network.body(ADMIN, 0).created.minus_millis(1_000 * (5 - nonce));
+        let body = Body { created, nonce, ..Body::decode(&change(&node.network).body).unwrap() };
+        ids.push(propose(&node, ADMIN, &SignedTransaction::sign(&body, &key_of(ADMIN))).await.json()["id"].clone());
+    }
+    let withdraw = format!("{PATH}/{}/withdraw", ids[1].as_str().unwrap());
+    node.call(ADMIN, Method::POST, &withdraw, "", "").await;
+    let listed =
+        |page: &Value| page["proposals"].as_array().unwrap().iter().map(|one| one["id"].clone()).collect::<Vec<_>>();
 
-    let user = User { public_key: key_of(TRADER).public_key(), ..registry.users[&identity(ADMIN2)].clone() };
-    registry.put(Entry::User(user));
-    store.drop_outdated(&registry).unwrap();
-    let kept = store.now().get(&transaction.id).cloned().unwrap();
-    assert!(kept.endorsements.is_empty() && asks(&kept, &identity(ADMIN2), &registry));
-    let again = store.take(&transaction, vec![endorse(TRADER)], &registry).unwrap();
-    assert_eq!(again.endorsements, [endorse(TRADER)], "signed with the new key");
+    let first = node.get(ADMIN2, &format!("{PATH}?folder=asks_you&limit=3")).await.json();
+    assert_eq!(first["counts"], json!({"asks_you": 4, "yours": 0, "others": 0, "ended": 1}));
+    assert_eq!(listed(&first), [0, 2, 3].map(|at| ids[at].clone()));
+    let rest = format!("{PATH}?folder=asks_you&limit=3&after={}", first["next"].as_str().unwrap());
+    let rest = node.get(ADMIN2, &rest).await.json();
+    assert_eq!((listed(&rest), rest.get("next")), (vec![ids[4].clone()], None));
+    assert_eq!(node.get(ADMIN, &format!("{PATH}?limit=0")).await.json()["counts"]["yours"], 4);
+
+    let ended = node.get(TRADER, &format!("{PATH}?folder=ended")).await.json();
+    assert_eq!(
+        (listed(&ended), &ended["proposals"][0]["ended"]["outcome"]),
+        (vec![ids[1].clone()], &json!("withdrawn"))
+    );
+    assert_eq!(node.get(TRADER, &format!("{PATH}?after=x")).await.status, StatusCode::BAD_REQUEST);
 }
 
 #[actix_web::test]

@@ -41,7 +41,7 @@ use tokio::sync::watch;
 use self::{
     disk_space::DiskSpace,
     keys::{Keys, Slot},
-    rows::{ENTRY, EXPIRY, Entry, Form, HELD, LACKING, REACHED, Rows as _, SEALED, WAITING},
+    rows::{ENTRY, EXPIRY, Entry, Form, HELD, LACKING, PROPOSED, REACHED, Rows as _, SEALED, WAITING},
 };
 use crate::{
     fatal,
@@ -262,6 +262,30 @@ impl Vault {
     /// Keeps the contents of transactions that wait. They are on disk when this returns. Returns those for which there is
     /// no room. Those of purged records are ignored.
     pub fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
+        self.keep_waiting(new, false)
+    }
+
+    /// Keeps the content of a proposal, if there is room. Until this node promises to hold it, by [`Self::keep`], it can be
+    /// discarded.
+    pub fn keep_proposed(&self, new: New) -> Result<bool, VaultError> {
+        Ok(self.keep_waiting(&[new], true)?.is_empty())
+    }
+
+    /// Destroys the content of a proposal that has ended, with its attachments. What this node has endorsed may still be
+    /// committed, and stays until its transaction expires.
+    pub fn discard(&self, id: &ContentId) -> Result<(), VaultError> {
+        let mut room = self.change();
+        let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
+        if !self.has(PROPOSED, id)? {
+            return Ok(());
+        }
+        for id in self.all_of(&id.record)? {
+            self.doom(&mut room, &mut batch, &id, &mut doomed)?;
+        }
+        self.forget(&mut room, batch, doomed)
+    }
+
+    fn keep_waiting(&self, new: &[New], is_proposed: bool) -> Result<BTreeSet<ContentId>, VaultError> {
         let mut room = self.change();
         let has_disk = new.is_empty() || self.has_disk(&mut room, 0)?;
         let (mut fresh, mut batch, mut seen, mut full) =
@@ -273,6 +297,9 @@ impl Vault {
             }
             if self.holds(id)? {
                 self.wait_longer(&mut batch, &id.record, *expires)?;
+                if !is_proposed && self.has(PROPOSED, id)? {
+                    batch.delete_row(PROPOSED, id);
+                }
                 continue;
             }
             let one = Fresh { id: *id, by, content };
@@ -281,6 +308,9 @@ impl Vault {
             } else if has_disk && room.has(by, one.bytes()) {
                 room.take(by, one.bytes(), true);
                 batch.put_waiting(id, *expires);
+                if is_proposed {
+                    batch.put_row(PROPOSED, id, &());
+                }
             } else {
                 full.insert(*id);
                 continue;
@@ -352,6 +382,7 @@ impl Vault {
             room.committed(&entry);
         }
         batch.delete_row(WAITING, id);
+        batch.delete_row(PROPOSED, id);
         batch.put_term(HELD, id, until);
         Ok(())
     }
@@ -536,7 +567,7 @@ impl Vault {
                 Form::Record => {}
             }
         }
-        [ENTRY, SEALED, WAITING, HELD, LACKING].iter().for_each(|kind| batch.delete_row(*kind, id));
+        [ENTRY, SEALED, WAITING, PROPOSED, HELD, LACKING].iter().for_each(|kind| batch.delete_row(*kind, id));
         Ok(())
     }
 

@@ -5,6 +5,7 @@
 //! | `c`, [`ContentId`] | [`Entry`]: a content or an attachment that is here |
 //! | `v`, id | the encrypted content |
 //! | `w`, id | when its transaction expires, which is not committed yet |
+//! | `q`, id | nothing; only a proposal needs it, and this node has not endorsed it |
 //! | `h`, id | the end of its term, if it has one: it is held |
 //! | `l`, id | the same: it should be held, and must be fetched |
 //! | `e`, time (8 bytes), id | nothing; it is forgotten at this time, if one of the rows above still says so |
@@ -31,6 +32,7 @@ use super::{Vault, VaultError, keys::Slot};
 pub const ENTRY: u8 = b'c';
 pub const SEALED: u8 = b'v';
 pub const WAITING: u8 = b'w';
+pub const PROPOSED: u8 = b'q';
 pub const HELD: u8 = b'h';
 pub const LACKING: u8 = b'l';
 pub const EXPIRY: u8 = b'e';

@@ -693,12 +693,15 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Transactions that wait for the signatures of people */
+        /**
+         * Transactions that wait for the signatures of people
+         * @description Private ones are shown to those who may read private records here.
+         */
         get: operations["getProposals"];
         put?: never;
         /**
          * Propose a signed transaction, or endorse a proposal
-         * @description The nodes pass it on, and keep it until it expires. Its endorsements are added to those that are there, if a policy still asks for them. When nobody is missing, the author's gateways submit it.
+         * @description The nodes pass it on, a private one among its holders. Its endorsements are added to those that are there, if a policy still asks for them. When nobody is missing, the author's gateways submit it. Attachments are sent as for a submission: after the problem `attachment-missing`.
          */
         post: operations["propose"];
         delete?: never;
@@ -721,6 +724,46 @@ export interface paths {
         get: operations["getProposal"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/proposals/{id}/attachments/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** A file of a proposal */
+        get: operations["getProposalAttachment"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/proposals/{id}/notes": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Decline a proposal, remark on it, or replace it
+         * @description To replace one, sign the corrected transaction, add the note that names it, and then propose it. So both are never open at once.
+         */
+        post: operations["addNote"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1369,7 +1412,7 @@ export interface components {
         };
         ChangeOperation: {
             change: components["schemas"]["Change"];
-            /** @description One hour if it is left out. */
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
         };
         /** @description A new CA of an organisation. The former one stays trusted until another change removes it. */
@@ -1526,7 +1569,7 @@ export interface components {
         };
         ContractOperation: {
             contract: components["schemas"]["ContractChange"];
-            /** @description One hour if it is left out. */
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
         };
         /** @description A key, and its value after a block: `text` or `base64`. */
@@ -1635,6 +1678,14 @@ export interface components {
             /** @description The current revision of the contract. It grows by one. */
             revision: number;
         };
+        /** @description How a proposal ended. */
+        Ending: {
+            outcome: components["schemas"]["ProposalOutcome"];
+            /** @description For people: `declined by anna@Retailer`. */
+            reason: string;
+            /** @description When this node learned of it. */
+            time: components["schemas"]["Time"];
+        };
         /** @description The endorsement of another member: its signature over the transaction's id. */
         Endorsement: {
             endorser: components["schemas"]["Identity"];
@@ -1680,7 +1731,7 @@ export interface components {
         /** @description The two statements may stand in either order. Any user may submit evidence. */
         EvidenceOperation: {
             evidence: components["schemas"]["Evidence"];
-            /** @description One hour if it is left out. */
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
         };
         /** @description The policies that apply to a transaction. */
@@ -1727,6 +1778,13 @@ export interface components {
             public_key: components["schemas"]["NewPublicKey"];
             /** @description Roles in addition to `admin`. */
             roles: components["schemas"]["UserRole"][];
+        };
+        /** @description How many proposals each folder has. */
+        FolderCounts: {
+            asks_you: number;
+            ended: number;
+            others: number;
+            yours: number;
         };
         /** @description Two blocks of one height, both certified. */
         Fork: {
@@ -1820,6 +1878,12 @@ export interface components {
         GivenEndorsement: {
             endorser: components["schemas"]["Identity"];
             /** @description Over the same as the author's, and in the same forms. */
+            signature: string;
+        };
+        /** @description A note and its signature. */
+        GivenNote: {
+            note: components["schemas"]["Note"];
+            /** @description In the same forms as that of a transaction. The message is `minidlt/note/v1`, a zero byte, the network's id, and then, each after its length in 8 bytes: the proposal's id, `by` as `name@organisation`, `created` in 8 bytes, `kind`, `text`, and `replacement` or nothing. Ids are bytes, numbers big-endian, texts UTF-8. */
             signature: string;
         };
         /** @description A SHA-256 hash. */
@@ -1954,7 +2018,7 @@ export interface components {
         };
         InvokeOperation: {
             invoke: components["schemas"]["Call"];
-            /** @description One hour if it is left out. */
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
         };
         /** @description The rules of a type whose records have a key. A field is named as in queries: `number`, or `lines.lot`. */
@@ -2099,6 +2163,22 @@ export interface components {
         Nodes: {
             nodes: components["schemas"]["Node"][];
         };
+        /** @description What a person says about a proposal. */
+        Note: {
+            by: components["schemas"]["Identity"];
+            /** @description By the signer's clock. */
+            created: components["schemas"]["Time"];
+            kind: components["schemas"]["NoteKind"];
+            /** @description For `replace`: the id of the corrected proposal. */
+            replacement?: components["schemas"]["Hash"];
+            /** @description The remark or the reason. Only `replace` may have none. */
+            text: string;
+        };
+        /**
+         * @description `decline`: Who is asked will not sign. Everybody who sees the proposal sees this. `remark`: A word to the other parties. No other organisation gets it. `replace`: The author ends the proposal, in favour of a corrected one.
+         * @enum {string}
+         */
+        NoteKind: "decline" | "remark" | "replace";
         OneRecord: {
             /** @description Any JSON. */
             content: unknown;
@@ -2291,6 +2371,11 @@ export interface components {
             polka_round: number | null;
             round: number;
         };
+        /**
+         * @description `committed`: It is on the ledger, and took effect. `failed`: It is on the ledger as failed, or can no longer succeed. `declined`: Its policy cannot be met without those who declined. `replaced`: Its author has made a corrected one.
+         * @enum {string}
+         */
+        ProposalOutcome: "withdrawn" | "expired" | "committed" | "failed" | "declined" | "replaced";
         /** @description A frame which says that `GET /v1/proposals` has changed. */
         ProposalsNotice: {
             proposals: components["schemas"]["ChangeCount"];
@@ -2301,6 +2386,7 @@ export interface components {
             contract?: components["schemas"]["ToldContractChange"];
             custody?: components["schemas"]["CustodyChange"];
             invoke?: components["schemas"]["Invocation"];
+            private?: components["schemas"]["PrivateRecord"];
             record?: components["schemas"]["Records"];
             revise?: components["schemas"]["Edit"][];
         };
@@ -2408,7 +2494,7 @@ export interface components {
             record: components["schemas"]["KeyedRecord"];
         };
         RecordOperation: {
-            /** @description One hour if it is left out. */
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
             record: components["schemas"]["OneRecord"] | components["schemas"]["ManyRecords"];
         };
@@ -2544,7 +2630,7 @@ export interface components {
             status: "ok" | "returned" | "failed";
         };
         ReviseOperation: {
-            /** @description One hour if it is left out. */
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
             revise: components["schemas"]["Edit"][];
         };
@@ -2625,6 +2711,11 @@ export interface components {
         };
         /** @description 64 bytes; for ECDSA R and S. */
         Signature: string;
+        /** @description A note with its signature. */
+        SignedNote: {
+            note: components["schemas"]["Note"];
+            signature: components["schemas"]["Signature"];
+        };
         /** @description What a transaction does. */
         SignedOperation: {
             /** @description Changes members, policies or record types. */
@@ -2948,25 +3039,49 @@ export interface components {
         };
         /** @description What a proposal does, and who signs it. */
         WaitingProposal: {
-            /** @description Whether a policy asks for the caller's signature. */
+            /** @description Whether a policy asks for the caller's signature, and the caller has not declined. */
             asks_you: boolean;
             author: components["schemas"]["Identity"];
             /** @description Whether no signature of a person is missing. */
             complete: boolean;
+            /** @description Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes. */
+            content?: {
+                /** @description The files that belong to the record. They travel and are stored apart. */
+                attachments?: components["schemas"]["Attachment"][];
+                /** @description Who submits the record. */
+                author: components["schemas"]["Identity"];
+                record: {
+                    [key: string]: unknown;
+                };
+                /** @description 32 random bytes, which only the holders know. */
+                seed: components["schemas"]["Hash"];
+            };
             created: components["schemas"]["Time"];
+            /** @description What became of it, if it waits no more. */
+            ended?: components["schemas"]["Ending"];
             /** @description Who has signed it besides the author. */
             endorsers: components["schemas"]["Identity"][];
             expires: components["schemas"]["Time"];
             id: components["schemas"]["Hash"];
+            /** @description The oldest first. Only parties see remarks, at their own nodes. A list has the last four. */
+            notes?: components["schemas"]["SignedNote"][];
             /** @description In a list, null if the transaction has more than 4 KiB. */
             operation: components["schemas"]["ProposedOperation"] | null;
+            /** @description Empty if it has ended. */
             policies: components["schemas"]["NeededPolicy"][];
-            /** @description Why it would be refused now, whoever else signs it. */
+            /** @description Why it would be refused now, whoever else signs it. It waits on, for that may change. */
             refusal: components["schemas"]["Refusal"] | null;
+            /** @description The proposal that this one corrects. */
+            replaces?: components["schemas"]["Hash"];
+            /** @description The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended. */
+            waits_for: string;
         };
         WaitingProposals: {
             /** @description How often the list has changed since the node started. */
             changes: number;
+            counts: components["schemas"]["FolderCounts"];
+            /** @description If there are more: give this as `after`. */
+            next?: string;
             proposals: components["schemas"]["WaitingProposal"][];
         };
         WhichBlock: {
@@ -2974,26 +3089,47 @@ export interface components {
         };
         /** @description A proposal with the signed bytes, so that one more can sign them. */
         WholeProposal: {
-            /** @description Whether a policy asks for the caller's signature. */
+            /** @description Whether a policy asks for the caller's signature, and the caller has not declined. */
             asks_you: boolean;
             author: components["schemas"]["Identity"];
             /** @description Whether no signature of a person is missing. */
             complete: boolean;
+            /** @description Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes. */
+            content?: {
+                /** @description The files that belong to the record. They travel and are stored apart. */
+                attachments?: components["schemas"]["Attachment"][];
+                /** @description Who submits the record. */
+                author: components["schemas"]["Identity"];
+                record: {
+                    [key: string]: unknown;
+                };
+                /** @description 32 random bytes, which only the holders know. */
+                seed: components["schemas"]["Hash"];
+            };
             created: components["schemas"]["Time"];
             /** @description The id, which is the SHA-256 of the message. ECDSA may sign it without hashing it again. */
             digest: components["schemas"]["Hash"];
+            /** @description What became of it, if it waits no more. */
+            ended?: components["schemas"]["Ending"];
             /** @description Who has signed it besides the author. */
             endorsers: components["schemas"]["Identity"][];
             expires: components["schemas"]["Time"];
             id: components["schemas"]["Hash"];
             /** @description What an endorser signs: by Ed25519, or by ECDSA with SHA-256. */
             message: string;
+            /** @description The oldest first. Only parties see remarks, at their own nodes. A list has the last four. */
+            notes?: components["schemas"]["SignedNote"][];
             /** @description In a list, null if the transaction has more than 4 KiB. */
             operation: components["schemas"]["ProposedOperation"] | null;
+            /** @description Empty if it has ended. */
             policies: components["schemas"]["NeededPolicy"][];
-            /** @description Why it would be refused now, whoever else signs it. */
+            /** @description Why it would be refused now, whoever else signs it. It waits on, for that may change. */
             refusal: components["schemas"]["Refusal"] | null;
+            /** @description The proposal that this one corrects. */
+            replaces?: components["schemas"]["Hash"];
             transaction: components["schemas"]["SignedTransaction"];
+            /** @description The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended. */
+            waits_for: string;
         };
         /** @description A proposed contract or update that is not approved yet. */
         WithdrawContract: {
@@ -3082,6 +3218,7 @@ export type Disk = components['schemas']['Disk'];
 export type Dumped = components['schemas']['Dumped'];
 export type Edit = components['schemas']['Edit'];
 export type EnableContract = components['schemas']['EnableContract'];
+export type Ending = components['schemas']['Ending'];
 export type Endorsement = components['schemas']['Endorsement'];
 export type EndorserSaid = components['schemas']['EndorserSaid'];
 export type EnrolNode = components['schemas']['EnrolNode'];
@@ -3093,6 +3230,7 @@ export type Explained = components['schemas']['Explained'];
 export type Explanation = components['schemas']['Explanation'];
 export type FieldChange = components['schemas']['FieldChange'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
+export type FolderCounts = components['schemas']['FolderCounts'];
 export type Fork = components['schemas']['Fork'];
 export type FormerKey = components['schemas']['FormerKey'];
 export type FormerKeyFor = components['schemas']['FormerKeyFor'];
@@ -3101,6 +3239,7 @@ export type FoundTransactions = components['schemas']['FoundTransactions'];
 export type Genesis = components['schemas']['Genesis'];
 export type GenesisBlock = components['schemas']['GenesisBlock'];
 export type GivenEndorsement = components['schemas']['GivenEndorsement'];
+export type GivenNote = components['schemas']['GivenNote'];
 export type Hash = components['schemas']['Hash'];
 export type Header = components['schemas']['Header'];
 export type HistoricChange = components['schemas']['HistoricChange'];
@@ -3130,6 +3269,8 @@ export type Node = components['schemas']['Node'];
 export type NodeAtHeight = components['schemas']['NodeAtHeight'];
 export type NodeRole = components['schemas']['NodeRole'];
 export type Nodes = components['schemas']['Nodes'];
+export type Note = components['schemas']['Note'];
+export type NoteKind = components['schemas']['NoteKind'];
 export type OneRecord = components['schemas']['OneRecord'];
 export type Operation = components['schemas']['Operation'];
 export type Organisation = components['schemas']['Organisation'];
@@ -3151,6 +3292,7 @@ export type PrivateRecord = components['schemas']['PrivateRecord'];
 export type PrivateReplacement = components['schemas']['PrivateReplacement'];
 export type Problem = components['schemas']['Problem'];
 export type Proposal = components['schemas']['Proposal'];
+export type ProposalOutcome = components['schemas']['ProposalOutcome'];
 export type ProposalsNotice = components['schemas']['ProposalsNotice'];
 export type ProposedOperation = components['schemas']['ProposedOperation'];
 export type ProposedUpdate = components['schemas']['ProposedUpdate'];
@@ -3186,6 +3328,7 @@ export type SetPolicy = components['schemas']['SetPolicy'];
 export type SetRecordType = components['schemas']['SetRecordType'];
 export type SheetRow = components['schemas']['SheetRow'];
 export type Signature = components['schemas']['Signature'];
+export type SignedNote = components['schemas']['SignedNote'];
 export type SignedOperation = components['schemas']['SignedOperation'];
 export type SignedProposal = components['schemas']['SignedProposal'];
 export type SignedTransaction = components['schemas']['SignedTransaction'];
@@ -4521,8 +4664,14 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description The `next` of an earlier answer. */
+                after?: string;
                 /** @description The `changes` of an earlier answer: wait up to 20 s until there are others. */
                 changes?: number;
+                /** @description Only those in this folder. Default: all that wait. */
+                folder?: "asks_you" | "yours" | "others" | "ended";
+                /** @description Most proposals in the answer. */
+                limit?: number;
             };
             header?: never;
             path?: never;
@@ -4530,7 +4679,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description All that wait, the oldest first. */
+            /** @description Those that wait, the oldest first; ended ones, the last first. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4569,6 +4718,24 @@ export interface operations {
                     "application/json": components["schemas"]["WholeProposal"];
                 };
             };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `attachment-missing`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Such as `payload-too-large`. */
             413: {
                 headers: {
@@ -4596,6 +4763,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Answer also if it has ended. Without this, one that has ended is not found. */
+                ended?: boolean;
             };
             header?: never;
             path: {
@@ -4613,6 +4782,103 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["WholeProposal"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getProposalAttachment: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The proposal's id, which is that of its transaction. */
+                id: components["schemas"]["Hash"];
+                /** @description The attachment's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The file. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    addNote: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description The proposal's id, which is that of its transaction. */
+                id: components["schemas"]["Hash"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["GivenNote"];
+            };
+        };
+        responses: {
+            /** @description The proposal, with the note. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WholeProposal"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `busy`. */
+            409: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `bad-note`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             429: components["responses"]["Busy"];

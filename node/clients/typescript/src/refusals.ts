@@ -42,7 +42,7 @@ export class NothingCertified extends Refused {
   static override readonly kind = "nothing-certified";
 }
 
-/** The same work is being done already, or a proposal that is to be withdrawn is submitted. Wait for its outcome. */
+/** The same work is being done already, or a proposal that is to be ended is submitted. Wait for its outcome. */
 export class Busy extends Refused {
   static override readonly kind = "busy";
 }
@@ -75,6 +75,11 @@ export class UnsupportedMediaType extends Refused {
 /** The file is not the one that the private record names. It was changed after it was signed for: submit the record anew. */
 export class BadAttachment extends Refused {
   static override readonly kind = "bad-attachment";
+}
+
+/** A decline, a remark or a replacement is too long, is not signed, or is not for its author to make. The detail says who may say what. */
+export class BadNote extends Refused {
+  static override readonly kind = "bad-note";
 }
 
 /** A queried function failed, wrote, trapped or went over a limit. Check the arguments, or ask the contract's author. */

@@ -14,7 +14,7 @@ use minidlt_protocol::{
     record_type::Records,
     registry::{Entry, EntryKey, MemberStatus, Node, Registry, Role, User},
     transaction::{Body, Effect, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, statement_of},
-    types::{Hash, Timestamp},
+    types::{Hash, RulesVersion, Timestamp},
     verified::Verified,
 };
 use proptest::prelude::*;
@@ -66,6 +66,18 @@ fn malformed(result: Result<Verified<Transaction>, Refusal>, says: &str) {
         Err(Refusal::Malformed(reason)) => assert!(reason.contains(says), "{reason:?} does not say {says:?}"),
         other => panic!("{other:?}, expected malformed: {says}"),
     }
+}
+
+#[test]
+fn transaction_lives_for_90_days_by_the_third_rules_alone() {
+    let lives = |days: u64, more: u64, rules| {
+        let signed = signed(|b| b.expires = NOW.plus_millis(days * MAX_LIFETIME_MILLIS + more));
+        let mut registry = Registry::clone(&NETWORK.registry);
+        registry.rules = rules;
+        Transaction::parse((&signed).into(), &NETWORK.id).and_then(|parsed| parsed.check_rules(&registry)).is_ok()
+    };
+    assert!(lives(1, 0, RulesVersion::SECOND) && !lives(1, 1, RulesVersion::SECOND));
+    assert!(lives(90, 0, RulesVersion::THIRD) && !lives(90, 1, RulesVersion::THIRD));
 }
 
 #[test]

@@ -36,7 +36,10 @@ use actix_web::{
 };
 use actix_ws::{CloseCode, CloseReason, Closed, Message, MessageStream, ProtocolError, Session};
 use bytestring::ByteString;
-use minidlt_protocol::types::{Height, Identity, Name};
+use minidlt_protocol::{
+    proposals::Changes,
+    types::{Height, Identity, Name},
+};
 use minidlt_services::metrics;
 use minidlt_wire::{
     ChangeCount, EventsQuery, ProposalsNotice, View,
@@ -114,9 +117,11 @@ pub async fn get(
 ) -> Result<HttpResponse, Problem> {
     let (query, conditions) = with_conditions::<EventsQuery>(request.query_string())?;
     let from = query.from;
-    let mut proposals = (query.proposals == Some(true)).then(|| state.api.proposals.store.changes());
-    // The first frame, when the stream has reached the head, tells where the reader begins.
-    proposals.iter_mut().for_each(watch::Receiver::mark_changed);
+    let proposals = (query.proposals == Some(true)).then(|| ProposalChanges {
+        changes: state.api.proposals.inbox.store.changes(),
+        with_private: state.private.access(&caller.identity).is_ok(),
+        told: None,
+    });
     let registry = state.api.members.registry();
     if let Some(name) = &query.revisions {
         type_named(name, &registry)?;
@@ -233,8 +238,8 @@ struct Stream {
     taken: watch::Receiver<()>,
     next: Height,
     subject: Subject,
-    /// The number of the last change of proposals, if the reader wants to hear of them.
-    proposals: Option<watch::Receiver<u64>>,
+    /// If the reader wants to hear of them.
+    proposals: Option<ProposalChanges>,
     /// The height up to which the reader knows that it has everything. `None` before the first frame.
     reported: Option<Height>,
     /// Whether the stream has reached the head once.
@@ -422,12 +427,19 @@ impl Stream {
     }
 }
 
-/// Waits for ever if nobody wants to hear of changes.
-async fn next_change(changes: &mut Option<watch::Receiver<u64>>) -> u64 {
-    if let Some(changes) = changes
-        && changes.changed().await.is_ok()
+struct ProposalChanges {
+    changes: watch::Receiver<Changes>,
+    with_private: bool,
+    /// The first frame, when the stream has reached the head, tells where the reader begins.
+    told: Option<u64>,
+}
+
+/// The number of the next change that the reader may learn of. Waits for ever if it wants to hear of none.
+async fn next_change(proposals: &mut Option<ProposalChanges>) -> u64 {
+    if let Some(ProposalChanges { changes, with_private, told }) = proposals
+        && let Ok(now) = changes.wait_for(|now| Some(now.seen(*with_private)) != *told).await.map(|now| *now)
     {
-        return *changes.borrow_and_update();
+        return *told.insert(now.seen(*with_private));
     }
     std::future::pending().await
 }

@@ -72,6 +72,15 @@ FieldChange = TypedDict(
 )
 
 
+class FolderCounts(TypedDict):
+    """How many proposals each folder has."""
+
+    asks_you: int
+    ended: int
+    others: int
+    yours: int
+
+
 Hash: TypeAlias = str
 """A SHA-256 hash."""
 
@@ -136,6 +145,10 @@ NodeRole: TypeAlias = Literal["peer", "orderer"]
 """A task of a node. `peer`: Checks and endorses transactions. `orderer`: Is a validator: votes and proposes blocks."""
 
 
+NoteKind: TypeAlias = Literal["decline", "remark", "replace"]
+"""`decline`: Who is asked will not sign. Everybody who sees the proposal sees this. `remark`: A word to the other parties. No other organisation gets it. `replace`: The author ends the proposal, in favour of a corrected one."""
+
+
 class OneRecord(TypedDict):
     content: Any
     """Any JSON."""
@@ -172,6 +185,10 @@ class Proposal(TypedDict):
     height: int
     polka_round: int | None
     round: int
+
+
+ProposalOutcome: TypeAlias = Literal["withdrawn", "expired", "committed", "failed", "declined", "replaced"]
+"""`committed`: It is on the ledger, and took effect. `failed`: It is on the ledger as failed, or can no longer succeed. `declined`: Its policy cannot be met without those who declined. `replaced`: Its author has made a corrected one."""
 
 
 class ProposalsNotice(TypedDict):
@@ -514,6 +531,16 @@ class EnableContract(TypedDict):
     """The current revision of the contract. It grows by one."""
 
 
+class Ending(TypedDict):
+    """How a proposal ended."""
+
+    outcome: ProposalOutcome
+    reason: str
+    """For people: `declined by anna@Retailer`."""
+    time: Time
+    """When this node learned of it."""
+
+
 class EndorserSaid(TypedDict):
     """Why a node did not endorse a transaction."""
 
@@ -631,6 +658,19 @@ class NodeAtHeight(TypedDict):
 
 class Nodes(TypedDict):
     nodes: list[Node]
+
+
+class Note(TypedDict):
+    """What a person says about a proposal."""
+
+    by: Identity
+    created: Time
+    """By the signer's clock."""
+    kind: NoteKind
+    replacement: NotRequired[Hash]
+    """For `replace`: the id of the corrected proposal."""
+    text: str
+    """The remark or the reason. Only `replace` may have none."""
 
 
 class Organisation(TypedDict):
@@ -844,7 +884,7 @@ class RecordLinks(TypedDict):
 
 class RecordOperation(TypedDict):
     lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
     record: OneRecord | ManyRecords
 
 
@@ -898,7 +938,7 @@ class Result(TypedDict):
 
 class ReviseOperation(TypedDict):
     lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
     revise: list[Edit]
 
 
@@ -938,6 +978,13 @@ class SetPolicy(TypedDict):
     policy: Policy
     revision: NotRequired[int]
     """The current revision of the policy. Left out if there is no such policy yet."""
+
+
+class SignedNote(TypedDict):
+    """A note with its signature."""
+
+    note: Note
+    signature: Signature
 
 
 class SignedProposal(TypedDict):
@@ -1057,6 +1104,30 @@ class UserAtHeight(TypedDict):
 
 class Users(TypedDict):
     users: list[User]
+
+
+class WaitingProposalContent(TypedDict):
+    """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
+
+    attachments: NotRequired[list[Attachment]]
+    """The files that belong to the record. They travel and are stored apart."""
+    author: Identity
+    """Who submits the record."""
+    record: dict[str, Any]
+    seed: Hash
+    """32 random bytes, which only the holders know."""
+
+
+class WholeProposalContent(TypedDict):
+    """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
+
+    attachments: NotRequired[list[Attachment]]
+    """The files that belong to the record. They travel and are stored apart."""
+    author: Identity
+    """Who submits the record."""
+    record: dict[str, Any]
+    seed: Hash
+    """32 random bytes, which only the holders know."""
 
 
 class Activity(TypedDict):
@@ -1323,7 +1394,7 @@ class EvidenceOperation(TypedDict):
 
     evidence: Evidence
     lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
 
 
 class Explanation(TypedDict):
@@ -1362,6 +1433,14 @@ class GivenEndorsement(TypedDict):
     endorser: Identity
     signature: str
     """Over the same as the author's, and in the same forms."""
+
+
+class GivenNote(TypedDict):
+    """A note and its signature."""
+
+    note: Note
+    signature: str
+    """In the same forms as that of a transaction. The message is `minidlt/note/v1`, a zero byte, the network's id, and then, each after its length in 8 bytes: the proposal's id, `by` as `name@organisation`, `created` in 8 bytes, `kind`, `text`, and `replacement` or nothing. Ids are bytes, numbers big-endian, texts UTF-8."""
 
 
 class Header(TypedDict):
@@ -1428,7 +1507,7 @@ class Invocation(TypedDict):
 class InvokeOperation(TypedDict):
     invoke: Call
     lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
 
 
 class NeededPolicy(TypedDict):
@@ -1551,7 +1630,7 @@ class ContractChange(TypedDict):
 class ContractOperation(TypedDict):
     contract: ContractChange
     lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
 
 
 class Explained(TypedDict):
@@ -1721,7 +1800,7 @@ class Change(TypedDict):
 class ChangeOperation(TypedDict):
     change: Change
     lifetime_s: NotRequired[int]
-    """One hour if it is left out."""
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
 
 
 class Genesis(TypedDict):
@@ -1780,6 +1859,7 @@ class ProposedOperation(TypedDict):
     contract: NotRequired[ToldContractChange]
     custody: NotRequired[CustodyChange]
     invoke: NotRequired[Invocation]
+    private: NotRequired[PrivateRecord]
     record: NotRequired[Records]
     revise: NotRequired[list[Edit]]
 
@@ -1889,25 +1969,39 @@ class WaitingProposal(TypedDict):
     """What a proposal does, and who signs it."""
 
     asks_you: bool
-    """Whether a policy asks for the caller's signature."""
+    """Whether a policy asks for the caller's signature, and the caller has not declined."""
     author: Identity
     complete: bool
     """Whether no signature of a person is missing."""
+    content: NotRequired[WaitingProposalContent]
+    """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
     created: Time
+    ended: NotRequired[Ending]
+    """What became of it, if it waits no more."""
     endorsers: list[Identity]
     """Who has signed it besides the author."""
     expires: Time
     id: Hash
+    notes: NotRequired[list[SignedNote]]
+    """The oldest first. Only parties see remarks, at their own nodes. A list has the last four."""
     operation: ProposedOperation | None
     """In a list, null if the transaction has more than 4 KiB."""
     policies: list[NeededPolicy]
+    """Empty if it has ended."""
     refusal: Refusal | None
-    """Why it would be refused now, whoever else signs it."""
+    """Why it would be refused now, whoever else signs it. It waits on, for that may change."""
+    replaces: NotRequired[Hash]
+    """The proposal that this one corrects."""
+    waits_for: str
+    """The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended."""
 
 
 class WaitingProposals(TypedDict):
     changes: int
     """How often the list has changed since the node started."""
+    counts: FolderCounts
+    next: NotRequired[str]
+    """If there are more: give this as `after`."""
     proposals: list[WaitingProposal]
 
 
@@ -1915,25 +2009,36 @@ class WholeProposal(TypedDict):
     """A proposal with the signed bytes, so that one more can sign them."""
 
     asks_you: bool
-    """Whether a policy asks for the caller's signature."""
+    """Whether a policy asks for the caller's signature, and the caller has not declined."""
     author: Identity
     complete: bool
     """Whether no signature of a person is missing."""
+    content: NotRequired[WholeProposalContent]
+    """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
     created: Time
     digest: Hash
     """The id, which is the SHA-256 of the message. ECDSA may sign it without hashing it again."""
+    ended: NotRequired[Ending]
+    """What became of it, if it waits no more."""
     endorsers: list[Identity]
     """Who has signed it besides the author."""
     expires: Time
     id: Hash
     message: str
     """What an endorser signs: by Ed25519, or by ECDSA with SHA-256."""
+    notes: NotRequired[list[SignedNote]]
+    """The oldest first. Only parties see remarks, at their own nodes. A list has the last four."""
     operation: ProposedOperation | None
     """In a list, null if the transaction has more than 4 KiB."""
     policies: list[NeededPolicy]
+    """Empty if it has ended."""
     refusal: Refusal | None
-    """Why it would be refused now, whoever else signs it."""
+    """Why it would be refused now, whoever else signs it. It waits on, for that may change."""
+    replaces: NotRequired[Hash]
+    """The proposal that this one corrects."""
     transaction: SignedTransaction
+    waits_for: str
+    """The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended."""
 
 
 class Block(TypedDict):

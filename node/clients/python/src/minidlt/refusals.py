@@ -61,7 +61,7 @@ class NothingCertified(Refused, kind="nothing-certified"):
 
 
 class Busy(Refused, kind="busy"):
-    """The same work is being done already, or a proposal that is to be withdrawn is submitted.
+    """The same work is being done already, or a proposal that is to be ended is submitted.
 
     Wait for its outcome.
     """
@@ -106,6 +106,13 @@ class BadAttachment(Refused, kind="bad-attachment"):
     """The file is not the one that the private record names.
 
     It was changed after it was signed for: submit the record anew.
+    """
+
+
+class BadNote(Refused, kind="bad-note"):
+    """A decline, a remark or a replacement is too long, is not signed, or is not for its author to make.
+
+    The detail says who may say what.
     """
 
 

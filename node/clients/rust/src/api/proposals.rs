@@ -55,7 +55,7 @@ fn lacking(part: &Explanation) -> String {
 impl NodeClient {
     /// All proposals. With the number of changes that the caller knows, the node waits some time for another one.
     pub async fn proposals(&self, changes: Option<u64>) -> Result<WaitingProposals<Proposal>, ClientError> {
-        self.get(&with_query("/v1/proposals", &ProposalsQuery { changes })).await
+        self.get(&with_query("/v1/proposals", &ProposalsQuery { changes, ..ProposalsQuery::default() })).await
     }
 
     pub async fn proposal(&self, id: &Hash) -> Result<WholeProposal<Value>, ClientError> {

@@ -1,0 +1,142 @@
+//! What one caller sees of a proposal.
+
+use std::sync::Arc;
+
+use actix_web::web;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_protocol::{
+    draft::Draft,
+    private::PrivateContent,
+    proposals::{NotKept, Proposal},
+    registry::{Registry, waits_for},
+    transaction::{Readable, open},
+    types::{Hash, Identity, Timestamp},
+};
+use minidlt_services::private_records::Access;
+use minidlt_storage::vault::Visibility;
+use minidlt_wire::{Folder, NeededPolicy, WaitingProposal, WholeProposal};
+
+use crate::{
+    State,
+    routes::explain::refusal,
+    server::{json::encode, problem::Problem},
+};
+
+/// A list leaves out larger operations and contents, such as a thousand records.
+const LISTED_BYTES: usize = 4 << 10;
+/// A list has so many of a proposal's last notes.
+const LISTED_NOTES: usize = 4;
+
+pub struct Viewer {
+    state: web::Data<State>,
+    who: Identity,
+    access: Option<Access>,
+    registry: Arc<Registry>,
+    now: Timestamp,
+}
+
+impl Viewer {
+    pub fn new(state: &web::Data<State>, who: &Identity) -> Self {
+        let (access, registry) = (state.private.access(who).ok(), state.api.members.registry());
+        Self { state: state.clone(), who: who.clone(), access, registry, now: state.api.proposals.inbox.now() }
+    }
+
+    pub fn may_read_private(&self) -> bool {
+        self.access.is_some()
+    }
+
+    /// Who may not read private records still sees what became of his own.
+    pub fn sees(&self, proposal: &Proposal) -> bool {
+        proposal.private().is_none() || self.may_read_private() || proposal.transaction().author == self.who
+    }
+
+    pub fn find(&self, id: &Hash) -> Result<Arc<Proposal>, Problem> {
+        let found = self.state.api.proposals.inbox.store.get(id).filter(|proposal| self.sees(proposal));
+        Ok(found.ok_or(NotKept::Unknown(*id))?)
+    }
+
+    /// Its folder, and its time there. It may have expired since the last review.
+    pub fn place_of(&self, proposal: &Proposal) -> (Folder, Timestamp) {
+        let transaction = proposal.transaction();
+        match proposal.ending() {
+            Some(ending) => (Folder::Ended, ending.time),
+            None if transaction.expires < self.now => (Folder::Ended, transaction.expires),
+            None if proposal.asks(&self.who, &self.registry) => (Folder::AsksYou, transaction.created),
+            None if transaction.author == self.who => (Folder::Yours, transaction.created),
+            None => (Folder::Others, transaction.created),
+        }
+    }
+
+    /// A proposal as the next review will find it, if it has been committed or has expired since the last.
+    pub fn current(&self, proposal: &Proposal) -> Result<Proposal, Problem> {
+        let ended = match self.state.api.ledger.locate(&proposal.id())? {
+            Some(located) => proposal.committed(located.height, &located.outcome, self.now),
+            None => proposal.expired(self.now),
+        };
+        Ok(ended.unwrap_or_else(|| proposal.clone()))
+    }
+
+    /// The content of its private record, if the caller may read it and it has at most so many bytes.
+    pub fn content(&self, proposal: &Proposal, most: usize) -> Result<Option<PrivateContent>, Problem> {
+        let Some((access, private)) = self.access.as_ref().zip(proposal.private()) else { return Ok(None) };
+        match access.view().content(&proposal.id(), private)? {
+            Visibility::Content(content) if content.size() <= most => {
+                access.log(&proposal.id());
+                Ok(Some(*content))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    pub fn listed(&self, proposal: &Proposal) -> Result<String, Problem> {
+        let draft = (proposal.transaction().size() <= LISTED_BYTES).then(|| opened(proposal)).transpose()?;
+        let mut view = self.view(proposal, draft.as_ref(), LISTED_BYTES)?;
+        view.notes.drain(..view.notes.len().saturating_sub(LISTED_NOTES));
+        encode(&view)
+    }
+
+    pub fn whole(&self, proposal: &Proposal) -> Result<String, Problem> {
+        let draft = opened(proposal)?;
+        encode(&WholeProposal {
+            proposal: self.view(proposal, Some(&draft), usize::MAX)?,
+            transaction: (&draft.signed).into(),
+            message: STANDARD.encode(draft.statement().message()),
+            digest: draft.id,
+        })
+    }
+
+    fn view<'a>(
+        &self,
+        proposal: &Proposal,
+        draft: Option<&'a Draft>,
+        content_bytes: usize,
+    ) -> Result<WaitingProposal<Readable<'a>>, Problem> {
+        let (transaction, waiting, complete) = (proposal.transaction(), proposal.waiting(), proposal.is_complete());
+        let policies = waiting.map(|waiting| waiting.explain(&self.registry)).unwrap_or_default();
+        let refusal = waiting.map(|waiting| refusal(&self.state, waiting, &self.registry, complete)).transpose()?;
+        let replaces = self.state.api.proposals.inbox.store.now().replaced_by(proposal);
+        Ok(WaitingProposal {
+            id: transaction.id,
+            author: transaction.author.clone(),
+            created: transaction.created,
+            expires: transaction.expires,
+            operation: draft.map(|draft| Readable(&draft.body.operation)),
+            content: self.content(proposal, content_bytes)?,
+            endorsers: proposal.endorsers().cloned().collect(),
+            waits_for: waits_for(policies.iter().map(|(_, explanation)| explanation)),
+            policies: policies.into_iter().map(NeededPolicy::from).collect(),
+            complete,
+            refusal: refusal.flatten(),
+            asks_you: proposal.asks(&self.who, &self.registry),
+            notes: proposal.notes_for(&self.who.organisation).cloned().collect(),
+            replaces,
+            ended: proposal.ending().cloned(),
+        })
+    }
+}
+
+fn opened(proposal: &Proposal) -> Result<Draft, Problem> {
+    let opened = open(proposal.transaction().bytes.as_slice());
+    let (signed, body) = opened.map_err(|refusal| Problem::internal(refusal.to_string()))?;
+    Ok(Draft { signed, body, id: proposal.id(), content: None })
+}

@@ -1,0 +1,160 @@
+//! Takes proposals, endorsements, notes and withdrawals, from users and from other nodes.
+//!
+//! A proposal that waits is kept only when its content and all its attachments are here. So who is asked can read them, and
+//! a node that tells of it can give them.
+
+use std::sync::Arc;
+
+use minidlt_protocol::{
+    block::SharedTransaction,
+    private::{PrivateContent, PrivateRefused},
+    proposals::{NotKept, Proposal, ProposalCopy, SignedNote},
+    transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
+    types::{Hash, Identity, Name},
+};
+use minidlt_storage::vault::New;
+
+use super::{Inbox, sure};
+
+/// Who brings a proposal to the API, who is not always its author.
+#[derive(Debug, Clone)]
+pub struct Proposer {
+    pub identity: Identity,
+    pub may_read_private: bool,
+}
+
+impl Inbox {
+    /// Takes a proposal from a user, or endorsements for one that is here. `bare` has none itself.
+    pub fn propose(
+        &self,
+        by: &Proposer,
+        (bare, endorsements): (SharedTransaction, &[Endorsement]),
+        content: Option<PrivateContent>,
+    ) -> Result<Arc<Proposal>, NotKept> {
+        let (registry, known) = (self.members.registry(), self.store.get(&bare.id));
+        let new = known.as_deref().cloned().map_or_else(|| Proposal::new(bare, &registry), Ok)?;
+        match new.private() {
+            // Refusals tell whether a key has a tag, and what the revision before has.
+            Some(private) if private.keyed.is_some() || by.identity != new.transaction().author => {
+                by.may_read_private.then_some(()).ok_or_else(|| NotKept::NoReader(by.identity.clone()))?;
+            }
+            None if content.is_some() => {
+                return Err(Refusal::Malformed("it holds no private record, and came with a content".into()).into());
+            }
+            _ => {}
+        }
+        self.check_endorsements(new.transaction(), endorsements)?;
+        if known.is_none() {
+            self.conflict(&new).map_or(Ok(()), Err)?;
+            self.hold(&new, content)?;
+        }
+        self.store.update(&new.id(), self.now(), |known| {
+            let known = known.map_or(&new, |known| known);
+            match known.ending() {
+                Some(ending) => Err(NotKept::Ended(ending.reason.clone())),
+                None => Ok(known.endorsed(endorsements, &registry)?),
+            }
+        })
+    }
+
+    /// Refuses endorsements that do not hold, so that whoever sends them learns of it. One that is known may hold no more, since
+    /// its signer has got another key: that is no fault of who sends it again.
+    fn check_endorsements(&self, known: &Transaction, endorsements: &[Endorsement]) -> Result<(), Refusal> {
+        let new: Vec<_> = endorsements.iter().filter(|one| !known.endorsements.contains(one)).cloned().collect();
+        if new.is_empty() {
+            return Ok(());
+        }
+        let endorsed = SignedTransaction { endorsements: new, ..open(known.bytes.as_slice())?.0 };
+        Transaction::parse((&endorsed).into(), &self.network)?.verify_all_signatures(&self.members.registry()).map(drop)
+    }
+
+    /// Takes what another node has of a proposal. `bare` is its transaction, unless that is here already. Notes that do not
+    /// hold are left out, and the first of them is the error.
+    pub fn merge(
+        &self,
+        id: &Hash,
+        (bare, endorsements): (Option<SharedTransaction>, &[Endorsement]),
+        ProposalCopy { notes, content, .. }: ProposalCopy,
+    ) -> Result<(), NotKept> {
+        let (registry, now, mut left_out) = (self.members.registry(), self.now(), None);
+        let mut merged = |known: &Proposal| {
+            let mut merged = known.endorsed(endorsements, &registry)?;
+            for note in &notes {
+                match merged.noted(note, (&self.network, &self.me.organisation), &registry, now) {
+                    Ok(noted) => merged = noted,
+                    Err(refusal) => drop(left_out.get_or_insert(refusal)),
+                }
+            }
+            Ok::<_, NotKept>(merged)
+        };
+        let new = match bare {
+            None => None,
+            Some(bare) => {
+                let new = merged(&Proposal::new(bare, &registry)?)?;
+                let new = self.conflict(&new).map_or_else(|| new.clone(), |conflict| self.failed(&new, conflict));
+                let is_needed = self.store.now().needs_content(&new, now);
+                // One that has ended is worth having without its content, unless this node is no holder.
+                let is_optional = new.waiting().is_none() && new.is_for(&self.me.organisation);
+                if is_needed || !is_optional {
+                    self.hold(&new, content).or_else(|error| if is_optional { Ok(()) } else { Err(error) })?;
+                }
+                Some(new)
+            }
+        };
+        self.store.update(id, now, |known| match known {
+            Some(known) => merged(known),
+            None => new.ok_or(NotKept::Unknown(*id)),
+        })?;
+        left_out.map_or(Ok(()), |refusal| Err(refusal.into()))
+    }
+
+    /// Checks and keeps the content of a new proposal, if it has one. Refuses it as long as attachments are missing.
+    fn hold(&self, proposal: &Proposal, content: Option<PrivateContent>) -> Result<(), NotKept> {
+        let (transaction, vault, own) = (proposal.transaction(), &self.vault, &self.me.organisation);
+        let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
+        let Some(id) = transaction.content_for(own) else {
+            return if proposal.is_for(own) { Ok(()) } else { refused(PrivateRefused::Gateway(self.me.clone())) };
+        };
+        self.store.now().check_room(proposal, self.now())?;
+        let Some(content) = content.or_else(|| sure(vault.get(&id))) else { return Err(NotKept::NoContent) };
+        sure(vault.check(transaction, (&id, &content), &self.ledger.state(), &self.members.registry()))?;
+        if !sure(vault.keep_proposed(New::of(transaction, id, content))) {
+            return refused(sure(vault.no_room(&id, &transaction.author.organisation)));
+        }
+        let missing: Vec<String> = sure(vault.missing(&id)).into_iter().map(|one| one.attachment.name).collect();
+        if !missing.is_empty() {
+            return refused(PrivateRefused::Attachments(missing));
+        }
+        if let Some(private) = proposal.private() {
+            sure(vault.offer_attachments(&id, &private.holders, transaction.expires));
+        }
+        Ok(())
+    }
+
+    /// Takes a note from a user.
+    pub fn add_note(&self, id: &Hash, note: &SignedNote) -> Result<Arc<Proposal>, NotKept> {
+        let (registry, now) = (self.members.registry(), self.now());
+        self.change(id, |known| {
+            known.check_new_note(note, &registry)?;
+            Ok(known.noted(note, (&self.network, &self.me.organisation), &registry, now)?)
+        })
+    }
+
+    /// The caller has checked that its author's organisation wants this.
+    pub fn withdraw(&self, id: &Hash) -> Result<(), NotKept> {
+        let withdrawn = self.change(id, |known| known.withdrawn(self.now()))?;
+        self.discard_content(&withdrawn, self.now());
+        Ok(())
+    }
+
+    /// A proposal as a node of this organisation may have it.
+    pub fn copy_for(&self, id: &Hash, organisation: &Name) -> Option<ProposalCopy> {
+        let is_given =
+            |one: &Arc<Proposal>| one.is_told_to(organisation) && one.digest_for(organisation).endorsers.is_some();
+        let proposal = self.store.get(id).filter(is_given)?;
+        let transaction = proposal.transaction();
+        let content = proposal.private().and_then(|_| sure(self.vault.get(&transaction.content_for(organisation)?)));
+        let notes = proposal.notes_for(organisation).cloned().collect();
+        Some(ProposalCopy { transaction: transaction.bytes.clone(), notes, content })
+    }
+}

@@ -1,0 +1,56 @@
+//! What becomes of proposals at this node: they come from users and other nodes (`intake`), and the ledger and the time end
+//! them (`review`). All of it reads and writes the disk, so it runs on blocking threads.
+
+mod intake;
+mod review;
+
+use std::sync::Arc;
+
+use minidlt_protocol::{
+    proposals::{Ending, NotKept, Outcome, Proposal, is_final},
+    transaction::Refusal,
+    types::{Hash, Identity, Timestamp},
+};
+use minidlt_storage::{fatal, proposals::ProposalStore, vault::Vault};
+
+pub use self::{intake::Proposer, review::Depth};
+use crate::{ledger::Ledger, members::Members};
+
+pub struct Inbox {
+    pub me: Identity,
+    pub network: Hash,
+    pub members: Members,
+    pub store: Arc<ProposalStore>,
+    pub vault: Arc<Vault>,
+    pub ledger: Arc<dyn Ledger>,
+}
+
+impl Inbox {
+    pub fn now(&self) -> Timestamp {
+        self.members.ledger_clock().now
+    }
+
+    /// Changes a proposal that is here.
+    fn change(
+        &self,
+        id: &Hash,
+        change: impl FnOnce(&Arc<Proposal>) -> Result<Proposal, NotKept>,
+    ) -> Result<Arc<Proposal>, NotKept> {
+        self.store.update(id, self.now(), |known| change(known.ok_or(NotKept::Unknown(*id))?))
+    }
+
+    /// Why the state of the ledger rules a waiting proposal out for good. Once it is committed, it is in conflict with itself.
+    fn conflict(&self, proposal: &Proposal) -> Option<Refusal> {
+        let conflict = sure(proposal.waiting()?.conflict(&*self.ledger.state(), &self.members.registry()))?;
+        (is_final(&conflict) && sure(self.ledger.locate(&proposal.id())).is_none()).then_some(conflict)
+    }
+
+    fn failed(&self, proposal: &Proposal, reason: impl ToString) -> Proposal {
+        proposal.ended(Ending::new(Outcome::Failed, self.now(), reason.to_string()))
+    }
+}
+
+/// If the ledger or the vault cannot be read, no answer would be true, so the node stops.
+fn sure<T>(read: Result<T, impl std::fmt::Display>) -> T {
+    read.unwrap_or_else(|error| fatal::stop(error))
+}

@@ -1,0 +1,355 @@
+//! The exchange of proposals with other nodes.
+//!
+//! Each node tells another all that it has when they connect, then each change, and each minute a further part of all: a
+//! message may be lost. It asks each for what it lacks, one message at a time. A proposal with attachments is asked for
+//! twice: first for the content that names them, and again when they are here.
+
+use std::{collections::BTreeSet, mem, sync::Arc, time::Duration};
+
+use actix::{ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
+use minidlt_protocol::{
+    limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
+    message::{Content, Recipient as To},
+    private::{ContentId, PrivateRefused},
+    proposals::{
+        MAX_COPIES_BYTES, MAX_DIGESTS, MAX_NOTES, MAX_PROPOSALS, NotKept, Proposal, ProposalCopy, ProposalDigest,
+        ProposalMessage, SINCE, divide,
+    },
+    transaction::{Endorsement, Refusal, TransactionBytes, id_of, open},
+    types::{Hash, Identity, RulesVersion},
+};
+use minidlt_services::{
+    messages::{
+        custody::FetchAttachments,
+        network::{Class, FromPeer, PeerChanged},
+        signer::SignMessage,
+        sync::Progress,
+    },
+    metrics::{ASKED_TOO_SOON, TOO_MANY_TRANSACTIONS, count},
+    proposals::Inbox,
+};
+use minidlt_storage::fatal;
+use tokio::sync::watch;
+
+use super::{Proposals, blocking, warn_of};
+use crate::{
+    check_queue::{CheckResults, Owner},
+    verifier::refuse_on_panic,
+};
+
+/// Limit: of so many proposals, other nodes are reminded each minute.
+const REMINDED: usize = 4 * MAX_DIGESTS;
+/// Limit: so often in a minute, a node is asked again for proposals that were refused: after 1 s, then 2 s, and so on. This
+/// node may have lacked a block, or a private record.
+const RETRIES: u32 = 5;
+
+/// Counted in `messages_refused`: a proposal came that this node did not ask for, or not any more.
+const UNASKED_PROPOSAL: &str = "unasked-proposal";
+
+/// What is exchanged with another node.
+#[derive(Default)]
+pub struct Exchange {
+    /// What it has and this node lacks.
+    wanted: BTreeSet<Hash>,
+    /// What it was asked for and has not sent.
+    asked: BTreeSet<Hash>,
+    /// What it has sent, and is wanted again after a pause.
+    refused: BTreeSet<Hash>,
+    retries: u32,
+    /// The contents whose attachments are to be fetched from it.
+    incomplete: BTreeSet<ContentId>,
+    /// What it has sent is being checked.
+    is_taking: bool,
+    /// An answer for it is being made.
+    is_giving: bool,
+    is_fetching: bool,
+}
+
+/// A copy that was asked for, divided.
+struct Arrival {
+    id: Hash,
+    /// Its transaction without endorsements, if that is not here yet.
+    bare: Option<TransactionBytes>,
+    endorsements: Vec<Endorsement>,
+    copy: ProposalCopy,
+}
+
+/// What is left to do about copies that came.
+#[derive(Default)]
+struct Remainder {
+    refused: Vec<Hash>,
+    incomplete: Vec<ContentId>,
+}
+
+impl Proposals {
+    pub(super) fn tell_all(&self, proposals: &[Arc<Proposal>], ctx: &mut Context<Self>) {
+        self.connected.keys().for_each(|peer| self.tell(peer, proposals, Vec::new(), ctx));
+    }
+
+    fn tell(
+        &self,
+        peer: &Identity,
+        proposals: &[Arc<Proposal>],
+        mut digests: Vec<ProposalDigest>,
+        ctx: &mut Context<Self>,
+    ) {
+        let told = proposals.iter().filter(|one| one.is_told_to(&peer.organisation));
+        digests.extend(told.map(|one| one.digest_for(&peer.organisation)));
+        for some in digests.chunks(MAX_DIGESTS) {
+            self.send(peer, ProposalMessage::Have(some.to_vec()), ctx);
+        }
+    }
+
+    fn send(&self, peer: &Identity, message: ProposalMessage, ctx: &mut Context<Self>) {
+        // The Signer ends only when the node does.
+        ctx.spawn(self.sent(peer, message).into_actor(self));
+    }
+
+    fn sent(&self, peer: &Identity, message: ProposalMessage) -> impl Future<Output = ()> + use<> {
+        // The first release would close the connection.
+        let understands = self.knows(peer, RulesVersion::SECOND);
+        let (recipient, content) = (To::One(peer.clone()), Content::Proposals(message));
+        let signer = self.links.signer.clone();
+        async move {
+            if understands {
+                let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
+            }
+        }
+    }
+
+    fn knows(&self, peer: &Identity, rules: RulesVersion) -> bool {
+        self.links.inbox.members.programs().known_by(peer) >= Some(rules)
+    }
+
+    /// Repairs what a lost message has left.
+    pub(super) fn remind(&mut self, ctx: &mut Context<Self>) {
+        for (peer, exchange) in &mut self.connected {
+            if !exchange.asked.is_empty() {
+                log::debug!(peer:%; "{peer} has not sent the proposals that it was asked for");
+            }
+            exchange.wanted.append(&mut exchange.asked);
+            exchange.retries = 0;
+        }
+        let some: Vec<_> = self.links.inbox.store.now().after(self.reminded).take(REMINDED).cloned().collect();
+        self.reminded = some.last().filter(|_| some.len() == REMINDED).map(|last| last.id());
+        self.tell_all(&some, ctx);
+        self.ask_all(ctx);
+    }
+
+    /// A node that is behind asks for nothing: it would refuse it.
+    pub(super) fn follow_progress(&self, mut progress: watch::Receiver<Progress>, ctx: &mut Context<Self>) {
+        let changed = async move {
+            progress.wait_for(is_behind).await.map(drop).ok()?;
+            progress.wait_for(|now| !is_behind(now)).await.map(drop).ok()?;
+            Some(progress)
+        };
+        ctx.spawn(changed.into_actor(self).map(|progress, actor, ctx| {
+            if let Some(progress) = progress {
+                actor.ask_all(ctx);
+                actor.follow_progress(progress, ctx);
+            }
+        }));
+    }
+
+    fn heard(&mut self, peer: &Identity, theirs: Vec<ProposalDigest>, ctx: &mut Context<Self>) {
+        let (lacking, withdrawn) = {
+            let proposals = self.links.inbox.store.now();
+            (proposals.lacking(&peer.organisation, &theirs), proposals.withdrawn_by(&peer.organisation, &theirs))
+        };
+        self.want(peer, lacking, ctx);
+        if !withdrawn.is_empty() {
+            let heed = move |inbox: &Inbox| warn_of(withdrawn.iter().try_for_each(|id| inbox.withdraw(id)));
+            ctx.spawn(blocking(&self.links.inbox, heed).into_actor(self));
+        }
+    }
+
+    fn want(&mut self, peer: &Identity, ids: impl IntoIterator<Item = Hash>, ctx: &mut Context<Self>) {
+        if let Some(exchange) = self.connected.get_mut(peer) {
+            // What does not fit, it will remind of.
+            let room = MAX_PROPOSALS.saturating_sub(exchange.wanted.len());
+            exchange.wanted.extend(ids.into_iter().take(room));
+        }
+        self.ask(peer, ctx);
+    }
+
+    fn ask_all(&mut self, ctx: &mut Context<Self>) {
+        let peers: Vec<Identity> = self.connected.keys().cloned().collect();
+        peers.iter().for_each(|peer| self.ask(peer, ctx));
+    }
+
+    /// Asks a node for what it has and this one lacks, unless it owes an answer.
+    fn ask(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
+        let Some(exchange) = self.connected.get_mut(peer).filter(|_| !is_behind(&self.links.progress.borrow())) else {
+            return;
+        };
+        if exchange.is_taking || !exchange.asked.is_empty() || exchange.wanted.is_empty() {
+            return;
+        }
+        exchange.asked = std::iter::from_fn(|| exchange.wanted.pop_first()).take(MAX_PROPOSED).collect();
+        let ids = exchange.asked.iter().copied().collect();
+        self.send(peer, ProposalMessage::Get(ids), ctx);
+    }
+
+    fn give(&mut self, peer: Identity, ids: BTreeSet<Hash>, ctx: &mut Context<Self>) {
+        let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.is_giving) else {
+            return self.refuse(ASKED_TOO_SOON);
+        };
+        exchange.is_giving = true;
+        let organisation = peer.organisation.clone();
+        let found = blocking(&self.links.inbox, move |inbox| {
+            let mut bytes = 0;
+            let fits = |copy: &ProposalCopy| {
+                let is_first = bytes == 0;
+                bytes += copy.size();
+                is_first || bytes <= MAX_PROPOSED_BYTES
+            };
+            ids.iter().filter_map(|id| inbox.copy_for(id, &organisation)).take_while(fits).collect::<Vec<_>>()
+        });
+        // Also if nothing is left of what was asked for: the other node waits.
+        let sent = found.into_actor(self).then(move |copies, actor, _| {
+            let message = match actor.knows(&peer, SINCE) {
+                true => ProposalMessage::Copies(copies),
+                false => ProposalMessage::Got(copies.into_iter().map(|copy| copy.transaction).collect()),
+            };
+            actor.sent(&peer, message).into_actor(actor).map(move |(), actor, _| {
+                actor.connected.entry(peer).and_modify(|exchange| exchange.is_giving = false);
+            })
+        });
+        ctx.spawn(sent);
+    }
+
+    /// Keeps what a node sent, and asks for the rest of what it has.
+    fn got(&mut self, peer: Identity, copies: Vec<ProposalCopy>, ctx: &mut Context<Self>) {
+        let is_too_much = copies.iter().map(ProposalCopy::size).sum::<usize>() > MAX_COPIES_BYTES;
+        if is_too_much || copies.len() > MAX_PROPOSED || copies.iter().any(|copy| copy.notes.len() > MAX_NOTES) {
+            return self.refuse(TOO_MANY_TRANSACTIONS);
+        }
+        let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.asked.is_empty()) else {
+            return self.refuse(UNASKED_PROPOSAL);
+        };
+        let (inbox, mut asked) = (&self.links.inbox, mem::take(&mut exchange.asked));
+        let arrivals = copies.into_iter().filter_map(|copy| refuse_on_panic(|| Arrival::of(copy, inbox)).ok());
+        let arrivals: Vec<Arrival> = arrivals.filter(|arrival| asked.remove(&arrival.id)).collect();
+        if arrivals.is_empty() {
+            // It has them no more, or lies. What is new in its next message is asked for again.
+            return self.ask(&peer, ctx);
+        }
+        exchange.wanted.extend(asked);
+        exchange.is_taking = true;
+        let new: Vec<TransactionBytes> = arrivals.iter().filter_map(|arrival| arrival.bare.clone()).collect();
+        let taken =
+            self.verify(Owner::Peer(peer.clone()), &new, move |inbox, verified| merge(inbox, arrivals, verified));
+        ctx.spawn(taken.map(move |Remainder { refused, incomplete }, actor, ctx| {
+            let Some(exchange) = actor.connected.get_mut(&peer) else { return };
+            exchange.is_taking = false;
+            exchange.incomplete.extend(incomplete);
+            actor.retry(&peer, refused, ctx);
+            actor.fetch(&peer, ctx);
+            actor.ask(&peer, ctx);
+        }));
+    }
+
+    fn retry(&mut self, peer: &Identity, refused: Vec<Hash>, ctx: &mut Context<Self>) {
+        let Some(exchange) = self.connected.get_mut(peer).filter(|_| !refused.is_empty()) else { return };
+        if exchange.refused.is_empty() {
+            if exchange.retries == RETRIES {
+                return;
+            }
+            let peer = peer.clone();
+            ctx.run_later(Duration::from_secs(1 << exchange.retries), move |actor, ctx| {
+                let again = actor.connected.get_mut(&peer).map(|exchange| mem::take(&mut exchange.refused));
+                actor.want(&peer, again.unwrap_or_default(), ctx);
+            });
+            exchange.retries += 1;
+        }
+        let room = MAX_PROPOSALS.saturating_sub(exchange.refused.len());
+        exchange.refused.extend(refused.into_iter().take(room));
+    }
+
+    /// Fetches the attachments of one proposal after the other. Meanwhile, others go on coming.
+    fn fetch(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
+        let Some(exchange) = self.connected.get_mut(peer).filter(|exchange| !exchange.is_fetching) else { return };
+        let Some(id) = exchange.incomplete.pop_first() else { return };
+        exchange.is_fetching = true;
+        let (inbox, peer) = (self.links.inbox.clone(), peer.clone());
+        let fetched = self.links.custody.send(FetchAttachments { id, from: peer.clone() });
+        let is_whole = async move {
+            let _had_room = fetched.await;
+            let missing = blocking(&inbox, move |inbox| inbox.vault.missing(&id)).await;
+            missing.unwrap_or_else(|error| fatal::stop(error)).is_empty()
+        };
+        ctx.spawn(is_whole.into_actor(self).map(move |is_whole, actor, ctx| {
+            actor.connected.entry(peer.clone()).and_modify(|exchange| exchange.is_fetching = false);
+            match is_whole {
+                true => actor.want(&peer, [id.record], ctx),
+                false => actor.retry(&peer, vec![id.record], ctx),
+            }
+            actor.fetch(&peer, ctx);
+        }));
+    }
+
+    fn refuse(&self, why: &str) {
+        count(&self.metrics.messages_refused, why);
+    }
+}
+
+fn is_behind(progress: &Progress) -> bool {
+    matches!(progress, Progress::Behind { .. })
+}
+
+impl Arrival {
+    fn of(copy: ProposalCopy, inbox: &Inbox) -> Result<Self, Refusal> {
+        let (bare, endorsements) = divide(&copy.transaction)?;
+        let id = id_of(&inbox.network, &open(bare.as_slice())?.0.body);
+        Ok(Self { id, bare: inbox.store.get(&id).is_none().then_some(bare), endorsements, copy })
+    }
+}
+
+/// `verified` has a result for each arrival that is new.
+fn merge(inbox: &Inbox, arrivals: Vec<Arrival>, verified: CheckResults) -> Remainder {
+    let (mut verified, mut remainder) = (verified.into_iter(), Remainder::default());
+    for Arrival { id, bare, endorsements, copy } in arrivals {
+        let bare = bare.and_then(|_| verified.next()).transpose();
+        let content = bare.iter().flatten().next().and_then(|bare| bare.content_for(&inbox.me.organisation));
+        match refuse_on_panic(|| inbox.merge(&id, (bare?, &endorsements), copy)) {
+            Ok(()) | Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => {}
+            Err(NotKept::Refused(Refusal::Private(PrivateRefused::Attachments(_)))) => {
+                remainder.incomplete.extend(content);
+            }
+            Err(_) => remainder.refused.push(id),
+        }
+    }
+    remainder
+}
+
+impl Handler<PeerChanged> for Proposals {
+    type Result = ();
+
+    fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, ctx: &mut Self::Context) {
+        if connected {
+            let (all, withdrawals) = {
+                let proposals = self.links.inbox.store.now();
+                (proposals.all(), proposals.withdrawals().collect())
+            };
+            self.tell(&peer, &all, withdrawals, ctx);
+            self.connected.insert(peer, Exchange::default());
+            self.submit_again(ctx);
+        } else {
+            self.connected.remove(&peer);
+        }
+    }
+}
+
+impl Handler<FromPeer<ProposalMessage>> for Proposals {
+    type Result = ();
+
+    fn handle(&mut self, FromPeer { peer, content }: FromPeer<ProposalMessage>, ctx: &mut Self::Context) {
+        match content {
+            ProposalMessage::Have(known) if known.len() <= MAX_DIGESTS => self.heard(&peer, known, ctx),
+            ProposalMessage::Get(ids) if ids.len() <= MAX_PROPOSED => self.give(peer, ids.into_iter().collect(), ctx),
+            ProposalMessage::Got(all) => self.got(peer, all.into_iter().map(ProposalCopy::from).collect(), ctx),
+            ProposalMessage::Copies(copies) => self.got(peer, copies, ctx),
+            _ => self.refuse(TOO_MANY_TRANSACTIONS),
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! Proposals: transactions that wait for the endorsements of people ([`minidlt_protocol::proposals`]). This actor has them
+//! verified, passes them on (`exchange`), has them reviewed, and submits them when everybody has signed who was asked.
+//!
+//! ```text
+//! API ──── Propose ──▶ verified ──▶ Inbox: kept, on disk ──▶ told to the other nodes that may know
+//! peers ── Copies ───▶    │           ▲                  └─▶ complete ──▶ Mempool, or Endorsement if only peers are missing
+//! blocks, time ───────────────────────┘ reviewed
+//! ```
+
+mod exchange;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
+use actix_rt::{task::spawn_blocking, time::sleep};
+use minidlt_protocol::{
+    block::{Head, SharedTransaction},
+    proposals::{Changes, NotKept, Proposal, divide},
+    transaction::{Refusal, TransactionBytes},
+    types::{Hash, Identity},
+};
+use minidlt_services::{
+    gateway::Submission,
+    messages::{
+        custody::FetchAttachments,
+        endorsement::Collect,
+        mempool::{Admission, Submit},
+        proposals::Propose,
+        signer::SignMessage,
+        sync::Progress,
+        verifier::{Rules, VerifyTransactions},
+    },
+    metrics::Metrics,
+    proposals::{Depth, Inbox},
+};
+use minidlt_storage::fatal;
+use tokio::sync::watch;
+
+use self::exchange::Exchange;
+use crate::{
+    check_queue::{Amount, CheckQueue, CheckResults, Owner},
+    mailbox::answer_of,
+    verifier::refuse_on_panic,
+};
+
+/// How often other nodes are reminded, complete proposals are submitted again, and the time is looked at.
+const LOOK_EVERY: Duration = Duration::from_secs(60);
+/// Limit: after a review of all proposals, the next waits 20 times as long as that took, within these bounds.
+const REST: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(10)];
+
+pub struct Links {
+    pub inbox: Arc<Inbox>,
+    pub progress: watch::Receiver<Progress>,
+    /// On one thread for each core.
+    pub verifiers: Recipient<VerifyTransactions>,
+    /// On the actor's own thread.
+    pub near: Recipient<VerifyTransactions>,
+    pub signer: Recipient<SignMessage>,
+    pub mempool: Recipient<Submit>,
+    pub endorsement: Recipient<Collect>,
+    pub custody: Recipient<FetchAttachments>,
+}
+
+pub struct Proposals {
+    links: Links,
+    metrics: Arc<Metrics>,
+    checking: CheckQueue,
+    connected: BTreeMap<Identity, Exchange>,
+    /// The last change that the other nodes were told of.
+    told: u64,
+    /// The last proposal that they were reminded of.
+    reminded: Option<Hash>,
+    /// Those that need no more signatures of people, and are not on the ledger yet.
+    complete: BTreeSet<Hash>,
+}
+
+impl Proposals {
+    pub fn new(links: Links, metrics: Arc<Metrics>) -> Self {
+        let checking = CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted);
+        let (connected, complete) = (BTreeMap::new(), BTreeSet::new());
+        Self { links, metrics, checking, connected, told: 0, reminded: None, complete }
+    }
+
+    /// Has transactions verified, and then `keep` run with the results.
+    fn verify<T: Send + 'static>(
+        &mut self,
+        owner: Owner,
+        transactions: &[TransactionBytes],
+        keep: impl FnOnce(&Inbox, CheckResults) -> T + Send + 'static,
+    ) -> ResponseActFuture<Self, T> {
+        let (checked, amount) = (self.checking.check(&owner, transactions, None), Amount::of(transactions));
+        let inbox = self.links.inbox.clone();
+        let kept = async move {
+            let checked = checked.await;
+            blocking(&inbox, move |inbox| keep(inbox, checked)).await
+        };
+        Box::pin(kept.into_actor(self).map(move |kept, actor, _| {
+            actor.checking.ended(&owner, amount);
+            kept
+        }))
+    }
+
+    /// Does what is to be done at once after each change of the proposals and after each block.
+    fn follow(
+        &self,
+        (mut changes, mut heads): (watch::Receiver<Changes>, watch::Receiver<Head>),
+        ctx: &mut Context<Self>,
+    ) {
+        let (inbox, complete) = (self.links.inbox.clone(), Vec::from_iter(self.complete.iter().copied()));
+        let news = async move {
+            let changed = tokio::select! {
+                changed = changes.changed() => changed,
+                changed = heads.changed() => {
+                    if !complete.is_empty() {
+                        warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&complete)).await);
+                    }
+                    changed
+                }
+            };
+            (changed.is_ok(), (changes, heads))
+        };
+        ctx.spawn(news.into_actor(self).map(|(goes_on, news), actor, ctx| {
+            actor.tell_news(ctx);
+            // Without the Store, there are no more blocks.
+            if goes_on {
+                actor.follow(news, ctx);
+            }
+        }));
+    }
+
+    fn tell_news(&mut self, ctx: &mut Context<Self>) {
+        let changed: Vec<Arc<Proposal>> = {
+            let proposals = self.links.inbox.store.now();
+            let told = std::mem::replace(&mut self.told, proposals.changes().all);
+            proposals.since(told).cloned().collect()
+        };
+        self.tell_all(&changed, ctx);
+        for proposal in changed {
+            match proposal.waiting().filter(|_| proposal.is_complete()) {
+                Some(transaction) => self.submit(transaction.clone(), ctx),
+                None => drop(self.complete.remove(&proposal.id())),
+            }
+        }
+    }
+
+    /// Submits a complete proposal. All nodes may try: only the author's gateways succeed.
+    fn submit(&mut self, proposal: SharedTransaction, ctx: &mut Context<Self>) {
+        self.complete.insert(proposal.id);
+        let (id, caller) = (proposal.id, proposal.author.clone());
+        let (mempool, endorsement) = (self.links.mempool.clone(), self.links.endorsement.clone());
+        let inbox = self.links.inbox.clone();
+        let submitted = async move {
+            let submit = Submit { caller: caller.clone(), transactions: vec![proposal.bytes.clone()] };
+            let refusal = match answer_of(mempool.send(submit).await, "mempool").pop() {
+                Some(Ok(Admission::Admitted(_))) | None => return,
+                Some(Err(refusal)) => refusal,
+                Some(Ok(Admission::LacksEndorsements { transaction, .. })) => {
+                    let collect = Collect { caller, transactions: vec![transaction], within: Duration::MAX };
+                    match answer_of(endorsement.send(collect).await, "endorsement").pop() {
+                        Some(Err(not_taken)) => not_taken.refusal,
+                        _ => return,
+                    }
+                }
+            };
+            match refusal {
+                Refusal::AlreadyPending => {}
+                // The block came before the last signature did.
+                Refusal::AlreadyCommitted => warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&[id])).await),
+                _ => {
+                    let kind = refusal.kind();
+                    log::debug!(transaction:% = id, kind; "proposal {id} is not submitted by this node: {kind}");
+                }
+            }
+        };
+        ctx.spawn(submitted.into_actor(self));
+    }
+
+    /// A peer that was missing may be back, or the mempool may have room again.
+    fn submit_again(&mut self, ctx: &mut Context<Self>) {
+        for id in std::mem::take(&mut self.complete) {
+            let complete = self.links.inbox.store.get(&id).filter(|proposal| proposal.is_complete());
+            if let Some(transaction) = complete.as_ref().and_then(|proposal| proposal.waiting()) {
+                self.submit(transaction.clone(), ctx);
+            }
+        }
+    }
+}
+
+/// Reviews all proposals after blocks and changes, in a small part of the time. Ends when there are no more blocks.
+async fn review(inbox: Arc<Inbox>, mut progress: watch::Receiver<Progress>) -> Option<()> {
+    let (mut changes, mut heads) = (inbox.store.changes(), inbox.members.heads());
+    let (mut depth, mut looked) = (Depth::Vault, Instant::now());
+    loop {
+        progress.wait_for(|now| *now == Progress::CaughtUp).await.map(drop).ok()?;
+        let began = Instant::now();
+        if !inbox.store.now().is_empty() {
+            warn_of(blocking(&inbox, move |inbox| inbox.review(depth)).await);
+        }
+        sleep((began.elapsed() * 20).clamp(REST[0], REST[1])).await;
+        depth = tokio::select! {
+            biased;
+            () = sleep(LOOK_EVERY.saturating_sub(looked.elapsed())) => Depth::Vault,
+            changed = heads.changed() => changed.ok().map(|()| Depth::Ledger)?,
+            changed = changes.changed() => changed.ok().map(|()| Depth::Contents)?,
+        };
+        if looked.elapsed() >= LOOK_EVERY {
+            (depth, looked) = (Depth::Vault, Instant::now());
+        }
+    }
+}
+
+fn blocking<T, W>(inbox: &Arc<Inbox>, work: W) -> impl Future<Output = T> + use<T, W>
+where
+    T: Send + 'static,
+    W: FnOnce(&Inbox) -> T + Send + 'static,
+{
+    let inbox = inbox.clone();
+    let done = spawn_blocking(move || work(&inbox));
+    async { done.await.unwrap_or_else(|error| fatal::stop(error)) }
+}
+
+/// What was not written is found again by the next review.
+fn warn_of(written: Result<(), NotKept>) {
+    written.unwrap_or_else(|error| log::warn!(error:%; "a change of a proposal: {error}"));
+}
+
+impl Actor for Proposals {
+    type Context = Context<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        let inbox = self.links.inbox.clone();
+        let news = (inbox.store.changes(), inbox.members.heads());
+        self.tell_news(ctx);
+        self.follow(news, ctx);
+        self.follow_progress(self.links.progress.clone(), ctx);
+        ctx.spawn(review(inbox, self.links.progress.clone()).into_actor(self).map(|_ended, _, _| ()));
+        ctx.run_interval(LOOK_EVERY, |actor, ctx| {
+            actor.remind(ctx);
+            actor.submit_again(ctx);
+        });
+    }
+}
+
+impl Handler<Propose> for Proposals {
+    type Result = ResponseActFuture<Self, Result<Arc<Proposal>, NotKept>>;
+
+    fn handle(&mut self, Propose { by, submission }: Propose, _: &mut Self::Context) -> Self::Result {
+        let Submission { transaction, content } = submission;
+        let ready = self.checking.room_for(&by.identity, 1);
+        let (place, (bare, endorsements)) =
+            match ready.and_then(|place| Ok((place, refuse_on_panic(|| divide(&transaction))?))) {
+                Ok(ready) => ready,
+                Err(refusal) => return Box::pin(fut::ready(Err(refusal.into()))),
+            };
+        self.verify(Owner::User(by.identity.clone()), &[bare], move |inbox, mut verified| {
+            let _place = place;
+            let bare = verified.pop().unwrap_or_else(|| fatal::stop("there is no answer about a proposal"))?;
+            refuse_on_panic(|| inbox.propose(&by, (bare, &endorsements), content))
+        })
+    }
+}

@@ -1,0 +1,443 @@
+//! One proposal: its endorsements, its notes, and whether it still waits. Each change makes a new value.
+
+use std::{slice, sync::Arc};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Ending, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, NotKept, NoteKind, NoteRefused, Outcome, ProposalDigest, SINCE,
+    SignedNote, is_final,
+};
+use crate::{
+    block::SharedTransaction,
+    codec,
+    endorsement::{is_meetable_without, lacks_only_peers},
+    merkle,
+    private::PrivateRecord,
+    registry::{Registry, SignerRole},
+    state::ExecutionResult,
+    transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes, open},
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+
+/// Signatures of people: of which organisation, and in which role.
+type People = Vec<(Name, SignerRole)>;
+
+#[derive(Debug, Clone)]
+pub struct Proposal {
+    state: State,
+    /// The oldest first.
+    notes: Vec<SignedNote>,
+    /// Whom the policies ask for besides the author, whether they have signed or not.
+    asked: People,
+    /// Its size without endorsements, which others add.
+    bytes: usize,
+}
+
+#[derive(Debug, Clone)]
+enum State {
+    Waiting(Waiting),
+    /// Its signatures held when it came, and may hold no more.
+    Ended(Arc<Transaction>, Ending),
+}
+
+/// A list of thousands must not evaluate their policies, so the results are kept.
+#[derive(Debug, Clone)]
+struct Waiting {
+    transaction: SharedTransaction,
+    missing: People,
+    is_complete: bool,
+    /// By which all this was found.
+    registry: Arc<Registry>,
+}
+
+/// A proposal on disk.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StoredProposal {
+    pub transaction: TransactionBytes,
+    pub notes: Vec<SignedNote>,
+    pub asked: People,
+    pub ending: Option<Ending>,
+}
+
+impl Proposal {
+    /// `transaction` has no endorsements.
+    pub fn new(transaction: SharedTransaction, registry: &Arc<Registry>) -> Result<Self, NotKept> {
+        let private = private_of(&transaction);
+        if private.is_some() && registry.rules < SINCE {
+            return Err(NotKept::Private);
+        }
+        // A share never waits for people, not even where the new holder has no peer now. Nobody may see a secret.
+        let is_for_nodes = transaction.is_share() || private.is_some_and(PrivateRecord::is_secret);
+        if is_for_nodes || lacks_only_peers(&transaction, registry) {
+            return Err(NotKept::NotNeeded);
+        }
+        Ok(Self::merged(&transaction, Vec::new(), Vec::new(), registry))
+    }
+
+    /// With those of these endorsements that a policy asks for and whose signatures hold now. `bare` has none itself. The
+    /// result does not depend on the order in which endorsements come.
+    fn merged(
+        bare: &SharedTransaction,
+        mut endorsements: Vec<Endorsement>,
+        notes: Vec<SignedNote>,
+        registry: &Arc<Registry>,
+    ) -> Self {
+        endorsements.sort_by(|one, other| one.endorser.cmp(&other.endorser));
+        let asked = missing_people(bare, registry);
+        let (mut transaction, mut missing) = (bare.clone(), asked.clone());
+        for endorsement in endorsements {
+            // What nobody asks for would only take the room of others.
+            if is_among(&endorsement.endorser, &missing, registry) && !has_signed(&endorsement.endorser, &transaction) {
+                let all = [transaction.endorsements.as_slice(), slice::from_ref(&endorsement)].concat();
+                // The signer may have got another key since.
+                if let Ok(endorsed) = Transaction::endorsed(&transaction, &all, registry) {
+                    transaction = endorsed.into();
+                    missing = missing_people(&transaction, registry);
+                }
+            }
+        }
+        let is_complete = lacks_only_peers(&transaction, registry);
+        let state = State::Waiting(Waiting { transaction, missing, is_complete, registry: registry.clone() });
+        Self { state, notes, asked, bytes: bare.size() }
+    }
+
+    /// Reads what was stored. One that waited is verified again, and fails if it does not hold.
+    pub fn load(
+        stored: StoredProposal,
+        network: &Hash,
+        registry: &Arc<Registry>,
+        now: Timestamp,
+    ) -> Result<Self, Refusal> {
+        let StoredProposal { transaction, notes, asked, ending } = stored;
+        // It may be from before a recovery.
+        let made_for = open(transaction.as_slice())?.1.network;
+        let transaction = Transaction::parse(transaction, &made_for)?;
+        let (bytes, waited) = (transaction.size(), ending.is_none());
+        let ending = ending.unwrap_or_else(|| Ending::new(Outcome::Failed, now, ""));
+        let proposal = Self { state: State::Ended(transaction.into(), ending), notes, asked, bytes };
+        Ok(if waited { proposal.verified_again(network, registry, now) } else { proposal })
+    }
+
+    pub fn stored(&self) -> StoredProposal {
+        let (notes, asked, ending) = (self.notes.clone(), self.asked.clone(), self.ending().cloned());
+        StoredProposal { transaction: self.transaction().bytes.clone(), notes, asked, ending }
+    }
+
+    /// Judges it by another registry. Endorsements that hold no more are dropped, so their signers are asked again.
+    pub fn verified_again(&self, network: &Hash, registry: &Arc<Registry>, now: Timestamp) -> Self {
+        let author = &self.transaction().author;
+        let verified = divide(&self.transaction().bytes).and_then(|(bare, endorsements)| {
+            let bare = Transaction::parse(bare, network)?;
+            bare.authorise(registry, None)?;
+            let bare = bare.verify(registry)?;
+            bare.check_change(registry, now).err().filter(is_final).map_or(Ok((bare, endorsements)), Err)
+        });
+        let reason = match (verified, registry.users.get(author)) {
+            (Ok((bare, endorsements)), _) => {
+                return Self::merged(&bare.into(), endorsements, self.notes.clone(), registry).settled(registry, now);
+            }
+            (Err(Refusal::WrongNetwork { .. }), _) => "the network was recovered meanwhile; propose it anew".into(),
+            (Err(_), Some(user)) if !user.standing.is_active() => format!("its author {author} is {}", user.standing),
+            (Err(Refusal::BadSignature(_)), _) => Refusal::KeyReplaced(author.clone()).to_string(),
+            (Err(refusal), _) => refusal.to_string(),
+        };
+        self.ended(Ending::new(Outcome::Failed, now, reason))
+    }
+
+    /// With further endorsements, as far as they count. One that has ended takes none.
+    pub fn endorsed(&self, endorsements: &[Endorsement], registry: &Arc<Registry>) -> Result<Self, Refusal> {
+        let is_news = |known: &&SharedTransaction| endorsements.iter().any(|one| !known.endorsements.contains(one));
+        let Some(known) = self.waiting().filter(is_news) else { return Ok(self.clone()) };
+        let (bare, all) = (Transaction::endorsed(known, &[], registry)?, [&known.endorsements, endorsements].concat());
+        let mut merged = Self::merged(&bare.into(), all, self.notes.clone(), registry);
+        // Its author's signature and its records were not verified by this registry.
+        if let (State::Waiting(merged), State::Waiting(before)) = (&mut merged.state, &self.state) {
+            merged.registry = before.registry.clone();
+        }
+        Ok(merged)
+    }
+
+    /// Refuses a note that a person may not make now. One that another node passes on was made earlier, when other
+    /// signatures may have been missing.
+    pub fn check_new_note(&self, signed: &SignedNote, registry: &Registry) -> Result<(), NotKept> {
+        let SignedNote { note, .. } = signed;
+        match (note.kind, self.ending()) {
+            _ if self.notes.iter().any(|known| known.note == *note) => Ok(()),
+            (NoteKind::Decline, Some(ending))
+            | (NoteKind::Replace, Some(ending @ Ending { outcome: Outcome::Committed, .. }))
+            | (_, Some(ending @ Ending { outcome: Outcome::Withdrawn, .. })) => {
+                Err(NotKept::Ended(ending.reason.clone()))
+            }
+            (NoteKind::Decline, None) if !self.asks(&note.by, registry) => {
+                Err(NoteRefused::NotAsked(note.by.clone()).into())
+            }
+            (NoteKind::Replace, None) if self.is_complete() => Err(NotKept::Complete),
+            _ => Ok(()),
+        }
+    }
+
+    /// With one more note, at a node of organisation `own`.
+    pub fn noted(
+        &self,
+        signed: &SignedNote,
+        (network, own): (&Hash, &Name),
+        registry: &Registry,
+        now: Timestamp,
+    ) -> Result<Self, NoteRefused> {
+        let (SignedNote { note, .. }, transaction) = (signed, self.transaction());
+        if self.notes.iter().any(|known| known.note == *note) {
+            return Ok(self.clone());
+        }
+        if registry.rules < SINCE {
+            return Err(NoteRefused::Rules(registry.rules));
+        }
+        note.check_form(&transaction.id)?;
+        note.check_time(transaction.created, now)?;
+        let (by, organisation) = (&note.by, &note.by.organisation);
+        match note.kind {
+            NoteKind::Decline if !is_among(by, &self.asked, registry) || self.declined_by().any(|one| one == by) => {
+                return Err(NoteRefused::NotAsked(by.clone()));
+            }
+            NoteKind::Remark if let Some(other) = [organisation, own].into_iter().find(|it| !self.is_party(it)) => {
+                return Err(NoteRefused::NoParty(other.clone()));
+            }
+            NoteKind::Replace if *by != transaction.author => {
+                return Err(NoteRefused::NotAuthor(transaction.author.clone()));
+            }
+            _ => {}
+        }
+        let alike = self.notes_of(note.kind).filter(|one| one.note.by.organisation == *organisation);
+        if alike.count() >= MAX_NOTES_OF_ORGANISATION || self.notes.len() >= MAX_NOTES {
+            return Err(NoteRefused::TooMany(organisation.clone()));
+        }
+        let user = registry.active_user(by);
+        if !user.is_some_and(|user| signed.is_signed_by(&user.public_key, network, &transaction.id)) {
+            return Err(NoteRefused::Signature(by.clone()));
+        }
+        let mut noted = self.clone();
+        noted.notes.insert(self.notes.partition_point(|known| known < signed), signed.clone());
+        Ok(noted.settled(registry, now))
+    }
+
+    /// Ends it if its notes say so.
+    fn settled(self, registry: &Registry, now: Timestamp) -> Self {
+        let is_open = self.ending().is_none_or(|ending| ending.outcome == Outcome::Declined);
+        if let Some(replacement) = self.replacements().next().filter(|_| is_open) {
+            return self.ended(Ending::new(Outcome::Replaced, now, format!("replaced by proposal {replacement}")));
+        }
+        let Some(transaction) = self.waiting() else { return self };
+        // A signature cannot be taken back.
+        let declined: Vec<&Identity> = self.declined_by().filter(|one| !has_signed(one, transaction)).collect();
+        if declined.is_empty() || is_meetable_without(transaction, &declined, registry) {
+            return self;
+        }
+        let names = declined.iter().map(|one| one.to_string()).collect::<Vec<_>>().join(", ");
+        self.ended(Ending::new(Outcome::Declined, now, format!("declined by {names}")))
+    }
+
+    pub fn ended(&self, ending: Ending) -> Self {
+        let transaction = match &self.state {
+            State::Waiting(waiting) => Transaction::clone(&waiting.transaction).into(),
+            State::Ended(transaction, _) => transaction.clone(),
+        };
+        Self { state: State::Ended(transaction, ending), ..self.clone() }
+    }
+
+    /// Ends it as the ledger has it. `None` if it has ended so already.
+    pub fn committed(&self, height: Height, result: &ExecutionResult, now: Timestamp) -> Option<Self> {
+        let ending = match result {
+            ExecutionResult::Failed { reason } => {
+                Ending::new(Outcome::Failed, now, format!("block {height} has it as failed: {reason}"))
+            }
+            _ => Ending::new(Outcome::Committed, now, format!("committed in block {height}")),
+        };
+        self.ending().is_none_or(|known| known.reason != ending.reason).then(|| self.ended(ending))
+    }
+
+    /// Ends it if it has waited beyond its time.
+    pub fn expired(&self, now: Timestamp) -> Option<Self> {
+        let expires = self.waiting()?.expires;
+        (expires < now).then(|| self.ended(Ending::new(Outcome::Expired, expires, "it was not signed in time")))
+    }
+
+    /// One that was declined or replaced, too: that destroys a content which waited for its correction.
+    pub fn can_be_withdrawn(&self) -> bool {
+        matches!(self.outcome(), None | Some(Outcome::Declined | Outcome::Replaced))
+    }
+
+    pub fn withdrawn(&self, now: Timestamp) -> Result<Self, NotKept> {
+        match self.ending().filter(|_| !self.can_be_withdrawn()) {
+            None => {
+                let reason = format!("withdrawn by {}", self.transaction().author.organisation);
+                Ok(self.ended(Ending::new(Outcome::Withdrawn, now, reason)))
+            }
+            Some(Ending { outcome: Outcome::Withdrawn, .. }) => Ok(self.clone()),
+            Some(ending) => Err(NotKept::Ended(ending.reason.clone())),
+        }
+    }
+
+    /// With the endorsements that it has.
+    pub fn transaction(&self) -> &Transaction {
+        match &self.state {
+            State::Waiting(waiting) => &waiting.transaction,
+            State::Ended(transaction, _) => transaction,
+        }
+    }
+
+    pub fn id(&self) -> Hash {
+        self.transaction().id
+    }
+
+    pub fn private(&self) -> Option<&PrivateRecord> {
+        private_of(self.transaction())
+    }
+
+    /// The transaction, unless the proposal has ended.
+    pub fn waiting(&self) -> Option<&SharedTransaction> {
+        match &self.state {
+            State::Waiting(waiting) => Some(&waiting.transaction),
+            State::Ended(..) => None,
+        }
+    }
+
+    pub fn ending(&self) -> Option<&Ending> {
+        match &self.state {
+            State::Waiting(_) => None,
+            State::Ended(_, ending) => Some(ending),
+        }
+    }
+
+    pub fn outcome(&self) -> Option<Outcome> {
+        self.ending().map(|ending| ending.outcome)
+    }
+
+    /// Whether it waits, and was verified by another registry than this.
+    pub fn is_outdated(&self, registry: &Arc<Registry>) -> bool {
+        matches!(&self.state, State::Waiting(waiting) if !Arc::ptr_eq(&waiting.registry, registry))
+    }
+
+    /// Whether it waits, and for no person any more.
+    pub fn is_complete(&self) -> bool {
+        matches!(&self.state, State::Waiting(waiting) if waiting.is_complete)
+    }
+
+    fn missing(&self) -> &[(Name, SignerRole)] {
+        match &self.state {
+            State::Waiting(waiting) => &waiting.missing,
+            State::Ended(..) => &[],
+        }
+    }
+
+    /// Whether a policy still asks for the signature of this member, who has not declined.
+    pub fn asks(&self, member: &Identity, registry: &Registry) -> bool {
+        is_among(member, self.missing(), registry)
+            && !has_signed(member, self.transaction())
+            && self.declined_by().all(|one| one != member)
+    }
+
+    pub fn endorsers(&self) -> impl Iterator<Item = &Identity> {
+        self.transaction().endorsements.iter().map(|one| &one.endorser)
+    }
+
+    fn notes_of(&self, kind: NoteKind) -> impl Iterator<Item = &SignedNote> {
+        self.notes.iter().filter(move |one| one.note.kind == kind)
+    }
+
+    fn declined_by(&self) -> impl Iterator<Item = &Identity> {
+        self.notes_of(NoteKind::Decline).map(|one| &one.note.by)
+    }
+
+    /// The proposals that its author has named in its place. There are several if the first could not be proposed.
+    pub fn replacements(&self) -> impl Iterator<Item = Hash> {
+        self.notes.iter().rev().filter_map(|one| one.note.replacement)
+    }
+
+    /// Whether nodes of this organisation may know of it.
+    pub fn is_for(&self, organisation: &Name) -> bool {
+        self.private().is_none_or(|private| private.holders.contains(organisation))
+    }
+
+    fn is_party(&self, organisation: &Name) -> bool {
+        match self.private() {
+            Some(private) => private.holders.contains(organisation),
+            None => {
+                self.transaction().author.organisation == *organisation
+                    || self.asked.iter().any(|(asked, _)| asked == organisation)
+            }
+        }
+    }
+
+    /// The notes that this organisation may have.
+    pub fn notes_for(&self, organisation: &Name) -> impl Iterator<Item = &SignedNote> {
+        let is_party = self.is_party(organisation);
+        self.notes.iter().filter(move |one| is_party || one.note.kind != NoteKind::Remark)
+    }
+
+    /// What a node of this organisation compares with its own.
+    pub fn digest_for(&self, organisation: &Name) -> ProposalDigest {
+        let endorsers = self.waiting().map(|_| self.endorsers().collect::<Vec<_>>());
+        let notes: Vec<_> = self.notes_for(organisation).map(|one| &one.note).collect();
+        let encoded = match endorsers {
+            // As release 0.2.0 has it.
+            Some(endorsers) if notes.is_empty() => codec::encode(&endorsers),
+            endorsers => codec::encode(&(endorsers, notes)),
+        };
+        let endorsers = (self.outcome() != Some(Outcome::Withdrawn)).then(|| merkle::leaf_hash(&encoded));
+        ProposalDigest { id: self.id(), endorsers }
+    }
+
+    /// Whether nodes of this organisation are told of it. What the ledger has ended, each node finds out by itself.
+    pub fn is_told_to(&self, organisation: &Name) -> bool {
+        let is_open = matches!(self.outcome(), None | Some(Outcome::Withdrawn));
+        self.is_for(organisation) && (is_open || self.notes_for(organisation).next().is_some())
+    }
+
+    /// Whether anybody would see a difference.
+    pub fn differs_from(&self, other: &Self) -> bool {
+        !self.endorsers().eq(other.endorsers())
+            || self.notes != other.notes
+            || self.ending() != other.ending()
+            || (self.missing(), self.is_complete()) != (other.missing(), other.is_complete())
+    }
+
+    /// Who takes how much room: the author one place, and each the bytes that he brought.
+    pub(super) fn charges(&self) -> impl Iterator<Item = (&Identity, usize, usize)> {
+        let notes = self.notes.iter().map(|one| (&one.note.by, 0, one.note.size()));
+        [(&self.transaction().author, 1, self.bytes)].into_iter().chain(notes)
+    }
+
+    /// Whether it has ended, and no node that has not heard of that could bring it back.
+    pub fn is_closed(&self, now: Timestamp) -> bool {
+        match self.outcome() {
+            None => false,
+            Some(Outcome::Committed | Outcome::Failed | Outcome::Expired) => true,
+            Some(Outcome::Declined | Outcome::Replaced | Outcome::Withdrawn) => self.transaction().expires < now,
+        }
+    }
+}
+
+/// Divides a proposal, so that a bad endorsement does not spoil the rest.
+pub fn divide(proposal: &TransactionBytes) -> Result<(TransactionBytes, Vec<Endorsement>), Refusal> {
+    let (mut signed, _) = open(proposal.as_slice())?;
+    let endorsements = std::mem::take(&mut signed.endorsements);
+    Ok(((&signed).into(), endorsements))
+}
+
+fn private_of(transaction: &Transaction) -> Option<&PrivateRecord> {
+    if let Effect::Private(private) = &transaction.effect { Some(private) } else { None }
+}
+
+fn missing_people(transaction: &Transaction, registry: &Registry) -> People {
+    let missing = transaction.missing_signers(registry).into_iter();
+    missing.filter(|(_, role)| !matches!(role, SignerRole::Node(_))).collect()
+}
+
+fn is_among(member: &Identity, people: &[(Name, SignerRole)], registry: &Registry) -> bool {
+    people.iter().any(|(organisation, role)| *organisation == member.organisation && registry.has_role(member, *role))
+}
+
+fn has_signed(member: &Identity, transaction: &Transaction) -> bool {
+    transaction.signed_by().any(|signer| signer == member)
+}

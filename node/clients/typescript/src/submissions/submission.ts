@@ -4,16 +4,17 @@ import type * as api from "../api.js";
 import { parseJson } from "../encoding/json.js";
 import { type Signed, networkIn } from "../encoding/transaction.js";
 import { Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable } from "../errors.js";
-import type { Answer, Attachable } from "../platform.js";
+import type { Answer } from "../platform.js";
 import type { Proof } from "../proofs/proof.js";
 import type { Outcome } from "../queries/model.js";
-import { AttachmentMissing, AttachmentsOnTheirWay, ExpiredTransaction, NotFound, WrongNetwork } from "../refusals.js";
+import { ExpiredTransaction, NotFound, WrongNetwork } from "../refusals.js";
 import { known } from "../support/option-names.js";
 import { pause } from "../support/pause.js";
 import { AnySignal } from "../support/signals.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
 import { type Custody, type Kept, checkpointOf } from "./checkpoint.js";
+import { withUploads } from "./upload.js";
 
 // A node waits so long for a commit before it answers.
 const WAIT_MS = 20_000;
@@ -24,9 +25,6 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const BEHIND_MS = 1000;
 // Clocks of members differ by less.
 const CLOCK_WINDOW_MS = 30_000;
-// Another node, to which the transaction went after a failure, may lack the attachments again.
-const MAX_UPLOADS = 5;
-const UPLOAD_PAUSE_MS = 1000;
 
 declare module "../errors.js" {
   interface LedgerError {
@@ -275,50 +273,17 @@ export class Submission {
   }
 
   /** Sends it, with its attachments if the node lacks some. */
-  async #post(request: Request = {}): Promise<Outcome> {
-    const to = { ...request, only: this.#custody?.holders };
-    const onDoubt = () => (this.#mayBeKnown = true);
-    const patienceMs = request.patienceMs ?? this.#connection.patienceMs;
-    let latest = performance.now() + patienceMs;
-    for (let uploads = 0; ;) {
-      try {
-        const item = { ...to, type: "application/cbor", body: this.signed.item, onDoubt };
-        return await this.#connection.ask("POST", "/v1/transactions", item, (answer) => {
-          const outcome = this.#outcomeOf(answer);
-          // This node may be cut off from the others, so another one gets it next.
-          if (request.query && outcome.status === "pending") this.#connection.leave(answer.node);
-          return outcome;
-        });
-      } catch (error) {
-        if (error instanceof AttachmentsOnTheirWay) {
-          // They go on. A record that is submitted anew would need all of them again.
-          onDoubt();
-          if (performance.now() > latest) throw error;
-          await pause(error.retryAfterMs ?? UPLOAD_PAUSE_MS, request.signal);
-          continue;
-        }
-        if (!(error instanceof AttachmentMissing)) throw error;
-        const { missing: names = [] } = error.problem as Partial<api.Problem>;
-        const missing = [...(this.#custody?.files ?? [])].filter(([name]) => names.includes(name));
-        if (missing.length === 0 || uploads === MAX_UPLOADS) throw error;
-        if (uploads++ > 0) await pause(UPLOAD_PAUSE_MS, request.signal);
-        await this.#upload(missing, to);
-        latest = performance.now() + patienceMs;
-      }
-    }
-  }
-
-  async #upload(files: readonly (readonly [string, Attachable])[], to: Request): Promise<void> {
-    for (const [name, file] of files) {
-      const path = route`/v1/transactions/${this.id}/attachments/${name}`;
-      try {
-        await this.#connection.send("PUT", path, { ...to, query: undefined, type: "application/octet-stream", file });
-      } catch (error) {
-        // After a failure, the file went to a node that does not know the transaction yet.
-        if (error instanceof NotFound) return;
-        throw error;
-      }
-    }
+  #post(request: Request = {}): Promise<Outcome> {
+    const to = { ...request, only: this.#custody?.holders, onDoubt: () => (this.#mayBeKnown = true) };
+    const item = { ...to, type: "application/cbor", body: this.signed.item };
+    return withUploads(this.#connection, { id: this.id, files: this.#custody?.files }, to, () =>
+      this.#connection.ask("POST", "/v1/transactions", item, (answer) => {
+        const outcome = this.#outcomeOf(answer);
+        // This node may be cut off from the others, so another one gets it next.
+        if (request.query && outcome.status === "pending") this.#connection.leave(answer.node);
+        return outcome;
+      }),
+    );
   }
 }
 

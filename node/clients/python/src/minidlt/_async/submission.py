@@ -15,30 +15,21 @@ from .. import api
 from ..encoding import Json, Signed, network_in
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
 from ..proofs import Proof
-from ..refusals import (
-    AttachmentMissing,
-    AttachmentsOnTheirWay,
-    ExpiredTransaction,
-    NotFound,
-    ReceiptNotReady,
-    WrongNetwork,
-)
+from ..refusals import ExpiredTransaction, NotFound, ReceiptNotReady, WrongNetwork
 from ..user import Identity, User
 from .connection import AsyncConnection, route
 from .io import finish, sleep
 from .node import AsyncNode
 from .reader import Outcome
+from .upload import GRACE, AsyncUpload
 
 SendingHook = Callable[[Sequence["AsyncSubmission"]], object]
 
 _ONE = {"content-type": "application/cbor"}
-_FILE = {"content-type": "application/octet-stream"}
 # A node waits so long for a commit before it answers.
 _WAIT = 20.0
 # How long to give a node that has not seen the last blocks yet.
 _BEHIND = 1.0
-# How long an answer may take on its way.
-_GRACE = 1.0
 # The clocks of the network's members differ by less.
 _CLOCK_WINDOW_MILLIS = 30_000
 # A receipt needs the next block, which comes within half a second.
@@ -194,47 +185,18 @@ class AsyncSubmission:
 
     async def _offer(self, node: AsyncNode, end: float | None) -> Outcome:
         """Send it to a node, and the files that the node lacks."""
-        until = time.monotonic() + self._ledger.connection.patience if end is None else end
-        has_files = False
-        while True:
-            try:
-                return await self._send(node, end)
-            except Unanswered:
-                self._taken = True
-                raise
-            except AttachmentMissing as error:
-                if has_files:
-                    raise
-                await self._upload(node, error.problem.get("missing", []), end)
-                has_files = True
-                if end is None:
-                    # The upload may have taken long, and the other holders get the files only now.
-                    until = time.monotonic() + self._ledger.connection.patience
-            except AttachmentsOnTheirWay as error:
-                # From this node to other holders: another node would need all of them again.
-                if time.monotonic() > until:
-                    # They go on. A record that is submitted anew would need all of them again.
-                    self._taken = True
-                    raise
-                await sleep(error.retry_after or _BEHIND)
+        upload = AsyncUpload(self.id, self._files, self._ledger.connection.patience, self._doubt)
+        return await upload.offer(node, lambda: self._send(node, end), end)
 
-    async def _upload(self, node: AsyncNode, names: Collection[str], end: float | None) -> None:
-        for path in self._files:
-            if path.name in names:
-                to = route("transactions", self.id, "attachments", path.name)
-                try:
-                    # Whoever waits until a certain time is not held longer by a node that has fallen silent.
-                    silence = float("inf") if end is None else max(_GRACE, end - time.monotonic())
-                    await node.ask("PUT", to, content=path, headers=_FILE, timeout=silence)
-                except NotFound as error:
-                    raise Unreachable("the node has restarted, and needs the record again") from error
+    def _doubt(self) -> None:
+        self._taken = True
 
     async def _send(self, node: AsyncNode, end: float | None) -> Outcome:
         request: dict[str, Any] = {"content": self.signed.item, "headers": _ONE}
         if end is not None:
             wait = min(_WAIT, max(0.0, end - time.monotonic()))
             request["params"] = {"wait": "committed", "timeout": f"{int(wait * 1000)}ms"}
-            request["timeout"] = wait + _GRACE
+            request["timeout"] = wait + GRACE
         answer: Outcome = await node.json("POST", "/v1/transactions", **request)
         if answer.get("id") != self.id:
             raise Unanswered("it answers for another transaction")
@@ -251,7 +213,7 @@ class AsyncSubmission:
         node = connection.nodes[0]
         status: api.Status | None = None
         nodes: api.Nodes | None = None
-        timeout = max(_GRACE, end - time.monotonic())
+        timeout = max(GRACE, end - time.monotonic())
         try:
             # Asked first: a later block could hold the transaction.
             status = await node.json("GET", "/v1/status", timeout=timeout)

@@ -30,13 +30,14 @@ export * as edits from "./keyed/edits.js";
 export type { LoadOptions, LoadReport } from "./keyed/load.js";
 export type { Fields, KeyedRecord } from "./keyed/record.js";
 export type { AsOf, LinksOptions, KeyedRecords, ListOptions, RevisionEvent, TypeDefinition } from "./keyed/records.js";
-export type { CompareOptions } from "./keyed/sheet.js";
+export type { CompareOptions, Per } from "./keyed/sheet.js";
 export { FUEL, Ledger } from "./ledger.js";
 export type {
   BlocksOptions,
   EndorseOptions,
   FollowOptions,
   LedgerOptions,
+  RecordDraftOptions,
   RecordsOptions,
   SubmitOptions,
 } from "./options.js";
@@ -46,6 +47,10 @@ export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpe
 export { Proof, networkOf, verify } from "./proofs/proof.js";
 export { type RecordProof, verifyRecord } from "./proofs/record-proof.js";
 export type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./proofs/verifier.js";
+export { type DraftChange, changesOf } from "./proposals/changes.js";
+export { verifyNote } from "./proposals/note.js";
+export type { Parties, ProposeAllOptions, RowsResult } from "./proposals/parties.js";
+export type { Folder, ProposalResult, ProposalsQuery, ProposeOptions } from "./proposals/proposals.js";
 export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transaction } from "./queries/model.js";
 export type { Condition, Search } from "./queries/search.js";
 export * as refusals from "./refusals.js";
@@ -53,3 +58,4 @@ export type { SubmitAllOptions } from "./submissions/bulk.js";
 export type { Custody, Kept } from "./submissions/checkpoint.js";
 export { Draft, type DraftOptions } from "./submissions/draft.js";
 export type { Committed, KeepOptions, Submission, WaitOptions } from "./submissions/submission.js";
+export type { BatchOptions } from "./support/batch.js";

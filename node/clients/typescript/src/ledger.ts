@@ -13,6 +13,7 @@ import { isBytes } from "./encoding/values.js";
 import { LedgerError, type Refused } from "./errors.js";
 import type { Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
+import type { Rows } from "./keyed/sheet.js";
 import { type Session, Table } from "./keyed/table.js";
 import {
   BLOCKS_OPTIONS,
@@ -23,6 +24,8 @@ import {
   type FollowOptions,
   LEDGER_OPTIONS,
   type LedgerOptions,
+  RECORD_DRAFT_OPTIONS,
+  type RecordDraftOptions,
   type RecordsOptions,
   SUBMIT_ALL_OPTIONS,
   SUBMIT_OPTIONS,
@@ -30,6 +33,15 @@ import {
 } from "./options.js";
 import type { Attachable, Node, User } from "./platform.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
+import {
+  PROPOSE_ALL_OPTIONS,
+  type Parties,
+  type ProposeAllOptions,
+  type RowsResult,
+  partiesOf,
+  proposeAll,
+} from "./proposals/parties.js";
+import { type ProposalResult, Proposals, type ProposalsQuery, type ProposeOptions } from "./proposals/proposals.js";
 import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
 import { followChain } from "./queries/chain.js";
 import { Contents } from "./queries/contents.js";
@@ -52,6 +64,7 @@ import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
 import { type Custody, type Kept, readCheckpoint } from "./submissions/checkpoint.js";
 import { Draft } from "./submissions/draft.js";
 import { type Committed, Submission, neverCommitted } from "./submissions/submission.js";
+import type { BatchOptions } from "./support/batch.js";
 import { known } from "./support/option-names.js";
 import { pause } from "./support/pause.js";
 import { Connection, type Query, route } from "./transport/connection.js";
@@ -71,6 +84,9 @@ const KEYS: Readonly<Record<keyof Kinds, string>> = {
   contracts: "contract",
 };
 
+/** In milliseconds. A node may still be asked for it. */
+type Lifetime = number | Promise<number>;
+
 interface PrivateExtras extends EndorseOptions {
   /** What the submission is to have as its `record`. */
   readonly shown?: unknown;
@@ -87,6 +103,7 @@ interface PrivateExtras extends EndorseOptions {
 export class Ledger {
   readonly #connection: Connection;
   readonly #contents: Contents;
+  readonly #proposals: Proposals;
   readonly #lifetimeMs: number;
   // A node that does not know a committed transaction has only not seen its block yet.
   readonly #receipts = (transaction: string) => this.#receipt(transaction, [ReceiptNotReady, NotFound]);
@@ -100,6 +117,7 @@ export class Ledger {
     const { patienceMs = 60_000, lifetimeMs = 3_600_000 } = known(options, LEDGER_OPTIONS);
     this.#connection = new Connection(user, patienceMs);
     this.#contents = new Contents(this.#connection, user);
+    this.#proposals = new Proposals(this.#connection, user, () => this.#theSigner());
     this.#lifetimeMs = lifetimeMs;
   }
 
@@ -122,12 +140,16 @@ export class Ledger {
    * Throws `Unreachable` if no answer comes in time. Then wait for its `submissions`: a new one would be a second record.
    */
   async submit(record: unknown, options: SubmitOptions = {}): Promise<Submission> {
-    const { recordType, privateTo, attachments, keepForMs, endorsers } = known(options, SUBMIT_OPTIONS);
-    if (privateTo !== undefined) return this.#submitPrivate(record, { ...options, privateTo });
+    return (await this.#signRecord(record, known(options, SUBMIT_OPTIONS), this.#lifetimeMs)).start(options);
+  }
+
+  async #signRecord(record: unknown, options: SubmitOptions, lifetimeMs: Lifetime): Promise<Submission> {
+    const { recordType, privateTo, attachments, keepForMs, endorsers } = options;
+    if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
     if (attachments !== undefined || keepForMs !== undefined) {
       throw new TypeError("only private records have attachments and a term: give privateTo");
     }
-    return (await this.#sign(recordOf(record, recordType), record, endorsers)).start(options);
+    return this.#sign(recordOf(record, recordType), record, endorsers, lifetimeMs);
   }
 
   /**
@@ -158,9 +180,9 @@ export class Ledger {
   async send(operation: Operation | Draft, options: EndorseOptions = {}): Promise<Submission> {
     const { endorsers } = known(options, ENDORSE_OPTIONS);
     if (operation instanceof Draft) {
-      const { signed, operation: what } = await operation.endorse(...(endorsers ?? []));
+      const { signed, operation: what, files = new Map() } = await operation.endorse(...(endorsers ?? []));
       // Only they may see a private record, which comes with the draft.
-      const custody: Custody | undefined = what.private && { holders: what.private.holders, files: new Map() };
+      const custody: Custody | undefined = what.private && { holders: what.private.holders, files };
       return new Submission(signed, this.#connection, this.#receipts, what, custody).start(options);
     }
     return (await this.#sign(operation, operation, endorsers)).start(options);
@@ -177,34 +199,104 @@ export class Ledger {
     return new Submission(signed, this.#connection, this.#receipts, record, custody);
   }
 
-  async #sign(operation: Operation, record: unknown, endorsers?: readonly Member[]): Promise<Submission> {
-    const signed = await sign(this.#theSigner(), operation, this.#lifetimeMs, endorsers);
+  async #sign(
+    operation: Operation,
+    record: unknown,
+    endorsers?: readonly Member[],
+    lifetimeMs: Lifetime = this.#lifetimeMs,
+  ): Promise<Submission> {
+    const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers);
     return new Submission(signed, this.#connection, this.#receipts, record);
+  }
+
+  // Proposals
+
+  /** Signs a record as `submit` does, and sends nothing of it. `propose` takes the result. */
+  async draft(record: unknown, options: RecordDraftOptions = {}): Promise<Draft> {
+    const lifetimeMs = this.#proposals.lifetimeOr(known(options, RECORD_DRAFT_OPTIONS).lifetimeMs);
+    return Draft.ofKept((await this.#signRecord(record, options, lifetimeMs)).kept, this.user.genesis);
   }
 
   /**
    * Has the nodes keep a draft, and pass it on to everybody whose signature it needs. When nobody is missing any more, they
-   * submit it.
+   * submit it. A private one stays with its holders.
    *
-   * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first. It can be endorsed for a day.
+   * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first.
    */
-  async propose(what: Draft | Operation): Promise<api.WholeProposal> {
-    const draft = what instanceof Draft ? what : await Draft.sign(this.user, what);
-    const request = { type: "application/cbor", body: draft.signed.item, only: draft.operation.private?.holders };
-    return parseJson(textOf(await this.#connection.send("POST", "/v1/proposals", request))) as api.WholeProposal;
+  propose(what: Draft | Operation, options: ProposeOptions = {}): Promise<api.WholeProposal> {
+    return this.#proposals.propose(what, options);
   }
 
-  /** Returns all proposals that wait for signatures. */
-  async proposals(): Promise<readonly api.WaitingProposal[]> {
-    return (await this.#connection.json<api.WaitingProposals>("/v1/proposals")).proposals;
+  /** Returns how long a proposal waits by default: 14 days, or one before version 3 of the rules. */
+  proposalLifetimeMs(): Promise<number> {
+    return this.#proposals.lifetimeMs();
   }
 
-  /** Returns a proposal. To sign it, read what it does, endorse it, and propose it again. */
-  async proposal(id: string): Promise<Draft> {
-    const { transaction } = await this.#connection.json<api.WholeProposal>(route`/v1/proposals/${id}`);
-    const draft = await Draft.ofTransaction(transaction, this.user.genesis);
-    if (draft.id !== id) throw new LedgerError("the node answered with another proposal");
-    return draft;
+  /** Groups records of a type by the people who must sign them. Throws `BadRows` if the node refuses one. */
+  async parties(type: string, records: Rows<unknown>, options: RecordsOptions = {}): Promise<Parties[]> {
+    return partiesOf(this.#table(type, known(options, { privateTo: true })), records);
+  }
+
+  /**
+   * Proposes records of a type without a key, in one proposal for each of their `parties`. Each that needs nobody is
+   * submitted, and waited for. Throws `BadRows`, and sends none, if the node refuses one.
+   *
+   * Look at the `error` of each result. To repeat all would propose or commit the others twice.
+   */
+  async proposeAll(type: string, records: Rows<unknown>, options: ProposeAllOptions = {}): Promise<RowsResult[]> {
+    return proposeAll(this, this.#table(type, known(options, PROPOSE_ALL_OPTIONS)), records, options);
+  }
+
+  /** Returns all proposals that wait for signatures, or all of a folder. Only the organisation's nodes show private ones. */
+  async proposals(options: Pick<ProposalsQuery, "folder"> = {}): Promise<readonly api.WaitingProposal[]> {
+    return this.#proposals.all(known(options, { folder: true }).folder);
+  }
+
+  /** Returns one page of them, and how many each folder has. */
+  async proposalPage(query: ProposalsQuery = {}, signal?: AbortSignal): Promise<api.WaitingProposals> {
+    return this.#proposals.page(query, signal);
+  }
+
+  /**
+   * Returns a proposal; with `ended`, also if it waits no more. To sign it, read what it does, endorse it, and propose it
+   * again. The `record` of a private one is checked against what was signed.
+   */
+  async proposal(id: string, options: { readonly ended?: boolean } = {}): Promise<Draft> {
+    return (await this.#proposals.get(id, known(options, { ended: true }).ended))[1];
+  }
+
+  /** Returns the same, and what the node tells of it: whom it waits for, its notes, and how it ended. */
+  async wholeProposal(
+    id: string,
+    options: { readonly ended?: boolean } = {},
+  ): Promise<{ proposal: api.WholeProposal; draft: Draft }> {
+    const [proposal, draft] = await this.#proposals.get(id, known(options, { ended: true }).ended);
+    return { proposal, draft };
+  }
+
+  /** Returns one of the `attachments` of a proposal. Throws `BadDraft` if it is not the file that was signed. */
+  proposalAttachment(draft: Draft, name: string): Promise<Uint8Array> {
+    return this.#proposals.attachment(draft, name);
+  }
+
+  /** Says that the user will not sign a proposal, and why. It ends if its policy cannot be met without who declined. */
+  decline(id: string, reason: string): Promise<api.WholeProposal> {
+    return this.#proposals.decline(id, reason);
+  }
+
+  /** Says something to the parties of a proposal. No other organisation gets it. */
+  remark(id: string, text: string): Promise<api.WholeProposal> {
+    return this.#proposals.remark(id, text);
+  }
+
+  /** Signs proposals that the user has read. One failure stops no other: look at the `error` of each result. */
+  signAll(ids: readonly string[], options: BatchOptions = {}): Promise<ProposalResult[]> {
+    return this.#proposals.signAll(ids, options);
+  }
+
+  /** Declines proposals in the same way. */
+  declineAll(ids: readonly string[], reason: string, options: BatchOptions = {}): Promise<ProposalResult[]> {
+    return this.#proposals.declineAll(ids, reason, options);
   }
 
   /** Withdraws a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this. */
@@ -213,6 +305,8 @@ export class Ledger {
       only: [this.user.identity.organisation],
     });
   }
+
+  // Contracts
 
   /** Calls a contract, waits for the commit, and returns what the function returned. */
   async call(
@@ -234,14 +328,15 @@ export class Ledger {
     return (parseJson(textOf(await this.#connection.send("POST", path, request))) as api.Answered).result;
   }
 
-  async #submitPrivate(
+  async #signPrivateRecord(
     record: unknown,
     options: SubmitOptions & { privateTo: readonly string[] },
+    longestMs: Lifetime,
   ): Promise<Submission> {
-    const { recordType, privateTo, attachments: files = [], keepForMs, endorsers = [] } = options;
+    const { recordType, privateTo, attachments, keepForMs, endorsers = [] } = options;
     // Copied before anything is waited for: the caller may change it afterwards.
     const copy = copyOf(record);
-    const attached = await Promise.all(files.map(async (file) => [await platform.attachmentOf(file), file] as const));
+    const attached = await attachedOf(attachments);
     const holders = this.#holders(privateTo);
     const needs = recordType === undefined ? undefined : await this.#needs(recordType, holders, copy);
     const terms = {
@@ -250,8 +345,8 @@ export class Ledger {
       ...(recordType !== undefined && { type: recordType }),
       ...(keepForMs !== undefined && { until: Date.now() + Math.trunc(keepForMs) }),
     };
-    const lifetimeMs = Math.min(this.#lifetimeMs, (keepForMs ?? Infinity) / 2);
-    return (await this.#signPrivate(terms, copy, { shown: record, attached, lifetimeMs, endorsers })).start(options);
+    const lifetimeMs = Math.min(await longestMs, (keepForMs ?? Infinity) / 2);
+    return this.#signPrivate(terms, copy, { shown: record, attached, lifetimeMs, endorsers });
   }
 
   /** Asks a holder whose signatures a private record needs, if its type looks for them in the content. */
@@ -311,16 +406,20 @@ export class Ledger {
 
   /** Returns the records of a type with a key, to load, read and amend them. */
   records<Content extends object = Fields>(type: string, options: RecordsOptions = {}): KeyedRecords<Content> {
-    const { privateTo } = known(options, { privateTo: true });
+    return new KeyedRecords(this.#table(type, known(options, { privateTo: true })));
+  }
+
+  #table(type: string, { privateTo }: RecordsOptions): Table {
     const session: Session = {
       user: this.user,
       connection: this.#connection,
+      proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
-      sendPrivate: async (terms, record, options) => (await this.#signPrivate(terms, record, options)).start(options),
-      propose: (draft) => this.propose(draft),
+      signPrivate: async (terms, record, options) =>
+        this.#signPrivate(terms, record, { ...options, attached: await attachedOf(options.attachments) }),
       frames: (query, options) => this.#frames(query, options),
     };
-    return new KeyedRecords(new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo)));
+    return new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo));
   }
 
   /**
@@ -560,6 +659,10 @@ async function* map<Given, Result>(
   change: (one: Given) => readonly Result[] | Promise<readonly Result[]>,
 ): AsyncGenerator<Result, void> {
   for await (const one of source) yield* await change(one);
+}
+
+function attachedOf(files: readonly Attachable[] = []): Promise<(readonly [Attachment, Attachable])[]> {
+  return Promise.all(files.map(async (file) => [await platform.attachmentOf(file), file] as const));
 }
 
 function recordOf(record: unknown, type: string | undefined): Operation {

@@ -40,6 +40,20 @@ export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
   beforeSending: true,
 };
 
+export interface RecordDraftOptions extends Omit<SubmitOptions, "beforeSending"> {
+  /** How long it can be endorsed, at most 90 days. Default: `proposalLifetimeMs`. At most half of `keepForMs`. */
+  readonly lifetimeMs?: number;
+}
+
+export const RECORD_DRAFT_OPTIONS: Names<RecordDraftOptions> = {
+  recordType: true,
+  privateTo: true,
+  attachments: true,
+  keepForMs: true,
+  endorsers: true,
+  lifetimeMs: true,
+};
+
 export const SUBMIT_ALL_OPTIONS: Names<SubmitAllOptions> = {
   recordType: true,
   onRefused: true,

@@ -63,6 +63,14 @@ export function secretKey(kind: KeyKind, secret: Uint8Array): SecretKey {
   return { kind, publicKey: PUBLIC_KEYS[kind](secret), sign: (message) => sign(message, secret) };
 }
 
+/** Whether this is a signature of the message by a key, which is written as the ledger shows it. */
+export function isSignedBy(publicKey: string, message: Uint8Array, signature: Uint8Array): boolean {
+  if (signature.length !== 64) return false;
+  if (publicKey.startsWith("ed")) return ed25519.verify(signature, message, fromHex(publicKey.slice(2)));
+  const curve = publicKey.startsWith("1") ? p256 : secp256k1;
+  return curve.verify(signature, message, fromHex(publicKey.replace(/^1/, "0")));
+}
+
 /**
  * Of the two possible S of a signature, nodes take the lower one. Browsers, key stores and security modules give either.
  *

@@ -3,7 +3,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { decode } from "cbor2/decoder";
 
-import { concat, fromHex, uint64 } from "./bytes.js";
+import { concat, fromHex, toHex, uint64 } from "./bytes.js";
 import { type Structure, compareBytes, compareNames, encode, encodeJson } from "./cbor.js";
 import { type Identity } from "./identity.js";
 
@@ -73,6 +73,23 @@ export function contentToSend({ author, seed, record, attachments = [] }: Privat
     record: encodeJson(record),
     ...(files.length > 0 && { attachments: files }),
   };
+}
+
+/** A content as `contentToSend` makes it. */
+export type SentContent = Structure & {
+  readonly record: Uint8Array;
+  readonly attachments?: readonly { readonly name: string; readonly bytes: number; readonly sha256: Uint8Array }[];
+};
+
+/** Takes apart what is sent: a signed transaction, which may come with a content. */
+export function partsOf(item: Uint8Array): { readonly transaction: Uint8Array; readonly content?: SentContent } {
+  const sent = decode<{ transaction: Uint8Array; content: SentContent } | { body: Uint8Array }>(item);
+  return "transaction" in sent ? sent : { transaction: item };
+}
+
+/** Returns the attachments of a content. */
+export function attachmentsIn({ attachments = [] }: SentContent): Attachment[] {
+  return attachments.map(({ name, bytes, sha256 }) => ({ name, bytes, sha256: toHex(sha256) }));
 }
 
 function hashLeaf(leaf: Structure): Uint8Array {

@@ -8,6 +8,7 @@ import { encode } from "./cbor.js";
 import type { Identity } from "./identity.js";
 import type { Key } from "./keys.js";
 import { type Operation, structure } from "./operation.js";
+import { partsOf } from "./private-content.js";
 
 const DOMAIN = new TextEncoder().encode("minidlt/transaction/v1\0");
 
@@ -36,14 +37,15 @@ export interface Signer extends Member {
 export async function sign(
   signer: Signer | Promise<Signer>,
   operation: Operation,
-  lifetimeMs: number,
+  lifetimeMs: number | Promise<number>,
   endorsers: readonly Member[] = [],
 ): Promise<Signed> {
   // Read before anything is waited for: the caller may change the record afterwards.
   const written = structure(operation);
   const { identity, key, network } = await signer;
+  const lifetime = Math.trunc(await lifetimeMs);
   const created = Date.now();
-  const expires = created + Math.trunc(lifetimeMs);
+  const expires = created + lifetime;
   const [nonce = 0n] = crypto.getRandomValues(new BigUint64Array(1));
   const author = structure(identity);
   const body = encode({ network, author, created, expires, nonce, operation: written });
@@ -61,8 +63,7 @@ export async function sign(
 
 /** Returns the id of the network for which a transaction was signed. */
 export function networkIn({ item }: Signed): string {
-  const sent = decode<{ body: Uint8Array } | { transaction: Uint8Array }>(item);
-  const { body } = "transaction" in sent ? decode<{ body: Uint8Array }>(sent.transaction) : sent;
+  const { body } = decode<{ body: Uint8Array }>(partsOf(item).transaction);
   return toHex(decode<{ network: Uint8Array }>(body).network);
 }
 

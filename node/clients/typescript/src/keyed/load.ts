@@ -10,31 +10,37 @@
 
 import type { Member } from "../encoding/transaction.js";
 import { BadRows, LedgerError } from "../errors.js";
-import { OversizedTransaction, PayloadTooLarge } from "../refusals.js";
-import { Draft } from "../submissions/draft.js";
+import type { Attachable } from "../platform.js";
+import { type ProposeOptions, checkReplacement } from "../proposals/proposals.js";
 import type { Submission } from "../submissions/submission.js";
 import {
   type Change,
   type CompareOptions,
   type Comparison,
+  type Per,
   type Row,
+  byParties,
   changeOf,
+  cutOf,
   faultsOf,
-  partsOf,
-  peopleFor,
+  waitsFor,
 } from "./sheet.js";
-import { type Table, isConflict } from "./table.js";
+import { type Table, isConflict, isOversized } from "./table.js";
 
 /** Limit: rows are compared again after conflicts until so many rounds have settled none of them. */
 const IDLE_ROUNDS = 4;
 /** Limit: most transactions with private records that are on their way. Public ones go in turn: they may name others. */
 const PRIVATE_AT_ONCE = 100;
 
-export interface LoadOptions extends CompareOptions {
+export interface LoadOptions extends CompareOptions, ProposeOptions {
   /** Amend the records that differ from their rows. Default: such a row is a fault. */
   readonly amend?: boolean;
-  /** Propose the public records that other people must sign. Default: they are faults, unless there are `endorsers`. */
+  /** Propose the records that other people must sign. Default: they are faults, unless there are `endorsers`. */
   readonly propose?: boolean;
+  /** What one proposal holds. Default: `parties`. A private record always has its own. */
+  readonly per?: Per;
+  /** Files that belong to a private record, which must be the only row: in Node.js also their paths. */
+  readonly attachments?: readonly Attachable[];
   /** Users who sign what other people must sign. */
   readonly endorsers?: readonly Member[];
   /** Gets the report so far, after each transaction. */
@@ -76,14 +82,21 @@ export class Load {
   /** The rows of this round that have met a conflict, and the last of these. */
   #again: Row[] = [];
   #conflict: unknown = new LedgerError("the node does not have the holders' secret yet; load the rows again");
+  /** The proposal that is still to be replaced. */
+  #replacement: Pick<ProposeOptions, "replaces" | "reason">;
 
   constructor(
     readonly table: Table,
     readonly options: LoadOptions,
-  ) {}
+  ) {
+    this.#replacement = { replaces: options.replaces, reason: options.reason };
+  }
 
   async run(rows: readonly Row[]): Promise<LoadReport> {
-    const { fields, insist, amend = false, propose = false, endorsers = [] } = this.options;
+    const { fields, insist, amend = false, propose = false, endorsers = [], attachments } = this.options;
+    if (attachments && !(this.table.holders && rows.length === 1)) {
+      throw new TypeError("attachments belong to a single private record: give privateTo, and one row");
+    }
     const seen = new Map<number, number | undefined>();
     for (let left = rows, idle = 0; left.length > 0; left = this.#again) {
       const compared = await this.table.compare(left, { fields, insist });
@@ -104,19 +117,22 @@ export class Load {
 
   /** Counts the rows that are passed over, and returns the others. Rows that need different signatures are apart. */
   #plan(compared: readonly Comparison[]): Part[] {
-    const groups = new Map<string, Change[]>();
+    const changes: Change[] = [];
     for (const one of compared) {
-      const { status, needs = [] } = one.verdict;
-      if (status === "new" || status === "changed") {
-        const signers = JSON.stringify(needs);
-        const group = groups.get(signers) ?? [];
-        groups.set(signers, group);
-        group.push(changeOf(this.table.type, one, this.options.fields));
-      } else if (status !== "refused") this.#report[status]++;
+      const { status } = one.verdict;
+      if (status === "new" || status === "changed") changes.push(changeOf(this.table.type, one, this.options.fields));
+      else if (status !== "refused") this.#report[status]++;
     }
-    const cut = (group: Change[]) =>
-      this.table.holders ? group.map((one) => [one]) : partsOf(group, ({ edit }) => edit);
-    return [...groups.values()].flatMap((group) => [...cut(group)]);
+    const parts = byParties(changes).flatMap((group) => {
+      const per = this.table.holders ? "row" : this.#isProposed(group) ? this.options.per : "parties";
+      return cutOf(group, per, ({ edit }) => edit);
+    });
+    checkReplacement(this.#replacement, parts.filter((part) => this.#isProposed(part)).length);
+    return parts;
+  }
+
+  #isProposed(part: Part): boolean {
+    return this.options.propose === true && waitsFor(part) !== "";
   }
 
   async #round(parts: readonly Part[]): Promise<void> {
@@ -131,24 +147,27 @@ export class Load {
   }
 
   async #send(part: Part): Promise<void> {
-    const needsPeople = part.some(({ verdict }) => peopleFor(verdict).length > 0);
-    const endorsers = needsPeople ? (this.options.endorsers ?? []) : [];
+    const { endorsers = [], attachments } = this.options;
+    const how = { endorsers: waitsFor(part) ? endorsers : [], ...(attachments && { attachments }) };
     try {
-      if (needsPeople && this.options.propose) await this.#propose(part, endorsers);
-      else this.#sent.push([part, await this.table.start(part, { endorsers })]);
+      if (this.#isProposed(part)) await this.#propose(part, how);
+      else this.#sent.push([part, await this.table.start(part, how)]);
     } catch (error) {
-      const isLarge = error instanceof OversizedTransaction || error instanceof PayloadTooLarge;
-      if (!isLarge || part.length === 1) return this.#putOff(part, error);
+      if (!isOversized(error) || part.length === 1 || this.#replacement.replaces) return this.#putOff(part, error);
       await this.#send(part.slice(0, part.length >> 1));
       await this.#send(part.slice(part.length >> 1));
     }
     if (this.#sent.length >= (this.table.holders ? PRIVATE_AT_ONCE : 1)) await this.#settle();
   }
 
-  async #propose(part: Part, endorsers: readonly Member[]): Promise<void> {
-    const { session } = this.table;
-    const draft = await Draft.sign(session.user, { revise: part.map(({ edit }) => edit) });
-    await session.propose(await draft.endorse(...endorsers));
+  async #propose(part: Part, how: Pick<LoadOptions, "endorsers" | "attachments">): Promise<void> {
+    const { proposals } = this.table.session;
+    const draft = await this.table.draft(part, {
+      ...how,
+      lifetimeMs: await proposals.lifetimeOr(this.options.lifetimeMs),
+    });
+    await proposals.propose(draft, this.#replacement);
+    this.#replacement = {};
     this.#report.proposals.push(draft.id);
     this.#report.proposed += part.length;
     this.options.onProgress?.(this.#report);

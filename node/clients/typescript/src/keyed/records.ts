@@ -3,6 +3,7 @@
 import type * as api from "../api.js";
 import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOptions } from "../options.js";
 import { RecordProof } from "../proofs/record-proof.js";
+import { PROPOSE_OPTIONS } from "../proposals/proposals.js";
 import { type Condition, conditionsOf, timeOf } from "../queries/search.js";
 import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
@@ -51,7 +52,16 @@ const AS_OF: Names<AsOf> = { height: true, time: true };
 const LIST: Names<ListOptions> = { ...AS_OF, where: true, owner: true, cancelled: true };
 const LINKS: Names<LinksOptions> = { ...AS_OF, direction: true, depth: true };
 const COMPARE: Names<CompareOptions> = { fields: true, insist: true };
-const LOAD: Names<LoadOptions> = { ...COMPARE, amend: true, propose: true, endorsers: true, onProgress: true };
+const LOAD: Names<LoadOptions> = {
+  ...COMPARE,
+  ...PROPOSE_OPTIONS,
+  amend: true,
+  propose: true,
+  per: true,
+  attachments: true,
+  endorsers: true,
+  onProgress: true,
+};
 
 /**
  * The records of one type with a key.
@@ -59,7 +69,7 @@ const LOAD: Names<LoadOptions> = { ...COMPARE, amend: true, propose: true, endor
  * A record's name is its key, such as `L-0042`: that of the user's organisation, or else of the only one that has this
  * key. `L-0042@Farm` names the owner. The fields of a key have `/` between them.
  *
- * Private records cannot be listed, linked, proven, followed or proposed.
+ * Private records cannot be listed, linked, proven or followed.
  */
 export class KeyedRecords<Content extends object = Fields> {
   readonly type: string;
@@ -89,8 +99,7 @@ export class KeyedRecords<Content extends object = Fields> {
    * A row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
    */
   async load(rows: Rows<Content | Fields>, options: LoadOptions = {}): Promise<LoadReport> {
-    if (known(options, LOAD).propose) this.#public("proposals");
-    return new Load(this.#table, options).run(await readRows(rows));
+    return new Load(this.#table, known(options, LOAD)).run(await readRows(rows));
   }
 
   /** Returns what `load` would make of each row, and submits nothing. */

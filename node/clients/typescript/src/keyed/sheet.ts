@@ -13,6 +13,9 @@ const PART_CHARACTERS = 256 << 10;
 
 export type Rows<Content> = Iterable<Content> | AsyncIterable<Content>;
 
+/** What one proposal holds: the rows that need the same people, or one row. */
+export type Per = "parties" | "row";
+
 export interface CompareOptions {
   /** A table's columns: a record keeps the fields that are neither these nor in its row. Default: rows are whole. */
   readonly fields?: readonly string[];
@@ -35,14 +38,19 @@ export interface Change extends Comparison {
   readonly edit: api.Edit;
 }
 
-/** Copies rows, and takes `_revision` and `_owner` out of their contents. */
-export async function readRows(given: Rows<unknown>): Promise<Row[]> {
+/** Copies records. */
+export async function readRecords(given: Rows<unknown>): Promise<unknown[]> {
   // Each character or byte would be a row.
   if (typeof given === "string" || isBytes(given)) throw new TypeError("a list of rows is expected: parse it");
+  const copies: unknown[] = [];
+  for await (const one of given) copies.push(parseJson(askedJson(one, `rows[${copies.length}]`)));
+  return copies;
+}
+
+/** Copies rows, and takes `_revision` and `_owner` out of their contents. */
+export async function readRows(given: Rows<unknown>): Promise<Row[]> {
   const rows: Row[] = [];
-  for await (const one of given) {
-    const at = rows.length;
-    const copy = parseJson(askedJson(one, `rows[${at}]`));
+  for (const [at, copy] of (await readRecords(given)).entries()) {
     if (typeof copy !== "object" || copy === null || Array.isArray(copy)) {
       throw new TypeError(`rows[${at}]: an object with fields is expected`);
     }
@@ -63,7 +71,7 @@ export function faultsOf(compared: readonly Comparison[], may: { amend: boolean;
     const missing = awaits.find((awaited) => !names.has(awaited));
     const fault = (kind: string, detail: string) => faults.push({ row: at, name, kind, detail, changes });
     const earlier = first.get(name);
-    const people = peopleFor(verdict).join(", ");
+    const people = verdict.waits_for;
     if (earlier === undefined && name !== null) first.set(name, at);
     if (earlier !== undefined) fault("bad-record-key", `rows[${earlier}] has the same key`);
     else if (refusal) fault(refusal.kind, refusal.detail);
@@ -75,10 +83,27 @@ export function faultsOf(compared: readonly Comparison[], may: { amend: boolean;
   return faults;
 }
 
-/** Returns whose signatures would help. Nodes sign by themselves. */
-export function peopleFor({ needs = [] }: api.ComparedRow): string[] {
-  const people = needs.filter(({ role }) => role !== "peer" && role !== "orderer");
-  return people.map(({ organisation, role }) => `${role} of ${organisation}`);
+/** Groups rows that need the same signatures. */
+export function byParties<One extends Comparison>(rows: readonly One[]): One[][] {
+  const groups = new Map<string, One[]>();
+  for (const one of rows) {
+    const signers = JSON.stringify([one.verdict.needs ?? [], waitsFor([one])]);
+    const group = groups.get(signers) ?? [];
+    groups.set(signers, group);
+    group.push(one);
+  }
+  return [...groups.values()];
+}
+
+/** Returns the people whose signatures a group of rows needs, in words. It is empty if it needs nobody's. */
+export function waitsFor([first]: readonly Comparison[]): string {
+  return first?.verdict.waits_for ?? "";
+}
+
+/** Cuts a group of rows into those of each transaction. */
+export function cutOf<Item>(group: readonly Item[], per: Per = "parties", sent: (item: Item) => unknown): Item[][] {
+  if (per !== "parties" && per !== "row") throw new TypeError('per: "parties" or "row" is expected');
+  return per === "row" ? group.map((one) => [one]) : [...partsOf(group, sent)];
 }
 
 /** Returns a row with its edit. What is new in that is the user's, whatever the node says. */

@@ -4,9 +4,11 @@ import type * as api from "../api.js";
 import { writeJson } from "../encoding/json.js";
 import type { Operation } from "../encoding/operation.js";
 import { Failed, LedgerError, Refused } from "../errors.js";
-import type { EndorseOptions, FollowOptions } from "../options.js";
+import type { EndorseOptions, FollowOptions, RecordDraftOptions, SubmitOptions } from "../options.js";
 import type { User } from "../platform.js";
-import type { Draft } from "../submissions/draft.js";
+import type { Proposals } from "../proposals/proposals.js";
+import { OversizedTransaction, PayloadTooLarge } from "../refusals.js";
+import { Draft } from "../submissions/draft.js";
 import type { Committed, Submission } from "../submissions/submission.js";
 import { type Connection, type Query, type Request, route } from "../transport/connection.js";
 import { refused, textOf } from "../transport/problems.js";
@@ -15,13 +17,17 @@ import { type Change, type Comparison, type Row, partsOf } from "./sheet.js";
 
 const CONFLICT = 409;
 
+type Terms = Omit<api.PrivateRecord, "root">;
+type SignOptions = Pick<RecordDraftOptions, "endorsers" | "attachments" | "lifetimeMs">;
+
 /** What records need of a `Ledger`. */
 export interface Session {
   readonly user: User;
   readonly connection: Connection;
   send(operation: Operation, options: EndorseOptions): Promise<Submission>;
-  sendPrivate(terms: Omit<api.PrivateRecord, "root">, record: object, options: EndorseOptions): Promise<Submission>;
-  propose(draft: Draft): Promise<api.WholeProposal>;
+  /** Signs, and sends nothing. */
+  signPrivate(terms: Terms, record: object, options: SignOptions): Promise<Submission>;
+  readonly proposals: Proposals;
   frames<Frame extends { readonly height: number }>(query: Query, options: FollowOptions): AsyncIterable<Frame>;
 }
 
@@ -58,9 +64,28 @@ export class Table {
   }
 
   /** Submits changes in one transaction. That of a private record holds only one. */
-  start(changes: readonly Change[], options: EndorseOptions): Promise<Submission> {
-    const { session, type, holders } = this;
-    if (!holders) return session.send({ revise: changes.map(({ edit }) => edit) }, options);
+  async start(
+    changes: readonly Change[],
+    options: EndorseOptions & Pick<SubmitOptions, "attachments">,
+  ): Promise<Submission> {
+    if (!this.holders) return this.session.send({ revise: changes.map(({ edit }) => edit) }, options);
+    return (await this.#signPrivate(this.holders, changes, options)).start(options);
+  }
+
+  /** Signs the same transaction, for a proposal. */
+  async draft(changes: readonly Change[], options: SignOptions & { readonly lifetimeMs: number }): Promise<Draft> {
+    const { user } = this.session;
+    if (this.holders) return Draft.ofKept((await this.#signPrivate(this.holders, changes, options)).kept, user.genesis);
+    const draft = await Draft.sign(
+      user,
+      { revise: changes.map(({ edit }) => edit) },
+      { lifetimeMs: options.lifetimeMs },
+    );
+    return draft.endorse(...(options.endorsers ?? []));
+  }
+
+  #signPrivate(holders: string[], changes: readonly Change[], options: SignOptions): Promise<Submission> {
+    const { session, type } = this;
     const [{ edit, verdict }] = changes as [Change];
     // Only nodes know the secret, and so the tag that stands for the key. What is done with the record is not theirs.
     const { keyed, needs } = verdict.private ?? {};
@@ -70,7 +95,7 @@ export class Table {
     if (tag === undefined) throw new LedgerError(`the node has not told how to ${what} the private record`);
     const own = { [what]: { tag, ...(replaces && { replaces }) } } as NonNullable<api.PrivateRecord["keyed"]>;
     const terms = { holders, type, keyed: own, ...(needs && { needs }) };
-    return session.sendPrivate(terms, (content ?? before) as object, options);
+    return session.signPrivate(terms, (content ?? before) as object, options);
   }
 
   /** Commits the edit of a record that was read. */
@@ -90,7 +115,8 @@ export class Table {
   async makeSecret(holders: string[]): Promise<void> {
     try {
       const terms = { holders, type: this.type, keyed: "secret" as const };
-      await (await this.session.sendPrivate(terms, { secret: true }, {})).committed();
+      const submission = await this.session.signPrivate(terms, { secret: true }, {});
+      await (await submission.start()).committed();
     } catch (error) {
       // Somebody else was first.
       if (!isConflict(error)) throw error;
@@ -105,6 +131,11 @@ export class Table {
       return parseRecords(textOf(answer), recordsOf, this.holders);
     });
   }
+}
+
+/** Whether fewer rows may be taken. */
+export function isOversized(error: unknown): boolean {
+  return error instanceof OversizedTransaction || error instanceof PayloadTooLarge;
 }
 
 /** Whether the ledger was otherwise than a transaction expected. */

@@ -1,14 +1,27 @@
 /** Transactions that others endorse before they are sent, in the form that `minidlt endorse` reads and writes. */
 
+import { decode } from "cbor2/decoder";
+
 import type * as api from "../api.js";
-import { fromBase64, fromHex, toBase64 } from "../encoding/bytes.js";
+import { fromBase64, fromHex, toBase64, toHex } from "../encoding/bytes.js";
 import { encode } from "../encoding/cbor.js";
 import type { Identity } from "../encoding/identity.js";
+import { parseWithFloats } from "../encoding/json.js";
 import type { Operation } from "../encoding/operation.js";
+import {
+  type Attachment,
+  type SentContent,
+  attachmentsIn,
+  contentToSend,
+  partsOf,
+  rootOf,
+} from "../encoding/private-content.js";
 import { type Member, type Signed, messageOf, sign } from "../encoding/transaction.js";
 import { BadDraft } from "../errors.js";
 import { ask, networkOf } from "../proofs/proof.js";
 import { known } from "../support/option-names.js";
+import type { Kept } from "./checkpoint.js";
+import type { Files } from "./upload.js";
 
 const DAY_MS = 86_400_000;
 
@@ -27,14 +40,22 @@ interface Answer {
   readonly transaction: string;
 }
 
+/** What a draft has besides its text. */
+interface Extras {
+  /** A content with attachments. It is not in the text: whoever endorses that would sign files that he does not see. */
+  readonly content?: SentContent | undefined;
+  readonly files?: Files | undefined;
+  readonly isProposed?: boolean;
+}
+
 export interface DraftOptions {
-  /** It must be endorsed and committed within this time, at most a day, which is the default. */
+  /** It must be endorsed and committed within this time. Default: a day. From version 3 of the rules on, up to 90. */
   readonly lifetimeMs?: number;
 }
 
 /** A signed transaction with the endorsements that it has so far. `Ledger.send` submits it. */
 export class Draft {
-  /** What its file holds. */
+  /** What its file holds. That is no private record with attachments: propose such a one. */
   readonly text: string;
   readonly id: string;
   readonly author: Identity;
@@ -44,23 +65,49 @@ export class Draft {
   readonly operation: DraftOperation;
   /** The private record, if it holds one. Its `operation` has only the root and the holders. */
   readonly record: unknown;
+  /** The files that belong to its record. `Ledger.proposalAttachment` returns those of a proposal. */
+  readonly attachments: readonly Attachment[];
   readonly endorsers: readonly Identity[];
   /** @internal */
   readonly signed: Signed;
+  readonly #extras: Extras;
 
   private constructor(
     /** The id of the network that it is for. */
     readonly network: string,
     { text, id, author, expires, operation, record, endorsers, transaction }: Answer,
+    extras: Extras,
   ) {
     this.text = text;
     this.id = id;
     this.author = author;
     this.expires = new Date(expires);
     this.operation = operation;
-    this.record = record;
     this.endorsers = endorsers;
-    this.signed = { id, expires, item: fromBase64(transaction) };
+    const [bytes, apart] = [fromBase64(transaction), extras.content];
+    const { content = apart } = operation.private ? partsOf(bytes) : {};
+    this.record = apart ? decode(apart.record) : record;
+    this.attachments = content ? attachmentsIn(content) : [];
+    this.signed = { id, expires, item: apart ? encode({ transaction: bytes, content: apart }) : bytes };
+    this.#extras = extras;
+  }
+
+  /**
+   * The attachments themselves, if it was signed here.
+   *
+   * @internal
+   */
+  get files(): Files | undefined {
+    return this.#extras.files;
+  }
+
+  /**
+   * Whether it comes from a node, which has its content and files.
+   *
+   * @internal
+   */
+  get isProposed(): boolean {
+    return this.#extras.isProposed ?? false;
   }
 
   /** Signs an operation, which has the form that `Ledger.send` takes, and submits nothing. */
@@ -102,11 +149,48 @@ export class Draft {
   }
 
   /**
+   * Returns the draft of what was signed here.
+   *
+   * @internal
+   */
+  static async ofKept({ item, custody }: Kept, genesis: string): Promise<Draft> {
+    return Draft.#ofItem(await networkOf(genesis), item, { files: custody?.files });
+  }
+
+  /**
+   * Returns the draft of a proposal, from the very JSON that a node gave. Throws `BadDraft` if its content is not signed.
+   *
+   * @internal
+   */
+  static async ofProposal(text: string, genesis: string): Promise<Draft> {
+    const { transaction, content } = parseWithFloats(text) as api.WholeProposal;
+    const { id, network, author, operation, signed } = await Draft.ofTransaction(transaction, genesis);
+    const held = content && { ...content, author, seed: fromHex(content.seed) };
+    if (held && toHex(rootOf(held)) !== operation.private?.root) {
+      throw new BadDraft(`the content that the node gave is not the one that proposal ${id} names; sign nothing`);
+    }
+    const item = held ? encode({ transaction: signed.item, content: contentToSend(held) }) : signed.item;
+    return Draft.#ofItem(network, item, { isProposed: true });
+  }
+
+  static #ofItem(network: string, item: Uint8Array, extras: Extras): Promise<Draft> {
+    const { transaction, content } = partsOf(item);
+    const apart = content?.attachments && content;
+    const given = { transaction: toBase64(apart ? transaction : item) };
+    return Draft.#ask("draft", network, given, { ...extras, content: apart });
+  }
+
+  /**
    * Returns it with the endorsements of these users, who should have read its `operation` before.
    *
-   * Throws `BadDraft` if one of them signed it already.
+   * Throws `BadDraft` if one of them signed it already, or if it lacks the content of its private record.
    */
   async endorse(...endorsers: readonly Member[]): Promise<Draft> {
+    if (endorsers.length > 0 && this.operation.private && !this.record) {
+      throw new BadDraft(
+        `transaction ${this.id} lacks its private content, so nobody sees what he signs; get the proposal from a node of a holder`,
+      );
+    }
     const { body } = JSON.parse(this.text) as { body: string };
     const message = messageOf(fromHex(this.network), fromBase64(body));
     const endorsements = await Promise.all(
@@ -115,10 +199,10 @@ export class Draft {
         signature: toBase64(await key.sign(message)),
       })),
     );
-    return Draft.#ask("endorse", this.network, { text: this.text, endorsements });
+    return Draft.#ask("endorse", this.network, { text: this.text, endorsements }, this.#extras);
   }
 
-  static async #ask(question: string, network: string, given: object): Promise<Draft> {
-    return new Draft(network, (await ask({ [question]: { network, ...given } }, BadDraft)) as Answer);
+  static async #ask(question: string, network: string, given: object, extras: Extras = {}): Promise<Draft> {
+    return new Draft(network, (await ask({ [question]: { network, ...given } }, BadDraft)) as Answer, extras);
   }
 }

@@ -1,0 +1,224 @@
+/** The requests about proposals. The methods of `Ledger` say what they do. */
+
+import { sha256 } from "@noble/hashes/sha2.js";
+
+import type * as api from "../api.js";
+import { toHex } from "../encoding/bytes.js";
+import { parseJson, writeJson } from "../encoding/json.js";
+import type { Operation } from "../encoding/operation.js";
+import { partsOf } from "../encoding/private-content.js";
+import { type Signer, sign } from "../encoding/transaction.js";
+import { BadDraft, LedgerError, Refused, Unreachable } from "../errors.js";
+import type { User } from "../platform.js";
+import { NotFound, PolicyNotMet, PrivateNotHeld } from "../refusals.js";
+import { Draft } from "../submissions/draft.js";
+import { withUploads } from "../submissions/upload.js";
+import { BATCH_OPTIONS, type BatchOptions, eachOf } from "../support/batch.js";
+import { type Names, known } from "../support/option-names.js";
+import { type Connection, type Request, route } from "../transport/connection.js";
+import { refused, textOf } from "../transport/problems.js";
+import { type NoteContent, signNote } from "./note.js";
+
+const DAY_MS = 86_400_000;
+const LIFETIME_MS = 14 * DAY_MS;
+/** From this version of the rules on, proposals may live longer than a day. */
+const LONG_LIFETIMES_SINCE = 3;
+const CONFLICT = 409;
+
+/** Where a proposal is, as the user sees it. Each is in one folder. */
+export type Folder = keyof api.FolderCounts;
+
+export interface ProposalsQuery {
+  /** Default: all that wait. */
+  readonly folder?: Folder | undefined;
+  /** Most proposals of the page. */
+  readonly limit?: number | undefined;
+  /** The `next` of the page before. */
+  readonly after?: string | undefined;
+  /** The `changes` of an earlier page: wait up to 20 s until there are others. */
+  readonly changes?: number | undefined;
+}
+
+export interface ProposeOptions {
+  /** The id of a proposal of the user, which ends in favour of this one. */
+  readonly replaces?: string | undefined;
+  /** With `replaces`: what was corrected. */
+  readonly reason?: string | undefined;
+  /** How long it waits for signatures, at most 90 days. Default: `proposalLifetimeMs`. A `Draft` has its own. */
+  readonly lifetimeMs?: number | undefined;
+}
+
+const QUERY: Names<ProposalsQuery> = { folder: true, limit: true, after: true, changes: true };
+export const PROPOSE_OPTIONS: Names<ProposeOptions> = { replaces: true, reason: true, lifetimeMs: true };
+
+/** What became of one of many proposals that were to be signed or declined. It has one of `proposal` and `error`. */
+export interface ProposalResult {
+  readonly id: string;
+  proposal?: api.WholeProposal;
+  error?: Error;
+}
+
+export class Proposals {
+  #hasLongLifetimes = false;
+
+  constructor(
+    readonly connection: Connection,
+    readonly user: User,
+    readonly signer: () => Promise<Signer>,
+  ) {}
+
+  async lifetimeMs(): Promise<number> {
+    if (!this.#hasLongLifetimes) {
+      // The first release does not tell its rules.
+      const { rules } = await this.connection.json<Partial<api.Status>>("/v1/status");
+      this.#hasLongLifetimes = (rules?.version ?? 1) >= LONG_LIFETIMES_SINCE;
+    }
+    return this.#hasLongLifetimes ? LIFETIME_MS : DAY_MS;
+  }
+
+  /** Returns the given lifetime, or begins to ask for the default. So a record can be read before anything is waited for. */
+  lifetimeOr(lifetimeMs: number | undefined): number | Promise<number> {
+    if (lifetimeMs !== undefined) return lifetimeMs;
+    const asked = this.lifetimeMs();
+    // Whoever signs gets the error, unless the record is refused before.
+    asked.catch(() => undefined);
+    return asked;
+  }
+
+  page(query: ProposalsQuery, signal?: AbortSignal): Promise<api.WaitingProposals> {
+    return this.connection.json("/v1/proposals", { query: { ...known(query, QUERY) }, signal });
+  }
+
+  async all(folder: Folder | undefined): Promise<api.WaitingProposal[]> {
+    const all: api.WaitingProposal[] = [];
+    let after: string | undefined;
+    do {
+      const page = await this.page({ folder, after });
+      all.push(...page.proposals);
+      after = page.next ?? undefined;
+    } while (after !== undefined);
+    return all;
+  }
+
+  /** Returns a proposal as a node tells it, and as it was signed. */
+  async get(id: string, ended = false): Promise<[api.WholeProposal, Draft]> {
+    const ask = (only?: readonly string[]) =>
+      this.connection.send("GET", route`/v1/proposals/${id}`, { query: { ended: ended ? "true" : undefined }, only });
+    const answer = await ask().catch(async (error: unknown) => {
+      if (!(error instanceof NotFound)) throw error;
+      // Other organisations' nodes show no private ones. But the user may have no others.
+      return ask(this.#own).catch((own: unknown) => {
+        throw own instanceof Refused || own instanceof Unreachable ? own : error;
+      });
+    });
+    const draft = await Draft.ofProposal(textOf(answer), this.user.genesis);
+    if (draft.id !== id) throw new LedgerError("the node answered with another proposal");
+    return [parseJson(textOf(answer)) as api.WholeProposal, draft];
+  }
+
+  async attachment(draft: Draft, name: string): Promise<Uint8Array> {
+    const signed = draft.attachments.find((one) => one.name === name);
+    if (!signed) throw new TypeError(`proposal ${draft.id} has no attachment of this name: see its attachments`);
+    const path = route`/v1/proposals/${draft.id}/attachments/${name}`;
+    const { body } = await this.connection.send("GET", path, { only: this.#nodesFor(draft) });
+    if (toHex(sha256(body)) === signed.sha256) return body;
+    throw new BadDraft(`the node gave another file than the one in proposal ${draft.id}; sign nothing`);
+  }
+
+  async propose(what: Draft | Operation, options: ProposeOptions = {}): Promise<api.WholeProposal> {
+    const { replaces, reason, lifetimeMs } = known(options, PROPOSE_OPTIONS);
+    checkReplacement(options, 1);
+    if (what instanceof Draft && lifetimeMs !== undefined)
+      throw new TypeError("a draft has its lifetime: leave it out");
+    const draft = what instanceof Draft ? what : await this.#draft(what, lifetimeMs);
+    if (replaces !== undefined) await this.#replace(replaces, draft, reason ?? "");
+    const terms = draft.operation.private;
+    // The node that told the tag has the revision before it.
+    const only = terms && (terms.keyed || draft.isProposed ? this.#own : terms.holders);
+    const { item } = draft.signed;
+    const request = { type: "application/cbor", body: draft.isProposed ? partsOf(item).transaction : item, only };
+    return withUploads(this.connection, draft, request, () => this.#post("/v1/proposals", request));
+  }
+
+  async decline(id: string, reason: string): Promise<api.WholeProposal> {
+    const [, draft] = await this.get(id);
+    return this.#note(id, { kind: "decline", text: reason }, this.#nodesFor(draft));
+  }
+
+  remark(id: string, text: string): Promise<api.WholeProposal> {
+    return this.#note(id, { kind: "remark", text }, this.#own);
+  }
+
+  signAll(ids: readonly string[], options: BatchOptions): Promise<ProposalResult[]> {
+    const { name, organisation } = this.user.identity;
+    return forAll(ids, options, async (id) => {
+      const [proposal, draft] = await this.get(id);
+      // So it is safe to repeat.
+      if (draft.endorsers.some((one) => one.name === name && one.organisation === organisation)) return proposal;
+      return this.propose(await draft.endorse(this.user));
+    });
+  }
+
+  declineAll(ids: readonly string[], reason: string, options: BatchOptions): Promise<ProposalResult[]> {
+    return forAll(ids, options, (id) => this.decline(id, reason));
+  }
+
+  get #own(): readonly string[] {
+    return [this.user.identity.organisation];
+  }
+
+  /** Returns whose nodes may learn more of a proposal than its id, unless all may. */
+  #nodesFor(draft: Draft): readonly string[] | undefined {
+    return draft.operation.private && this.#own;
+  }
+
+  async #draft(operation: Operation, lifetimeMs: number | undefined): Promise<Draft> {
+    return Draft.ofKept(await sign(this.signer(), operation, this.lifetimeOr(lifetimeMs)), this.user.genesis);
+  }
+
+  /** Ends a proposal, unless its replacement would be refused. */
+  async #replace(id: string, draft: Draft, text: string): Promise<void> {
+    const [, before] = await this.get(id, true);
+    const { body, signature, endorsements } = JSON.parse(draft.text) as api.SignedTransaction;
+    const asked = { type: "application/json", body: writeJson({ body, signature, endorsements }) };
+    const only = this.#nodesFor(draft);
+    const { met, refusal } = await this.#post<api.Explained>("/v1/transactions/explain", { ...asked, only });
+    if (refusal && refusal.kind !== PolicyNotMet.kind && refusal.kind !== PrivateNotHeld.kind) {
+      const title = `Proposal ${id} is not replaced`;
+      throw refused({ type: `urn:minidlt:problem:${refusal.kind}`, title, status: CONFLICT, detail: refusal.detail });
+    }
+    if (met && draft.endorsers.length === 0) {
+      throw new LedgerError(`nobody else must sign the correction: submit it, and withdraw proposal ${id}`);
+    }
+    await this.#note(id, { kind: "replace", text, replacement: draft.id }, this.#nodesFor(before) ?? only);
+  }
+
+  async #note(id: string, content: NoteContent, only: readonly string[] | undefined): Promise<api.WholeProposal> {
+    const body = writeJson(await signNote(await this.signer(), id, content));
+    return this.#post(route`/v1/proposals/${id}/notes`, { type: "application/json", body, only });
+  }
+
+  #post<Answer = api.WholeProposal>(path: string, request: Request): Promise<Answer> {
+    return this.connection.ask("POST", path, request, (answer) => parseJson(textOf(answer)) as Answer);
+  }
+}
+
+/** Refuses to replace a proposal by more than one, or by none. */
+export function checkReplacement({ replaces, reason }: ProposeOptions, proposals: number): void {
+  if (replaces === undefined) {
+    if (reason) throw new TypeError("a reason is for a replacement: give replaces");
+  } else if (proposals !== 1)
+    throw new TypeError(`replaces: these rows make ${proposals} proposals, and must make one`);
+}
+
+async function forAll(
+  ids: readonly string[],
+  options: BatchOptions,
+  work: (id: string) => Promise<api.WholeProposal>,
+): Promise<ProposalResult[]> {
+  // Each character would be an id.
+  if (typeof ids === "string") throw new TypeError("a list of ids is expected");
+  const results = Array.from(new Set(ids), (id): ProposalResult => ({ id }));
+  await eachOf(results, async (one) => (one.proposal = await work(one.id)), known(options, BATCH_OPTIONS));
+  return results;
+}

@@ -107,7 +107,8 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
     let tests = root().join("node/clients/typescript/test");
     let mut command = node(&cluster);
     command.args(["--test", "--test-concurrency=1"]);
-    command.args(["network.test.mjs", "keyed.test.mjs", "browser-network.test.mjs"].map(|file| tests.join(file)));
+    let files = ["network", "keyed", "agreement", "browser-network"];
+    command.args(files.map(|file| tests.join(format!("{file}.test.mjs"))));
     run(command.env("TEST_USER", cluster.user("trader")).env("TEST_ORIGIN", origin));
 }
 
@@ -123,6 +124,13 @@ fn python_client_sends_a_private_record_with_a_file() {
 fn python_client_loads_amends_and_proves_records_with_a_key() {
     let cluster = Cluster::start(4, Mode::Bft);
     run(python_client(&cluster).arg(root().join("integration/clients/keyed.py")).arg(cluster.network().join("users")));
+}
+
+#[test]
+fn python_client_proposes_declines_and_signs() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let program = root().join("integration/clients/agreement.py");
+    run(python_client(&cluster).arg(program).arg(cluster.network().join("users")));
 }
 
 #[test]

@@ -15,6 +15,7 @@ from ._async.submission import AsyncCommitted, AsyncSubmission
 from ._sync.ledger import Ledger
 from ._sync.records import KeyedRecords
 from ._sync.submission import Committed, Submission
+from .changes import changes_of
 from .draft import Draft, read_draft, write_draft
 from .errors import (
     BadDraft,
@@ -32,7 +33,8 @@ from .errors import (
 )
 from .hiding import Hidden, Opening, hide, keep_in, verify_opening
 from .keys import TokenKey, read_key
-from .model import Block, Event, Found, PrivateRecord, RevisionEvent, Transaction
+from .model import Block, Event, Found, Parties, PrivateRecord, ProposalResult, RevisionEvent, RowsResult, Transaction
+from .notes import verify_note
 from .proofs import Proof, Proven, ProvenRecord, RecordProof, verify, verify_record
 from .sheet import LoadReport
 from .user import Identity, User
@@ -60,8 +62,10 @@ __all__ = [
     "LedgerError",
     "LoadReport",
     "Opening",
+    "Parties",
     "PrivateRecord",
     "Proof",
+    "ProposalResult",
     "Proven",
     "ProvenRecord",
     "RecordProof",
@@ -69,18 +73,21 @@ __all__ = [
     "Rejected",
     "RevisionEvent",
     "RowFault",
+    "RowsResult",
     "Submission",
     "TokenKey",
     "Transaction",
     "Unreachable",
     "Untrusted",
     "User",
+    "changes_of",
     "edits",
     "hide",
     "keep_in",
     "read_draft",
     "read_key",
     "verify",
+    "verify_note",
     "verify_opening",
     "verify_record",
     "write_draft",

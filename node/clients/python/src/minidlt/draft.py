@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from json import loads
 from pathlib import Path
@@ -15,7 +15,7 @@ from typing import Any
 import cbor2
 
 from . import api
-from .encoding import Json, Signed, message_of, sign
+from .encoding import Attachment, Json, PrivateContent, Signed, message_of, parts_of, sign
 from .errors import BadDraft
 from .model import moment
 from .operations import signed_form
@@ -23,7 +23,7 @@ from .proofs import network_of
 from .user import Identity, User
 from .verifier import ask
 
-_DAY = 86_400
+DAY = 86_400
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class Draft:
     """A signed transaction with the endorsements that it has so far. `Ledger.send` submits it."""
 
     text: str = field(repr=False)
-    """What its file holds."""
+    """What its file holds. That is no private record with attachments: propose such a one."""
     network: str
     author: Identity
     operation: dict[str, Any]
@@ -40,6 +40,12 @@ class Draft:
     signed: Signed = field(repr=False)
     record: Json = field(default=None, repr=False)
     """The private record, if it holds one. Its `operation` has only the root and the holders."""
+    attachments: list[api.Attachment] = field(default_factory=list, repr=False, compare=False)
+    """The files that belong to its record. `Ledger.proposal_attachment` returns those of a proposal."""
+    _files: Sequence[Path] = field(default=(), repr=False, compare=False)
+    """The attachments themselves, if it was signed here."""
+    _is_proposed: bool = field(default=False, repr=False, compare=False)
+    """Whether it comes from a node, which has its content and files."""
 
     @property
     def id(self) -> str:
@@ -52,10 +58,11 @@ class Draft:
         return moment(self.signed.expires)
 
     @classmethod
-    def sign(cls, user: User, what: Mapping[str, Any], *, lifetime: float = _DAY) -> Draft:
+    def sign(cls, user: User, what: Mapping[str, Any], *, lifetime: float = DAY) -> Draft:
         """Sign an operation, which has the form that `Ledger.send` takes, and submit nothing.
 
-        It must be endorsed and committed within `lifetime` seconds, at most a day.
+        It must be endorsed and committed within `lifetime` seconds: at most a day, or from version 3 of the rules on
+        90 days.
         """
         network = network_of(user.genesis)
         signed = sign(user, bytes.fromhex(network), signed_form(what), lifetime)
@@ -83,17 +90,58 @@ class Draft:
             ]
         return cls._ask(network_of(genesis), "draft", transaction=b64encode(cbor2.dumps(signed)).decode())
 
+    @classmethod
+    def _of_signed(cls, item: bytes, genesis: str, files: Sequence[Path] = ()) -> Draft:
+        """Return the draft of what was signed here, or was checked."""
+        transaction, content = parts_of(item)
+        # Whoever endorses a text would sign files that he does not see. So a content with files stays apart.
+        told = transaction if "attachments" in content else item
+        draft = cls._ask(network_of(genesis), "draft", transaction=b64encode(told).decode())
+        return replace(draft._with(content), _files=files)
+
+    @classmethod
+    def _of_proposal(cls, proposal: api.WholeProposal, genesis: str) -> Draft:
+        """Return the draft of a proposal. Raise `BadDraft` if its content is not the one that was signed."""
+        draft = cls.of_transaction(proposal["transaction"], genesis)
+        if content := proposal.get("content"):
+            files = tuple(
+                Attachment(one["name"], one["bytes"], one["sha256"]) for one in content.get("attachments", [])
+            )
+            held = PrivateContent(draft.author, bytes.fromhex(content["seed"]), content["record"], files)
+            if held.root().hex() != draft.operation.get("private", {}).get("root"):
+                why = f"the content that the node gave is not the one that proposal {draft.id} names; sign nothing"
+                raise BadDraft(why)
+            draft = cls._of_signed(cbor2.dumps({"transaction": draft.signed.item, "content": held.to_map()}), genesis)
+        return replace(draft, _is_proposed=True)
+
+    def _with(self, content: dict[str, Any]) -> Draft:
+        """Return it with this content, if that has attachments."""
+        if "attachments" not in content:
+            return self
+        item = cbor2.dumps({"transaction": parts_of(self.signed.item)[0], "content": content})
+        attachments = [one | {"sha256": one["sha256"].hex()} for one in content["attachments"]]
+        record = cbor2.loads(content["record"])
+        return replace(self, signed=replace(self.signed, item=item), record=record, attachments=attachments)
+
     def endorse(self, *endorsers: User) -> Draft:
         """Return it with the endorsements of these users, who should have read its `operation` before.
 
-        Raise `BadDraft` if one of them signed it already.
+        Raise `BadDraft` if one of them signed it already, or if it lacks the content of its private record.
         """
+        if endorsers and "private" in self.operation and self.record is None:
+            raise BadDraft(
+                f"transaction {self.id} lacks its private content, so nobody sees what he signs; "
+                "get the proposal from a node of a holder"
+            )
         message = message_of(bytes.fromhex(self.network), b64decode(loads(self.text)["body"]))
         endorsements = [
             {"endorser": user.identity._asdict(), "signature": b64encode(user.key.sign(message)).decode()}
             for user in endorsers
         ]
-        return self._ask(self.network, "endorse", text=self.text, endorsements=endorsements)
+        endorsed = self._ask(self.network, "endorse", text=self.text, endorsements=endorsements)
+        return replace(
+            endorsed._with(parts_of(self.signed.item)[1]), _files=self._files, _is_proposed=self._is_proposed
+        )
 
     @classmethod
     def _ask(cls, network: str, question: str, **given: Any) -> Draft:
@@ -101,7 +149,8 @@ class Draft:
         signed = Signed(found["id"], found["expires"], b64decode(found["transaction"]))
         endorsers = tuple(Identity.of(one) for one in found["endorsers"])
         author, record = Identity.of(found["author"]), found["record"]
-        return cls(found["text"], network, author, found["operation"], endorsers, signed, record)
+        draft = cls(found["text"], network, author, found["operation"], endorsers, signed, record)
+        return draft if record is None else draft._with(parts_of(signed.item)[1])
 
 
 def read_draft(path: str | Path, genesis: str) -> Draft:

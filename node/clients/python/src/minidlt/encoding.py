@@ -126,9 +126,14 @@ def sign(
 
 def network_in(item: bytes) -> str:
     """Return the id of the network for which a transaction was signed. It may come with a private content."""
-    sent = cbor2.loads(item)
-    signed = cbor2.loads(sent["transaction"]) if "transaction" in sent else sent
+    signed = cbor2.loads(parts_of(item)[0])
     return bytes(cbor2.loads(signed["body"])["network"]).hex()
+
+
+def parts_of(item: bytes) -> tuple[bytes, dict[str, Any]]:
+    """Take apart what is sent: a signed transaction, and the content with which it may come."""
+    sent = cbor2.loads(item)
+    return (sent["transaction"], sent["content"]) if "transaction" in sent else (item, {})
 
 
 def message_of(network: bytes, body: bytes) -> bytes:

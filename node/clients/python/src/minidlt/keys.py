@@ -94,8 +94,7 @@ class TokenKey:
             self._key.verify(signature, message)
             return signature
         if len(signature) == 64:
-            r, s = int.from_bytes(signature[:32], "big"), int.from_bytes(signature[32:], "big")
-            signature = utils.encode_dss_signature(r, s)
+            signature = _der(signature)
         self._key.verify(signature, message, ec.ECDSA(hashes.SHA256()))
         return _low(signature, _ORDERS[self._key.curve.name])
 
@@ -110,6 +109,25 @@ class MissingKey:
         """Raise `FileNotFoundError`."""
         why = "there is no key to sign with; if it is in a token, open the ledger with key=TokenKey(…)"
         raise FileNotFoundError(ENOENT, why, str(self._path))
+
+
+def is_signed_by(public_key: str, message: bytes, signature: bytes) -> bool:
+    """Whether this is a signature of the message by a key, which is written as the ledger shows it."""
+    point = bytes.fromhex(public_key)
+    try:
+        if point[0] == 0xED:
+            ed25519.Ed25519PublicKey.from_public_bytes(point[1:]).verify(signature, message)
+        else:
+            curve = ec.SECP256R1() if point[0] & 0x10 else ec.SECP256K1()
+            key = ec.EllipticCurvePublicKey.from_encoded_point(curve, bytes([point[0] & 0x0F]) + point[1:])
+            key.verify(_der(signature), message, ec.ECDSA(hashes.SHA256()))
+    except InvalidSignature:
+        return False
+    return True
+
+
+def _der(signature: bytes) -> bytes:
+    return utils.encode_dss_signature(int.from_bytes(signature[:32], "big"), int.from_bytes(signature[32:], "big"))
 
 
 def _low(der: bytes, order: int) -> bytes:

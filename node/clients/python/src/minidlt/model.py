@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from typing import Any, cast
+from typing import Any, Literal, NamedTuple, cast
 
 from . import api
+from .errors import LedgerError
 from .user import Identity
 
 # The largest block as JSON is smaller.
 MAX_FRAME_BYTES = 128 << 20
+
+Folder = Literal["asks_you", "yours", "others", "ended"]
+"""Where a proposal is, as the user sees it. Each is in one folder."""
 
 
 def moment(millis: int) -> datetime:
@@ -163,3 +167,33 @@ class PrivateRecord:
     holders: list[str]
     attachments: list[api.Attachment]
     json: api.PrivateContent
+
+
+class Parties(NamedTuple):
+    """Records that need the same signatures."""
+
+    rows: list[int]
+    """Their places among the records, from 0."""
+    waits_for: str
+    """The people who must sign besides the user, in words: ``a submitter of Retailer``. Empty if nobody must."""
+
+
+@dataclass
+class RowsResult:
+    """One proposal of `propose_all`; if `waits_for` is empty, a record that was submitted."""
+
+    rows: list[int]
+    waits_for: str
+    id: str | None = None
+    """That of its transaction, if it was signed."""
+    error: LedgerError | None = None
+    """Without one, it is proposed or committed. After `Unreachable`, it may be: look for its `id`."""
+
+
+@dataclass
+class ProposalResult:
+    """What became of one of many proposals that were to be signed or declined. It has a `proposal`, or an `error`."""
+
+    id: str
+    proposal: api.WholeProposal | None = field(default=None, repr=False)
+    error: LedgerError | None = None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, TypeVar
+from typing import Literal, NamedTuple, TypeVar
 
 from . import api
 from .errors import RowFault
@@ -13,6 +13,8 @@ from .lists import check_records
 from .values import Json, plain
 
 T = TypeVar("T")
+Per = Literal["parties", "row"]
+"""What one proposal holds: the rows that need the same people, or one row."""
 
 # Limit: most rows in one request or transaction.
 _PART_ROWS = 1000
@@ -92,8 +94,8 @@ def faults_of(compared: list[Comparison], *, amend: bool, ask_people: bool) -> l
             kind, detail = "bad-reference", f"it names {missing[0]}, which is neither on the ledger nor in a row"
         elif verdict["status"] == "changed" and not amend:
             kind, detail = "record-exists", "the record differs; to amend it, give amend"
-        elif (people := people_for(verdict)) and not ask_people:
-            kind, detail = "policy-not-met", f"it needs {', '.join(people)}; give propose or endorsers"
+        elif (people := verdict.get("waits_for")) and not ask_people:
+            kind, detail = "policy-not-met", f"it needs {people}; give propose or endorsers"
         else:
             continue
         faults.append(RowFault(at, name, kind, detail, verdict.get("changes", [])))
@@ -112,10 +114,19 @@ def overtaken(compared: list[Comparison], seen: dict[int, int]) -> list[RowFault
     return faults
 
 
-def people_for(verdict: api.ComparedRow) -> list[str]:
-    """Return whose signatures would help. Nodes sign by themselves."""
-    needs = verdict.get("needs", [])
-    return [f"{one['role']} of {one['organisation']}" for one in needs if one["role"] not in {"peer", "orderer"}]
+def by_parties(compared: Iterable[Comparison]) -> list[list[Comparison]]:
+    """Group rows that need the same signatures."""
+    groups: dict[str, list[Comparison]] = {}
+    for row, verdict in compared:
+        groups.setdefault(str([verdict.get("needs"), verdict.get("waits_for")]), []).append((row, verdict))
+    return list(groups.values())
+
+
+def cut_of(group: Sequence[T], per: Per, sent: Callable[[T], Json]) -> list[list[T]]:
+    """Cut a group of rows into those of each transaction."""
+    if per not in {"parties", "row"}:
+        raise ValueError('per: "parties" or "row" is expected')
+    return [[one] for one in group] if per == "row" else list(parts_of(group, sent))
 
 
 def edit_of(record: api.KeyedRecord, content: Mapping[str, Json] | None) -> api.Edit:

@@ -68,6 +68,16 @@ async def aside(work: Callable[..., T], *given: Any) -> T:
     return await asyncio.to_thread(work, *given)
 
 
+async def together(work: Callable[[], Coroutine[Any, Any, None]], count: int) -> None:
+    """Have so many do the same work side by side. If one raises an error, the others end."""
+    tasks = [asyncio.create_task(work()) for _ in range(count)]
+    try:
+        await asyncio.gather(*tasks)
+    finally:
+        for task in tasks:
+            task.cancel()
+
+
 async def finish(done: object) -> None:
     """Wait for what a caller's function returned, if it must be waited for."""
     if isawaitable(done):

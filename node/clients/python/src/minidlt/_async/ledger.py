@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
-from collections.abc import AsyncIterator, Awaitable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -20,20 +20,24 @@ import cbor2
 from .. import api
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, to_json
-from ..errors import LedgerError, Unanswered
+from ..errors import Unanswered
 from ..keys import Key
 from ..lists import check_records
-from ..model import Block, Event, Found, PrivateRecord, Transaction
+from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
 from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
+from ..sheet import Per
 from ..user import User
 from ..values import plain, text
+from .batch import Progress
 from .bulk import AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
 from .node import AsyncNode
+from .parties import AsyncProposer, parties_of
+from .proposals import AsyncProposals, for_all
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
 from .stream import AsyncStream, BlockFrame
@@ -71,6 +75,7 @@ class AsyncLedger:
         self.user = user
         self.connection = AsyncConnection(user, patience)
         self._reader = AsyncReader(self.connection, user.identity.organisation)
+        self._proposals = AsyncProposals(self.connection, user)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -118,15 +123,29 @@ class AsyncLedger:
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
         nothing is sent. Store the `kept` of the submission, and `resume` goes on with it after your program has ended.
         """
+        terms = record_type, private_to, attachments, keep_for
+        submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
+        return await self._submitted(submission, before_sending)
+
+    async def _sign_record(
+        self,
+        record: Json,
+        record_type: str | None,
+        private_to: Sequence[str] | None,
+        attachments: Sequence[str | Path],
+        keep_for: timedelta | None,
+        *,
+        endorsers: Sequence[User],
+        lifetime: float,
+    ) -> AsyncSubmission:
         if private_to is not None:
-            submission = await self._sign_private(
-                record, record_type, private_to, attachments, keep_for, endorsers=endorsers
+            return await self._sign_private(
+                record, record_type, private_to, attachments, keep_for, endorsers=endorsers, lifetime=lifetime
             )
-            return await self._submitted(submission, before_sending)
         if attachments or keep_for is not None:
             raise ValueError("only private records have attachments and a term: give private_to")
-        signed = sign(self.user, await self._network_id(), _record(record, record_type), self._lifetime, endorsers)
-        return await self._submitted(AsyncSubmission(self, signed, record), before_sending)
+        signed = sign(self.user, await self._network_id(), _record(record, record_type), lifetime, endorsers)
+        return AsyncSubmission(self, signed, record)
 
     def submit_all(
         self,
@@ -185,42 +204,147 @@ class AsyncLedger:
             draft = await aside(what.endorse, *endorsers)
             # Only they may see a private record, which comes with the draft.
             holders = draft.operation.get("private", {}).get("holders")
-            submission = AsyncSubmission(self, draft.signed, draft.operation, holders)
+            submission = AsyncSubmission(self, draft.signed, draft.operation, holders, draft._files)
             return await self._submitted(submission, before_sending)
         signed = sign(self.user, await self._network_id(), signed_form(what), self._lifetime, endorsers)
         return await self._submitted(AsyncSubmission(self, signed, what), before_sending)
 
-    async def propose(self, draft: Draft | Mapping[str, Any]) -> api.WholeProposal:
+    # Proposals
+
+    async def draft(
+        self,
+        record: Json,
+        *,
+        record_type: str | None = None,
+        private_to: Sequence[str] | None = None,
+        attachments: Sequence[str | Path] = (),
+        keep_for: timedelta | None = None,
+        endorsers: Sequence[User] = (),
+        lifetime: float | None = None,
+    ) -> Draft:
+        """Sign a record as `submit` does, and send nothing of it. `propose` takes the result.
+
+        `lifetime` is as for `propose`, but at most half of `keep_for`.
+        """
+        terms, lifetime = (record_type, private_to, attachments, keep_for), await self._proposals.lifetime(lifetime)
+        submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=lifetime)
+        return await aside(Draft._of_signed, submission.signed.item, self.user.genesis, submission._files)
+
+    async def propose(
+        self,
+        draft: Draft | Mapping[str, Any],
+        *,
+        replaces: str | None = None,
+        reason: str = "",
+        lifetime: float | None = None,
+    ) -> api.WholeProposal:
         """Have the nodes keep a draft, and pass it on to everybody whose signature it needs.
 
-        When nobody is missing any more, they submit it.
+        When nobody is missing any more, they submit it. A private one stays with its holders.
 
-        An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It can be endorsed for a day.
+        An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It waits for `lifetime` seconds: at
+        most 90 days, and by default `proposal_lifetime`.
+
+        `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
         """
-        if not isinstance(draft, Draft):
-            draft = await aside(Draft.sign, self.user, draft)
-        headers = {"content-type": "application/cbor"}
-        request: dict[str, Any] = {"content": draft.signed.item, "headers": headers}
-        holders = draft.operation.get("private", {}).get("holders")
-        return await self.connection.json("/v1/proposals", method="POST", only=holders, **request)
+        return await self._proposals.propose(draft, replaces, reason, lifetime)
 
-    async def proposals(self) -> list[api.WaitingProposal]:
-        """Return all proposals that wait for signatures."""
-        found: api.WaitingProposals = await self.connection.json("/v1/proposals")
-        return found["proposals"]
+    async def proposal_lifetime(self) -> float:
+        """Return for how many seconds a proposal waits by default: 14 days, or one before version 3 of the rules."""
+        return await self._proposals.lifetime()
 
-    async def proposal(self, transaction: str) -> Draft:
-        """Return a proposal. To sign it, read what it does, endorse it, and propose it again."""
-        found: api.WholeProposal = await self.connection.json(route("proposals", transaction))
-        draft = await aside(Draft.of_transaction, found["transaction"], self.user.genesis)
-        if draft.id != transaction:
-            raise LedgerError("the node answered with another proposal")
-        return draft
+    async def parties(
+        self, record_type: str, records: Iterable[Json], *, private_to: Sequence[str] | None = None
+    ) -> list[Parties]:
+        """Group records of a type by the people who must sign them. Raise `BadRows` if the node refuses one."""
+        return await parties_of(self._table(record_type, private_to), records)
+
+    async def propose_all(
+        self,
+        record_type: str,
+        records: Iterable[Json],
+        *,
+        per: Per = "parties",
+        private_to: Sequence[str] | None = None,
+        keep_for: timedelta | None = None,
+        lifetime: float | None = None,
+        replaces: str | None = None,
+        reason: str = "",
+        on_progress: Progress = lambda _done, _total: None,
+    ) -> list[RowsResult]:
+        """Propose records of a type without a key, in one proposal for each of their `parties`, or for each ``row``.
+
+        A private record always has its own. Each that needs nobody is submitted, and waited for. Raise `BadRows`, and
+        send none, if the node refuses one. With `replaces`, they must make one proposal.
+
+        Look at the `error` of each result. To repeat all would propose or commit the others twice.
+        """
+        table, lifetime = self._table(record_type, private_to), await self._proposals.lifetime(lifetime)
+        return await AsyncProposer(table, per, keep_for, lifetime, replaces, reason).run(records, on_progress)
+
+    async def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
+        """Return all proposals that wait for signatures, or all of a folder.
+
+        Only the nodes of the user's organisation show private ones.
+        """
+        return await self._proposals.all(folder)
+
+    async def proposal_page(
+        self,
+        *,
+        folder: Folder | None = None,
+        limit: int | None = None,
+        after: str | None = None,
+        changes: int | None = None,
+    ) -> api.WaitingProposals:
+        """Return one page of them, and how many each folder has. `after` is the `next` of the page before.
+
+        With the `changes` of an earlier page, wait up to 20 s until there are others.
+        """
+        return await self._proposals.page(folder=folder, limit=limit, after=after, changes=changes)
+
+    async def proposal(self, transaction: str, *, ended: bool = False) -> Draft:
+        """Return a proposal; with `ended`, also if it waits no more.
+
+        To sign it, read what it does, endorse it, and propose it again. The `record` of a private one is checked
+        against what was signed.
+        """
+        return (await self._proposals.get(transaction, ended))[1]
+
+    async def whole_proposal(self, transaction: str, *, ended: bool = False) -> tuple[api.WholeProposal, Draft]:
+        """Return what the node tells of a proposal, such as its notes and how it ended, and the same as `proposal`."""
+        return await self._proposals.get(transaction, ended)
+
+    async def proposal_attachment(self, draft: Draft, name: str) -> bytes:
+        """Return one of the `attachments` of a proposal. Raise `BadDraft` if it is not the file that was signed."""
+        return await self._proposals.attachment(draft, name)
+
+    async def decline(self, transaction: str, reason: str) -> api.WholeProposal:
+        """Say that the user will not sign a proposal, and why. It ends if its policy cannot be met without him."""
+        return await self._proposals.decline(transaction, reason)
+
+    async def remark(self, transaction: str, text: str) -> api.WholeProposal:
+        """Say something to the parties of a proposal. No other organisation gets it."""
+        return await self._proposals.remark(transaction, text)
+
+    async def sign_all(
+        self, transactions: Iterable[str], *, on_progress: Progress = lambda _done, _total: None
+    ) -> list[ProposalResult]:
+        """Sign proposals that the user has read. One failure stops no other: look at the `error` of each result."""
+        return await for_all(transactions, self._proposals.sign, on_progress)
+
+    async def decline_all(
+        self, transactions: Iterable[str], reason: str, *, on_progress: Progress = lambda _done, _total: None
+    ) -> list[ProposalResult]:
+        """Decline proposals in the same way."""
+        return await for_all(transactions, lambda one: self.decline(one, reason), on_progress)
 
     async def withdraw(self, transaction: str) -> None:
         """Withdraw a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this."""
         own = [self.user.identity.organisation]
         await self.connection.send("POST", route("proposals", transaction, "withdraw"), only=own)
+
+    # Contracts
 
     async def call(self, contract: str, function: str, arguments: Json = None, *, fuel: int = 10_000_000) -> Any:
         """Call a contract, wait for the commit, and return what the function returned."""
@@ -249,6 +373,7 @@ class AsyncLedger:
         keep_for: timedelta | None,
         *,
         endorsers: Sequence[User],
+        lifetime: float,
     ) -> AsyncSubmission:
         if not isinstance(record, Mapping) or isinstance(private_to, str):
             raise TypeError("a private record is a map, and private_to a list of organisations")
@@ -258,7 +383,6 @@ class AsyncLedger:
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
             terms["needs"] = await self._needs(terms["type"], terms["holders"], record)
-        lifetime = self._lifetime
         if keep_for is not None:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
@@ -279,14 +403,11 @@ class AsyncLedger:
             return answer["rows"][0].get("private", {}).get("needs")
         return None
 
-    async def _send_private(self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]) -> AsyncSubmission:
-        return await self._submitted(await self._sign_held(terms, record, self._lifetime, endorsers=endorsers), None)
-
     async def _sign_held(
         self,
         terms: Mapping[str, Any],
         record: Json,
-        lifetime: float,
+        lifetime: float | None = None,
         *,
         files: Sequence[Path] = (),
         endorsers: Sequence[User] = (),
@@ -294,6 +415,7 @@ class AsyncLedger:
         attached = tuple(_attachment(path) for path in files)
         held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
         operation = signed_form({"private": {"root": held.root(), **terms}})
+        lifetime = self._lifetime if lifetime is None else lifetime
         signed = sign(self.user, await self._network_id(), operation, lifetime, endorsers)
         item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
         # The node that told the tag has the revision before it.
@@ -317,8 +439,11 @@ class AsyncLedger:
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold.
         """
+        return AsyncKeyedRecords(self._table(record_type, private_to))
+
+    def _table(self, record_type: str, private_to: Sequence[str] | None) -> AsyncTable:
         holders = None if private_to is None else self._holders(private_to)
-        return AsyncKeyedRecords(AsyncTable(self, text(record_type, "record_type"), holders))
+        return AsyncTable(self, text(record_type, "record_type"), holders)
 
     async def revise(self, edits: Sequence[api.Edit], *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.

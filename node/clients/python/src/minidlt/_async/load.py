@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
-from ..draft import Draft
 from ..errors import BadRows, LedgerError
 from ..refusals import OversizedTransaction, PayloadTooLarge
-from ..sheet import Change, Comparison, LoadReport, Row, change_of, faults_of, overtaken, parts_of, people_for
+from ..sheet import Change, Comparison, LoadReport, Per, Row, by_parties, change_of, cut_of, faults_of, overtaken
 from ..user import User
-from .io import aside
+from .proposals import check_replacement
 from .submission import AsyncSubmission
 from .table import AsyncTable, is_conflict
 
@@ -39,6 +39,12 @@ class AsyncLoad:
     propose: bool
     endorsers: Sequence[User]
     on_progress: Callable[[LoadReport], object]
+    per: Per
+    files: Sequence[Path]
+    lifetime: float | None
+    replaces: str | None
+    """The proposal that is still to be replaced."""
+    reason: str
 
     def __post_init__(self) -> None:
         self._report = LoadReport()
@@ -49,6 +55,8 @@ class AsyncLoad:
 
     async def run(self, rows: list[Row]) -> LoadReport:
         """Load the rows."""
+        if self.files and not (self.table.holders and len(rows) == 1):
+            raise ValueError("attachments belong to a single private record: give private_to, and one row")
         idle = 0
         seen: dict[int, int] = {}
         while rows:
@@ -66,16 +74,22 @@ class AsyncLoad:
 
     def _plan(self, compared: list[Comparison]) -> list[Part]:
         """Count the rows that are passed over, and return the others. Rows that need different signatures are apart."""
-        groups: dict[str, Part] = {}
+        loaded = []
         for row, verdict in compared:
             if (status := verdict["status"]) in {"new", "changed"}:
-                change = change_of(self.table.record_type, row, verdict, self.fields)
-                groups.setdefault(str(verdict.get("needs")), []).append(change)
+                loaded.append((row, verdict))
             else:
                 setattr(self._report, status, getattr(self._report, status) + 1)
-        if self.table.holders:
-            return [[change] for group in groups.values() for change in group]
-        return [part for group in groups.values() for part in parts_of(group, lambda change: change.edit)]
+        parts: list[Part] = []
+        for group in by_parties(loaded):
+            changes = [change_of(self.table.record_type, row, verdict, self.fields) for row, verdict in group]
+            per: Per = "row" if self.table.holders else self.per if self._is_proposed(changes) else "parties"
+            parts += cut_of(changes, per, lambda change: change.edit)
+        check_replacement(self.replaces, self.reason, sum(map(self._is_proposed, parts)))
+        return parts
+
+    def _is_proposed(self, part: Part) -> bool:
+        return self.propose and bool(part[0].verdict.get("waits_for"))
 
     async def _round(self, parts: list[Part]) -> None:
         if self.table.holders and not all(change.verdict.get("private") for [change] in parts):
@@ -88,14 +102,14 @@ class AsyncLoad:
         await self._settle()
 
     async def _send(self, part: Part) -> None:
-        needs_people = any(people_for(change.verdict) for change in part)
+        endorsers = self.endorsers if part[0].verdict.get("waits_for") else ()
         try:
-            if needs_people and self.propose:
+            if self._is_proposed(part):
                 await self._propose(part)
             else:
-                self._sent.append((part, await self.table.start(part, self.endorsers if needs_people else ())))
+                self._sent.append((part, await self.table.start(part, endorsers, self.files)))
         except (OversizedTransaction, PayloadTooLarge):
-            if len(part) == 1:
+            if len(part) == 1 or self.replaces is not None:
                 raise
             await self._send(part[: len(part) // 2])
             await self._send(part[len(part) // 2 :])
@@ -105,8 +119,10 @@ class AsyncLoad:
             await self._settle()
 
     async def _propose(self, part: Part) -> None:
-        draft = await aside(Draft.sign, self.table.ledger.user, {"revise": [change.edit for change in part]})
-        await self.table.ledger.propose(await aside(draft.endorse, *self.endorsers))
+        lifetime = await self.table.ledger.proposal_lifetime() if self.lifetime is None else self.lifetime
+        draft = await self.table.draft(part, self.endorsers, self.files, lifetime)
+        await self.table.ledger.propose(draft, replaces=self.replaces, reason=self.reason)
+        self.replaces, self.reason = None, ""
         self._report.proposals.append(draft.id)
         self._report.proposed += len(part)
         self.on_progress(self._report)

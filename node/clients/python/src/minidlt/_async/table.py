@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 from collections.abc import AsyncIterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path
 from typing import Any, Protocol, cast
 
 from .. import api
@@ -13,8 +15,9 @@ from ..sheet import Change, Comparison, Row, parts_of
 from ..user import User
 from ..values import Json
 from .connection import route
+from .io import aside
 from .node import Answer
-from .submission import AsyncCommitted, AsyncSession, AsyncSubmission
+from .submission import AsyncCommitted, AsyncSession, AsyncSubmission, SendingHook
 
 _CONFLICT = 409
 
@@ -22,12 +25,24 @@ _CONFLICT = 409
 class AsyncSender(AsyncSession, Protocol):
     """What records need of a `Ledger`."""
 
+    async def proposal_lifetime(self) -> float: ...
+
     async def send(self, what: Mapping[str, Any], *, endorsers: Sequence[User] = ()) -> AsyncSubmission: ...
 
-    async def propose(self, draft: Draft) -> api.WholeProposal: ...
+    async def submit(self, record: Json, *, before_sending: SendingHook | None = None) -> AsyncSubmission: ...
 
-    async def _send_private(
-        self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]
+    async def draft(self, record: Json, *, lifetime: float | None = None) -> Draft: ...
+
+    async def propose(self, draft: Draft, *, replaces: str | None = None, reason: str = "") -> api.WholeProposal: ...
+
+    async def _sign_held(
+        self,
+        terms: Mapping[str, Any],
+        record: Json,
+        lifetime: float | None = None,
+        *,
+        files: Sequence[Path] = (),
+        endorsers: Sequence[User] = (),
     ) -> AsyncSubmission: ...
 
     def _frames(self, parameters: dict[str, str], start: int | None) -> AsyncIterator[Any]: ...
@@ -76,10 +91,32 @@ class AsyncTable:
                 del part[: len(verdicts)]
         return compared
 
-    async def start(self, changes: Sequence[Change], endorsers: Sequence[User]) -> AsyncSubmission:
+    async def start(
+        self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path] = ()
+    ) -> AsyncSubmission:
         """Submit changes in one transaction. That of a private record holds only one."""
         if not self.holders:
             return await self.ledger.send({"revise": [change.edit for change in changes]}, endorsers=endorsers)
+        submission = await self._sign_private(changes, endorsers, files)
+        await submission.submit()
+        return submission
+
+    async def draft(
+        self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float
+    ) -> Draft:
+        """Sign the same transaction, for a proposal."""
+        user = self.ledger.user
+        if self.holders:
+            submission = await self._sign_private(changes, endorsers, files, lifetime)
+            return await aside(Draft._of_signed, submission.signed.item, user.genesis, files)
+        draft = await aside(
+            partial(Draft.sign, lifetime=lifetime), user, {"revise": [change.edit for change in changes]}
+        )
+        return await aside(draft.endorse, *endorsers)
+
+    async def _sign_private(
+        self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float | None = None
+    ) -> AsyncSubmission:
         [(_, verdict, edit)] = changes
         # Only nodes know the secret, and so the tag that stands for the key. They do not say what is to be done.
         told: Any = verdict.get("private") or {}
@@ -88,7 +125,8 @@ class AsyncTable:
             raise LedgerError(f"the node has not told how to {what} the private record")
         keyed = {what: {"tag": told["keyed"][what]["tag"], "replaces": edit.get("replaces")}}
         terms = {"holders": self.holders, "type": self.record_type, "keyed": keyed, "needs": told.get("needs")}
-        return await self.ledger._send_private(terms, edit.get("content", edit.get("before")), endorsers)
+        record = edit.get("content", edit.get("before"))
+        return await self.ledger._sign_held(terms, record, lifetime, files=files, endorsers=endorsers)
 
     async def commit(self, edit: api.Edit, endorsers: Sequence[User]) -> AsyncCommitted:
         """Commit the edit of a record that was read."""
@@ -108,7 +146,9 @@ class AsyncTable:
         """Have the holders make the secret with which they hide the keys. It is the seed of this record."""
         terms = {"holders": self.holders, "type": self.record_type, "keyed": "secret"}
         try:
-            await (await self.ledger._send_private(terms, {"secret": True}, ())).committed()
+            submission = await self.ledger._sign_held(terms, {"secret": True})
+            await submission.submit()
+            await submission.committed()
         except LedgerError as error:
             # Somebody else was first.
             if not is_conflict(error):

@@ -71,6 +71,11 @@ def aside(work: Callable[..., T], *given: Any) -> T:
     return work(*given)
 
 
+def together(work: Callable[[], None], _count: int) -> None:
+    """Do the work alone. It signs in the caller's thread, as some tokens demand."""
+    work()
+
+
 def finish(done: object) -> None:
     """Refuse what a caller's function returned, if it must be waited for."""
     if isawaitable(done):

@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -21,20 +21,24 @@ import cbor2
 from .. import api
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, to_json
-from ..errors import LedgerError, Unanswered
+from ..errors import Unanswered
 from ..keys import Key
 from ..lists import check_records
-from ..model import Block, Event, Found, PrivateRecord, Transaction
+from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
 from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
+from ..sheet import Per
 from ..user import User
 from ..values import plain, text
+from .batch import Progress
 from .bulk import Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
 from .node import Node
+from .parties import Proposer, parties_of
+from .proposals import Proposals, for_all
 from .reader import Reader, Outcome
 from .records import KeyedRecords
 from .stream import Stream, BlockFrame
@@ -72,6 +76,7 @@ class Ledger:
         self.user = user
         self.connection = Connection(user, patience)
         self._reader = Reader(self.connection, user.identity.organisation)
+        self._proposals = Proposals(self.connection, user)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -119,15 +124,29 @@ class Ledger:
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
         nothing is sent. Store the `kept` of the submission, and `resume` goes on with it after your program has ended.
         """
+        terms = record_type, private_to, attachments, keep_for
+        submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
+        return self._submitted(submission, before_sending)
+
+    def _sign_record(
+        self,
+        record: Json,
+        record_type: str | None,
+        private_to: Sequence[str] | None,
+        attachments: Sequence[str | Path],
+        keep_for: timedelta | None,
+        *,
+        endorsers: Sequence[User],
+        lifetime: float,
+    ) -> Submission:
         if private_to is not None:
-            submission = self._sign_private(
-                record, record_type, private_to, attachments, keep_for, endorsers=endorsers
+            return self._sign_private(
+                record, record_type, private_to, attachments, keep_for, endorsers=endorsers, lifetime=lifetime
             )
-            return self._submitted(submission, before_sending)
         if attachments or keep_for is not None:
             raise ValueError("only private records have attachments and a term: give private_to")
-        signed = sign(self.user, self._network_id(), _record(record, record_type), self._lifetime, endorsers)
-        return self._submitted(Submission(self, signed, record), before_sending)
+        signed = sign(self.user, self._network_id(), _record(record, record_type), lifetime, endorsers)
+        return Submission(self, signed, record)
 
     def submit_all(
         self,
@@ -186,42 +205,147 @@ class Ledger:
             draft = aside(what.endorse, *endorsers)
             # Only they may see a private record, which comes with the draft.
             holders = draft.operation.get("private", {}).get("holders")
-            submission = Submission(self, draft.signed, draft.operation, holders)
+            submission = Submission(self, draft.signed, draft.operation, holders, draft._files)
             return self._submitted(submission, before_sending)
         signed = sign(self.user, self._network_id(), signed_form(what), self._lifetime, endorsers)
         return self._submitted(Submission(self, signed, what), before_sending)
 
-    def propose(self, draft: Draft | Mapping[str, Any]) -> api.WholeProposal:
+    # Proposals
+
+    def draft(
+        self,
+        record: Json,
+        *,
+        record_type: str | None = None,
+        private_to: Sequence[str] | None = None,
+        attachments: Sequence[str | Path] = (),
+        keep_for: timedelta | None = None,
+        endorsers: Sequence[User] = (),
+        lifetime: float | None = None,
+    ) -> Draft:
+        """Sign a record as `submit` does, and send nothing of it. `propose` takes the result.
+
+        `lifetime` is as for `propose`, but at most half of `keep_for`.
+        """
+        terms, lifetime = (record_type, private_to, attachments, keep_for), self._proposals.lifetime(lifetime)
+        submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=lifetime)
+        return aside(Draft._of_signed, submission.signed.item, self.user.genesis, submission._files)
+
+    def propose(
+        self,
+        draft: Draft | Mapping[str, Any],
+        *,
+        replaces: str | None = None,
+        reason: str = "",
+        lifetime: float | None = None,
+    ) -> api.WholeProposal:
         """Have the nodes keep a draft, and pass it on to everybody whose signature it needs.
 
-        When nobody is missing any more, they submit it.
+        When nobody is missing any more, they submit it. A private one stays with its holders.
 
-        An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It can be endorsed for a day.
+        An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It waits for `lifetime` seconds: at
+        most 90 days, and by default `proposal_lifetime`.
+
+        `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
         """
-        if not isinstance(draft, Draft):
-            draft = aside(Draft.sign, self.user, draft)
-        headers = {"content-type": "application/cbor"}
-        request: dict[str, Any] = {"content": draft.signed.item, "headers": headers}
-        holders = draft.operation.get("private", {}).get("holders")
-        return self.connection.json("/v1/proposals", method="POST", only=holders, **request)
+        return self._proposals.propose(draft, replaces, reason, lifetime)
 
-    def proposals(self) -> list[api.WaitingProposal]:
-        """Return all proposals that wait for signatures."""
-        found: api.WaitingProposals = self.connection.json("/v1/proposals")
-        return found["proposals"]
+    def proposal_lifetime(self) -> float:
+        """Return for how many seconds a proposal waits by default: 14 days, or one before version 3 of the rules."""
+        return self._proposals.lifetime()
 
-    def proposal(self, transaction: str) -> Draft:
-        """Return a proposal. To sign it, read what it does, endorse it, and propose it again."""
-        found: api.WholeProposal = self.connection.json(route("proposals", transaction))
-        draft = aside(Draft.of_transaction, found["transaction"], self.user.genesis)
-        if draft.id != transaction:
-            raise LedgerError("the node answered with another proposal")
-        return draft
+    def parties(
+        self, record_type: str, records: Iterable[Json], *, private_to: Sequence[str] | None = None
+    ) -> list[Parties]:
+        """Group records of a type by the people who must sign them. Raise `BadRows` if the node refuses one."""
+        return parties_of(self._table(record_type, private_to), records)
+
+    def propose_all(
+        self,
+        record_type: str,
+        records: Iterable[Json],
+        *,
+        per: Per = "parties",
+        private_to: Sequence[str] | None = None,
+        keep_for: timedelta | None = None,
+        lifetime: float | None = None,
+        replaces: str | None = None,
+        reason: str = "",
+        on_progress: Progress = lambda _done, _total: None,
+    ) -> list[RowsResult]:
+        """Propose records of a type without a key, in one proposal for each of their `parties`, or for each ``row``.
+
+        A private record always has its own. Each that needs nobody is submitted, and waited for. Raise `BadRows`, and
+        send none, if the node refuses one. With `replaces`, they must make one proposal.
+
+        Look at the `error` of each result. To repeat all would propose or commit the others twice.
+        """
+        table, lifetime = self._table(record_type, private_to), self._proposals.lifetime(lifetime)
+        return Proposer(table, per, keep_for, lifetime, replaces, reason).run(records, on_progress)
+
+    def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
+        """Return all proposals that wait for signatures, or all of a folder.
+
+        Only the nodes of the user's organisation show private ones.
+        """
+        return self._proposals.all(folder)
+
+    def proposal_page(
+        self,
+        *,
+        folder: Folder | None = None,
+        limit: int | None = None,
+        after: str | None = None,
+        changes: int | None = None,
+    ) -> api.WaitingProposals:
+        """Return one page of them, and how many each folder has. `after` is the `next` of the page before.
+
+        With the `changes` of an earlier page, wait up to 20 s until there are others.
+        """
+        return self._proposals.page(folder=folder, limit=limit, after=after, changes=changes)
+
+    def proposal(self, transaction: str, *, ended: bool = False) -> Draft:
+        """Return a proposal; with `ended`, also if it waits no more.
+
+        To sign it, read what it does, endorse it, and propose it again. The `record` of a private one is checked
+        against what was signed.
+        """
+        return (self._proposals.get(transaction, ended))[1]
+
+    def whole_proposal(self, transaction: str, *, ended: bool = False) -> tuple[api.WholeProposal, Draft]:
+        """Return what the node tells of a proposal, such as its notes and how it ended, and the same as `proposal`."""
+        return self._proposals.get(transaction, ended)
+
+    def proposal_attachment(self, draft: Draft, name: str) -> bytes:
+        """Return one of the `attachments` of a proposal. Raise `BadDraft` if it is not the file that was signed."""
+        return self._proposals.attachment(draft, name)
+
+    def decline(self, transaction: str, reason: str) -> api.WholeProposal:
+        """Say that the user will not sign a proposal, and why. It ends if its policy cannot be met without him."""
+        return self._proposals.decline(transaction, reason)
+
+    def remark(self, transaction: str, text: str) -> api.WholeProposal:
+        """Say something to the parties of a proposal. No other organisation gets it."""
+        return self._proposals.remark(transaction, text)
+
+    def sign_all(
+        self, transactions: Iterable[str], *, on_progress: Progress = lambda _done, _total: None
+    ) -> list[ProposalResult]:
+        """Sign proposals that the user has read. One failure stops no other: look at the `error` of each result."""
+        return for_all(transactions, self._proposals.sign, on_progress)
+
+    def decline_all(
+        self, transactions: Iterable[str], reason: str, *, on_progress: Progress = lambda _done, _total: None
+    ) -> list[ProposalResult]:
+        """Decline proposals in the same way."""
+        return for_all(transactions, lambda one: self.decline(one, reason), on_progress)
 
     def withdraw(self, transaction: str) -> None:
         """Withdraw a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this."""
         own = [self.user.identity.organisation]
         self.connection.send("POST", route("proposals", transaction, "withdraw"), only=own)
+
+    # Contracts
 
     def call(self, contract: str, function: str, arguments: Json = None, *, fuel: int = 10_000_000) -> Any:
         """Call a contract, wait for the commit, and return what the function returned."""
@@ -250,6 +374,7 @@ class Ledger:
         keep_for: timedelta | None,
         *,
         endorsers: Sequence[User],
+        lifetime: float,
     ) -> Submission:
         if not isinstance(record, Mapping) or isinstance(private_to, str):
             raise TypeError("a private record is a map, and private_to a list of organisations")
@@ -259,7 +384,6 @@ class Ledger:
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
             terms["needs"] = self._needs(terms["type"], terms["holders"], record)
-        lifetime = self._lifetime
         if keep_for is not None:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
@@ -280,14 +404,11 @@ class Ledger:
             return answer["rows"][0].get("private", {}).get("needs")
         return None
 
-    def _send_private(self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]) -> Submission:
-        return self._submitted(self._sign_held(terms, record, self._lifetime, endorsers=endorsers), None)
-
     def _sign_held(
         self,
         terms: Mapping[str, Any],
         record: Json,
-        lifetime: float,
+        lifetime: float | None = None,
         *,
         files: Sequence[Path] = (),
         endorsers: Sequence[User] = (),
@@ -295,6 +416,7 @@ class Ledger:
         attached = tuple(_attachment(path) for path in files)
         held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
         operation = signed_form({"private": {"root": held.root(), **terms}})
+        lifetime = self._lifetime if lifetime is None else lifetime
         signed = sign(self.user, self._network_id(), operation, lifetime, endorsers)
         item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
         # The node that told the tag has the revision before it.
@@ -318,8 +440,11 @@ class Ledger:
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold.
         """
+        return KeyedRecords(self._table(record_type, private_to))
+
+    def _table(self, record_type: str, private_to: Sequence[str] | None) -> Table:
         holders = None if private_to is None else self._holders(private_to)
-        return KeyedRecords(Table(self, text(record_type, "record_type"), holders))
+        return Table(self, text(record_type, "record_type"), holders)
 
     def revise(self, edits: Sequence[api.Edit], *, endorsers: Sequence[User] = ()) -> Committed:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.

@@ -6,13 +6,14 @@ from __future__ import annotations
 import builtins
 from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from datetime import datetime
+from pathlib import Path
 from typing import Any, Literal
 
 from .. import api
 from ..model import RevisionEvent
 from ..parameters import condition, millis
 from ..proofs import RecordProof
-from ..sheet import LoadReport, edit_of, read_rows
+from ..sheet import LoadReport, Per, edit_of, read_rows
 from ..user import User
 from ..values import Json, plain, text
 from .connection import route
@@ -30,7 +31,7 @@ class KeyedRecords:
     this key. ``L-0042@Farm`` names the owner. The fields of a key have ``/`` between them. With a `height` or a `time`,
     records are as they were then.
 
-    Private records cannot be listed, linked, proven, followed or proposed.
+    Private records cannot be listed, linked, proven or followed.
     """
 
     def __init__(self, table: Table) -> None:
@@ -53,6 +54,11 @@ class KeyedRecords:
         insist: bool = False,
         fields: Iterable[str] | None = None,
         propose: bool = False,
+        per: Per = "parties",
+        lifetime: float | None = None,
+        replaces: str | None = None,
+        reason: str = "",
+        attachments: Sequence[str | Path] = (),
         endorsers: Sequence[User] = (),
         on_progress: Callable[[LoadReport], object] = lambda _: None,
     ) -> LoadReport:
@@ -66,11 +72,13 @@ class KeyedRecords:
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
 
-        What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is a fault.
+        What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is a fault. `per`,
+        `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`.
+
+        `attachments` belong to a private record, which must be the only row.
         """
-        if propose:
-            self._public("proposals")
-        load = Load(self._table, _names(fields), insist, amend, propose, endorsers, on_progress)
+        proposing = per, [Path(path) for path in attachments], lifetime, replaces, reason
+        load = Load(self._table, _names(fields), insist, amend, propose, endorsers, on_progress, *proposing)
         return load.run(read_rows(rows))
 
     def compare(

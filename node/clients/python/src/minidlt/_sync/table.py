@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path
 from typing import Any, Protocol, cast
 
 from .. import api
@@ -14,8 +16,9 @@ from ..sheet import Change, Comparison, Row, parts_of
 from ..user import User
 from ..values import Json
 from .connection import route
+from .io import aside
 from .node import Answer
-from .submission import Committed, Session, Submission
+from .submission import Committed, Session, Submission, SendingHook
 
 _CONFLICT = 409
 
@@ -23,12 +26,24 @@ _CONFLICT = 409
 class Sender(Session, Protocol):
     """What records need of a `Ledger`."""
 
+    def proposal_lifetime(self) -> float: ...
+
     def send(self, what: Mapping[str, Any], *, endorsers: Sequence[User] = ()) -> Submission: ...
 
-    def propose(self, draft: Draft) -> api.WholeProposal: ...
+    def submit(self, record: Json, *, before_sending: SendingHook | None = None) -> Submission: ...
 
-    def _send_private(
-        self, terms: Mapping[str, Any], record: Json, endorsers: Sequence[User]
+    def draft(self, record: Json, *, lifetime: float | None = None) -> Draft: ...
+
+    def propose(self, draft: Draft, *, replaces: str | None = None, reason: str = "") -> api.WholeProposal: ...
+
+    def _sign_held(
+        self,
+        terms: Mapping[str, Any],
+        record: Json,
+        lifetime: float | None = None,
+        *,
+        files: Sequence[Path] = (),
+        endorsers: Sequence[User] = (),
     ) -> Submission: ...
 
     def _frames(self, parameters: dict[str, str], start: int | None) -> Iterator[Any]: ...
@@ -77,10 +92,32 @@ class Table:
                 del part[: len(verdicts)]
         return compared
 
-    def start(self, changes: Sequence[Change], endorsers: Sequence[User]) -> Submission:
+    def start(
+        self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path] = ()
+    ) -> Submission:
         """Submit changes in one transaction. That of a private record holds only one."""
         if not self.holders:
             return self.ledger.send({"revise": [change.edit for change in changes]}, endorsers=endorsers)
+        submission = self._sign_private(changes, endorsers, files)
+        submission.submit()
+        return submission
+
+    def draft(
+        self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float
+    ) -> Draft:
+        """Sign the same transaction, for a proposal."""
+        user = self.ledger.user
+        if self.holders:
+            submission = self._sign_private(changes, endorsers, files, lifetime)
+            return aside(Draft._of_signed, submission.signed.item, user.genesis, files)
+        draft = aside(
+            partial(Draft.sign, lifetime=lifetime), user, {"revise": [change.edit for change in changes]}
+        )
+        return aside(draft.endorse, *endorsers)
+
+    def _sign_private(
+        self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float | None = None
+    ) -> Submission:
         [(_, verdict, edit)] = changes
         # Only nodes know the secret, and so the tag that stands for the key. They do not say what is to be done.
         told: Any = verdict.get("private") or {}
@@ -89,7 +126,8 @@ class Table:
             raise LedgerError(f"the node has not told how to {what} the private record")
         keyed = {what: {"tag": told["keyed"][what]["tag"], "replaces": edit.get("replaces")}}
         terms = {"holders": self.holders, "type": self.record_type, "keyed": keyed, "needs": told.get("needs")}
-        return self.ledger._send_private(terms, edit.get("content", edit.get("before")), endorsers)
+        record = edit.get("content", edit.get("before"))
+        return self.ledger._sign_held(terms, record, lifetime, files=files, endorsers=endorsers)
 
     def commit(self, edit: api.Edit, endorsers: Sequence[User]) -> Committed:
         """Commit the edit of a record that was read."""
@@ -109,7 +147,9 @@ class Table:
         """Have the holders make the secret with which they hide the keys. It is the seed of this record."""
         terms = {"holders": self.holders, "type": self.record_type, "keyed": "secret"}
         try:
-            (self.ledger._send_private(terms, {"secret": True}, ())).committed()
+            submission = self.ledger._sign_held(terms, {"secret": True})
+            submission.submit()
+            submission.committed()
         except LedgerError as error:
             # Somebody else was first.
             if not is_conflict(error):

@@ -1,0 +1,189 @@
+"""The requests about proposals. The methods of `Ledger` say what they do."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from functools import partial
+from hashlib import sha256
+from typing import Any, cast
+
+from .. import api
+from ..draft import DAY, Draft
+from ..encoding import parts_of
+from ..errors import BadDraft, LedgerError, Refused
+from ..model import ProposalResult
+from ..notes import sign_note
+from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
+from ..user import User
+from .batch import Progress, each_of
+from .connection import AsyncConnection, route
+from .io import aside
+from .node import Answer, AsyncNode
+from .upload import AsyncUpload
+
+_LIFETIME = 14 * DAY
+# From this version of the rules on, proposals may live longer than a day.
+_LONG_LIFETIMES_SINCE = 3
+# A node waits for a change for 20 s at most.
+_CHANGE_TIMEOUT = 35.0
+_CONFLICT = 409
+
+
+class AsyncProposals:
+    """The proposals, as one user sees them."""
+
+    def __init__(self, connection: AsyncConnection, user: User) -> None:
+        self._connection = connection
+        self._user = user
+        self._own = [user.identity.organisation]
+        self._has_long_lifetimes = False
+
+    async def lifetime(self, given: float | None = None) -> float:
+        """Return the given lifetime, or else the default."""
+        if given is not None:
+            return given
+        if not self._has_long_lifetimes:
+            status: dict[str, Any] = await self._connection.json("/v1/status")
+            # The first release does not tell its rules.
+            self._has_long_lifetimes = status.get("rules", {}).get("version", 1) >= _LONG_LIFETIMES_SINCE
+        return _LIFETIME if self._has_long_lifetimes else DAY
+
+    async def page(self, **query: str | int | None) -> api.WaitingProposals:
+        """Return one page."""
+        params = {name: value for name, value in query.items() if value is not None}
+        timeout = _CHANGE_TIMEOUT if "changes" in params else None
+        return await self._connection.json("/v1/proposals", params=params, timeout=timeout)
+
+    async def all(self, folder: str | None) -> list[api.WaitingProposal]:
+        """Return those of all pages."""
+        found: list[api.WaitingProposal] = []
+        after = None
+        while True:
+            page = await self.page(folder=folder, after=after)
+            found += page["proposals"]
+            if (after := page.get("next")) is None:
+                return found
+
+    async def get(self, transaction: str, ended: bool = False) -> tuple[api.WholeProposal, Draft]:
+        """Return a proposal as a node tells it, and as it was signed."""
+        path, params = route("proposals", transaction), {"ended": "true"} if ended else None
+        found: api.WholeProposal
+        try:
+            found = await self._connection.json(path, params=params)
+        except NotFound as error:
+            # Other organisations' nodes show no private ones. But the user may have no others.
+            try:
+                found = await self._connection.json(path, params=params, only=self._own)
+            except LedgerError as own:
+                raise (error if type(own) is LedgerError else own) from None
+        draft = await aside(Draft._of_proposal, found, self._user.genesis)
+        if draft.id != transaction:
+            raise LedgerError("the node answered with another proposal")
+        return found, draft
+
+    async def attachment(self, draft: Draft, name: str) -> bytes:
+        """Return a file, if it is the one that was signed."""
+        signed = next((one for one in draft.attachments if one["name"] == name), None)
+        if signed is None:
+            raise ValueError(f"proposal {draft.id} has no attachment of this name: see its attachments")
+        path = route("proposals", draft.id, "attachments", name)
+        file = (await self._connection.send("GET", path, only=self._nodes_for(draft))).content
+        if sha256(file).hexdigest() != signed["sha256"]:
+            raise BadDraft(f"the node gave another file than the one in proposal {draft.id}; sign nothing")
+        return file
+
+    async def propose(
+        self,
+        draft: Draft | Mapping[str, Any],
+        replaces: str | None = None,
+        reason: str = "",
+        lifetime: float | None = None,
+    ) -> api.WholeProposal:
+        """Propose a draft, or add its endorsements to those that are there."""
+        check_replacement(replaces, reason, 1)
+        if not isinstance(draft, Draft):
+            draft = await aside(partial(Draft.sign, lifetime=await self.lifetime(lifetime)), self._user, draft)
+        elif lifetime is not None:
+            raise ValueError("a draft has its lifetime: leave it out")
+        if replaces is not None:
+            await self._replace(replaces, draft, reason)
+        terms = draft.operation.get("private")
+        # The node that told the tag has the revision before it.
+        only = terms and (self._own if "keyed" in terms or draft._is_proposed else terms["holders"])
+        item = parts_of(draft.signed.item)[0] if draft._is_proposed else draft.signed.item
+        upload = AsyncUpload(draft.id, draft._files, self._connection.patience)
+
+        async def post(node: AsyncNode) -> api.WholeProposal:
+            return await node.json("POST", "/v1/proposals", content=item, headers={"content-type": "application/cbor"})
+
+        return await self._connection.first(lambda node: upload.offer(node, partial(post, node)), only=only)
+
+    async def decline(self, transaction: str, reason: str) -> api.WholeProposal:
+        """Decline a proposal."""
+        _, draft = await self.get(transaction)
+        return await self._note(transaction, self._nodes_for(draft), kind="decline", text=reason)
+
+    async def remark(self, transaction: str, text: str) -> api.WholeProposal:
+        """Remark on a proposal."""
+        return await self._note(transaction, self._own, kind="remark", text=text)
+
+    async def sign(self, transaction: str) -> api.WholeProposal:
+        """Endorse a proposal. It is safe to repeat."""
+        found, draft = await self.get(transaction)
+        if self._user.identity in draft.endorsers:
+            return found
+        return await self.propose(await aside(draft.endorse, self._user))
+
+    def _nodes_for(self, draft: Draft) -> list[str] | None:
+        """Return whose nodes may learn more of a proposal than its id, unless all may."""
+        return self._own if "private" in draft.operation else None
+
+    async def _replace(self, transaction: str, draft: Draft, text: str) -> None:
+        """End a proposal, unless its replacement would be refused."""
+        _, before = await self.get(transaction, ended=True)
+        file, only = json.loads(draft.text), self._nodes_for(draft)
+        signed = {name: file[name] for name in ("body", "signature", "endorsements")}
+        report: api.Explained = await self._post("/v1/transactions/explain", signed, only)
+        if (refusal := report["refusal"]) and refusal["kind"] not in {PolicyNotMet.kind, PrivateNotHeld.kind}:
+            problem = {"type": f"urn:minidlt:problem:{refusal['kind']}", "detail": refusal["detail"]}
+            title = f"Proposal {transaction} is not replaced"
+            raise Refused.of(cast(api.Problem, {**problem, "title": title, "status": _CONFLICT}))
+        if report["met"] and not draft.endorsers:
+            raise LedgerError(f"nobody else must sign the correction: submit it, and withdraw proposal {transaction}")
+        await self._note(transaction, self._nodes_for(before) or only, kind="replace", text=text, replacement=draft.id)
+
+    async def _note(self, transaction: str, only: list[str] | None, **content: str) -> api.WholeProposal:
+        signed = await aside(sign_note, self._user, transaction, content)
+        return await self._post(route("proposals", transaction, "notes"), signed, only)
+
+    async def _post(self, path: str, body: object, only: list[str] | None) -> Answer:  # type: ignore[type-var, unused-ignore]
+        request: dict[str, Any] = {
+            "content": json.dumps(body).encode(),
+            "headers": {"content-type": "application/json"},
+        }
+        return await self._connection.json(path, method="POST", only=only, **request)
+
+
+def check_replacement(replaces: str | None, reason: str, proposals: int) -> None:
+    """Refuse to replace a proposal by more than one, or by none."""
+    if replaces is None and reason:
+        raise ValueError("a reason is for a replacement: give replaces")
+    if replaces is not None and proposals != 1:
+        raise ValueError(f"replaces: these rows make {proposals} proposals, and must make one")
+
+
+async def for_all(
+    transactions: Iterable[str], work: Callable[[str], Awaitable[Any]], on_progress: Progress
+) -> list[ProposalResult]:
+    """Do the same with many proposals."""
+    # Each character would be an id.
+    if isinstance(transactions, str):
+        raise TypeError("a list of ids is expected")
+    results = [ProposalResult(one) for one in dict.fromkeys(transactions)]
+
+    async def settle(result: ProposalResult) -> None:
+        result.proposal = await work(result.id)
+
+    await each_of(results, settle, on_progress)
+    return results

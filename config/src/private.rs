@@ -3,10 +3,6 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use minidlt_protocol::registry::Role;
-use serde::{
-    Deserialize as _,
-    de::value::{Error, StrDeserializer},
-};
 
 use crate::{
     error::Problem,
@@ -53,9 +49,8 @@ impl RawReaders {
             Self::Text(text) => text.trim_matches(['[', ']']).split(',').map(|one| one.trim().to_owned()).collect(),
             Self::Roles(roles) => roles,
         };
-        let role = |text: String| {
-            Role::deserialize(StrDeserializer::<Error>::new(&text)).map_err(|_| Problem::Reader(text.clone()))
-        };
+        // A role of the network's own grants nothing.
+        let role = |text: String| text.parse().ok().filter(|role: &Role| !role.is_own()).ok_or(Problem::Reader(text));
         let roles = roles.into_iter().map(role).collect::<Result<BTreeSet<Role>, Problem>>()?;
         if roles.is_empty() { Err(Problem::Reader("[]".into())) } else { Ok(Readers::With(roles)) }
     }

@@ -243,13 +243,13 @@ fn member_change_is_refused_by_name_and_changes_nothing() {
     assert!(said.contains("knows no user/nobody@Org01"), "{said}");
     let said = refused("admin", &words(&["user", "change", "clerk@Org01", "--roles", "submitter"]));
     assert!(said.contains("it changes nothing of user/clerk@Org01"), "{said}");
-    let (code, said) = minidlt(&cluster, "admin", &["user", "change", "clerk@Org01", "--roles", "chief"]);
+    let (code, said) = minidlt(&cluster, "admin", &["user", "change", "clerk@Org01", "--roles", "submiter"]);
     assert_eq!(code, 2, "{said}");
-    assert!(said.contains("\"chief\" is not a role; roles are admin, "), "{said}");
-    let asked = r#"{"change": {"change_user": {"user": {"name": "clerk", "organisation": "Org01"}, "revision": 0, "roles": ["chief"]}}}"#;
+    assert!(said.contains("\"submiter\" is not a role; did you mean submitter?"), "{said}");
+    let asked = r#"{"change": {"change_user": {"user": {"name": "clerk", "organisation": "Org01"}, "revision": 0, "roles": ["submiter"]}}}"#;
     let answer = cluster.ask(0, "admin", "/v1/transactions/prepare", &["--json", asked]);
     assert_eq!((answer.status, answer.problem().as_str()), (400, "bad-request"), "{answer:?}");
-    assert!(answer.body.contains("chief"), "{answer:?}");
+    assert!(answer.body.contains("submiter"), "{answer:?}");
     assert_eq!(same_registry(&cluster), before, "nothing has changed");
 
     // The problem types of the API.

@@ -263,17 +263,16 @@ impl Collection {
     /// Adds those endorsements of a resubmitted copy that this transaction still needs. Returns whether there were any.
     pub fn merge(&mut self, again: &SharedTransaction, registry: &Registry) -> bool {
         let mut missing = self.transaction.missing_signers(registry);
-        let before = missing.len();
+        let before = self.transaction.endorsements.len();
         // The others are left out: the number of endorsements is limited, and they could displace needed ones.
         for Endorsement { endorser, signature } in &again.endorsements {
-            let met =
-                |organisation: &Name, role| endorser.organisation == *organisation && registry.has_role(endorser, role);
-            if let Some(met) = missing.iter().find(|(organisation, role)| met(organisation, *role)).cloned() {
-                missing.remove(&met);
+            let is_asked = |(of, role): &(Name, _)| endorser.organisation == *of && registry.has_role(endorser, *role);
+            if missing.iter().any(is_asked) && self.transaction.signed_by().all(|signer| signer != endorser) {
                 self.add(Endorsement { endorser: endorser.clone(), signature: *signature });
+                missing = self.transaction.missing_signers(registry);
             }
         }
-        missing.len() < before
+        self.transaction.endorsements.len() > before
     }
 
     /// Records that the time for this node's answer is over. A node that seemed to lack the last block has

@@ -244,6 +244,9 @@ pub struct PolicyReport {
     pub policies: Vec<NeededPolicy>,
     /// Whether all of them are met.
     pub met: bool,
+    /// The people who must still sign, in words. Empty if nobody is missing, or only peers are.
+    #[serde(default)]
+    pub waits_for: String,
     /// Null if it would be taken.
     pub refusal: Option<Objection>,
 }
@@ -277,6 +280,9 @@ pub struct Explanation {
     pub organisation_in: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<SignerRole>,
+    /// With `role`: how many different people it asks for. Left out for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<usize>,
     /// It asks for signatures of this role in `at_least` of `organisations`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub majority: Option<SignerRole>,
@@ -296,15 +302,16 @@ pub struct Explanation {
 impl From<registry::Explanation> for Explanation {
     fn from(registry::Explanation { met, rule, asks, by, parts, .. }: registry::Explanation) -> Self {
         let all = Self { met, rule, by, parts: parts.into_iter().map(Self::from).collect(), ..Self::default() };
+        let several = |count| (count > 1).then_some(count);
         match asks {
-            Requirement::Member { organisation, role } => {
-                Self { organisation: Some(organisation), role: Some(role), ..all }
+            Requirement::Member { organisation, role, count } => {
+                Self { organisation: Some(organisation), role: Some(role), count: several(count), ..all }
             }
             Requirement::Majority { majority, at_least, organisations } => {
                 Self { majority: Some(majority), at_least: Some(at_least), organisations: Some(organisations), ..all }
             }
-            Requirement::Named { organisation_in, role } => {
-                Self { organisation_in: Some(organisation_in), role: Some(role), ..all }
+            Requirement::Named { organisation_in, role, count } => {
+                Self { organisation_in: Some(organisation_in), role: Some(role), count: several(count), ..all }
             }
             Requirement::Parts { at_least } => Self { at_least: Some(at_least), ..all },
         }

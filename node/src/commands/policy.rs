@@ -118,6 +118,9 @@ impl Explain {
                 writeln!(out, "it needs no endorsement")?;
             }
             explained.policies.iter().try_for_each(|needed| show(&mut out, needed))?;
+            if !explained.waits_for.is_empty() {
+                writeln!(out, "it waits for {}", explained.waits_for)?;
+            }
             comparison::show(&node, &draft.body.operation).await?;
             explained.refusal.map_or(Ok(()), |refusal| Err(Failure::failed(NotYet(refusal.detail))))
         })
@@ -133,10 +136,16 @@ pub fn show(out: &mut impl Write, NeededPolicy { policy, explanation: part }: &N
 }
 
 fn show_part(out: &mut impl Write, part: &Explanation, depth: usize) -> io::Result<()> {
+    // Its parts name the organisations, which says more than where the records have them.
+    let rule = match (&part.organisation_in, part.parts.as_slice()) {
+        (None, _) | (_, []) => part.rule.clone(),
+        (Some(_), [only]) => return show_part(out, only, depth),
+        (Some(_), all) => format!("{0} of these {0}", all.len()),
+    };
     let mark = if part.met { "met" } else { "missing" };
     let by: Vec<String> = part.by.iter().map(ToString::to_string).collect();
     let by = if by.is_empty() { String::new() } else { format!(": {}", by.join(", ")) };
-    writeln!(out, "{:indent$}{mark:<8}{}{by}", "", part.rule, indent = 2 * depth)?;
+    writeln!(out, "{:indent$}{mark:<8}{rule}{by}", "", indent = 2 * depth)?;
     part.parts.iter().try_for_each(|part| show_part(out, part, depth + 1))
 }
 
@@ -154,7 +163,7 @@ mod tests {
             "rule": "2 of these 2",
             "parts": [
                 {"met": true, "rule": "admin of Org01", "by": [{"name": "admin", "organisation": "Org01"}]},
-                {"met": false, "rule": "admin of Org02"}
+                {"met": false, "rule": "…", "organisation_in": "/to", "parts": [{"met": false, "rule": "admin of Org02"}]}
             ]
         }))
         .unwrap();

@@ -52,7 +52,8 @@ struct Enrol {
     /// key, since it is in a token
     #[arg(long, value_name = "DIR")]
     new: Option<PathBuf>,
-    /// Give it these roles: admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor
+    /// Give it these roles: admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, or
+    /// any of the network's own, such as treasurer
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = user_role, required = true)]
     roles: Vec<Role>,
     /// Let it submit through these nodes
@@ -135,7 +136,7 @@ impl Enrol {
             // clap refuses this.
             (None, None) => return Ok(()),
         };
-        let lacks_gateways = gateways.is_empty() && roles.iter().any(|role| *role != Role::Auditor);
+        let lacks_gateways = gateways.is_empty() && roles.iter().any(|role| *role != Role::Auditor && !role.is_own());
         let (roles, gateways) = (roles.into_iter().collect(), gateways.into_iter().collect());
         let enrol = EnrolUser { user: user.clone(), public_key, roles, gateways };
         let mut gateway = None;

@@ -6,7 +6,7 @@ use clap::ValueEnum;
 use minidlt_client::time::{parse_duration, parse_time};
 use minidlt_protocol::{
     limits::{MAX_LIFETIME_MILLIS, MAX_RECORDS},
-    registry::{NodeRole, Role, SignerRole},
+    registry::{NodeRole, Role, SignerRole, UnknownRole},
     types::{Height, RulesVersion},
     vote::ConsensusMode,
 };
@@ -38,17 +38,14 @@ pub fn record_count(text: &str) -> Result<usize, String> {
 
 /// Parses a user's role.
 pub fn user_role(text: &str) -> Result<Role, String> {
-    match text.parse().map_err(|error: minidlt_protocol::registry::UnknownRole| error.to_string())? {
-        SignerRole::User(role) => Ok(role),
-        SignerRole::Node(_) => Err(format!("{text} is a node's role, not a user's")),
-    }
+    text.parse().map_err(|error: UnknownRole| error.to_string())
 }
 
 /// Parses a node's role.
 pub fn node_role(text: &str) -> Result<NodeRole, String> {
-    match text.parse().map_err(|error: minidlt_protocol::registry::UnknownRole| error.to_string())? {
+    match text.parse().map_err(|error: UnknownRole| error.to_string())? {
         SignerRole::Node(role) => Ok(role),
-        SignerRole::User(_) => Err(format!("{text} is a user's role, not a node's, which are peer and orderer")),
+        SignerRole::User(_) => Err(format!("{text} is not one of a node's roles, which are peer and orderer")),
     }
 }
 
@@ -91,6 +88,6 @@ mod tests {
         assert_eq!(node_role("orderer"), Ok(NodeRole::Orderer));
         assert_eq!(user_role("peer").unwrap_err(), "peer is a node's role, not a user's");
         assert!(node_role("admin").unwrap_err().ends_with("which are peer and orderer"));
-        assert!(user_role("chief").unwrap_err().starts_with("\"chief\" is not a role; roles are admin, "));
+        assert!(user_role("Chief").unwrap_err().starts_with("\"Chief\" is not a role; roles are admin, "));
     }
 }

@@ -62,6 +62,10 @@ pub const MAX_USERS_PER_ORGANISATION: usize = 2_500;
 pub const MAX_NODES_PER_ORGANISATION: usize = 250;
 /// Most gateways of a user. Each user's entry lists them, and a recovery genesis holds all users in one file.
 pub const MAX_GATEWAYS: usize = 100;
+/// Most roles of the network's own that one user has.
+pub const MAX_OWN_ROLES: usize = 16;
+/// Most bytes of the name of such a role.
+pub const MAX_ROLE_BYTES: usize = 32;
 /// Most validators of a network.
 pub const MAX_VALIDATORS: usize = 100;
 /// Most policies of a network.
@@ -71,7 +75,7 @@ pub const MAX_RECORD_TYPES: usize = 1_000;
 /// Most parts of a policy that take the organisation from a field of the record.
 pub const MAX_NAMED_PARTS: usize = 16;
 /// Most parts of a policy, also of one in a contract or call. A block may hold thousands of transactions that are
-/// checked against the same policy.
+/// checked against the same policy. Each person that `count` asks for is a part.
 pub const MAX_POLICY_PARTS: usize = 100;
 /// Deepest nesting of a policy. A single leaf has depth 1.
 pub const MAX_POLICY_DEPTH: usize = 8;

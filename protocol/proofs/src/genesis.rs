@@ -15,12 +15,13 @@ use crate::validator_history::{self, ValidatorHistory, ValidatorHistoryError, Va
 use minidlt_core::{
     codec,
     crypto::{Domain, KeyKind, digest},
-    limits::{MAX_GATEWAYS, MAX_GENESIS_BYTES, MAX_MEMBERS, MAX_POLICIES, MAX_VALIDATORS},
+    limits::{MAX_GATEWAYS, MAX_GENESIS_BYTES, MAX_MEMBERS, MAX_OWN_ROLES, MAX_POLICIES, MAX_VALIDATORS},
     types::{Hash, Height, Identity, Name, RulesVersion, Timestamp},
     vote::{ConsensusMode, Synchronise},
 };
 use minidlt_rules::registry::{
-    Entry, Node, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules, User, policies,
+    Entry, Node, OWN_ROLES_SINCE, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules, User,
+    policies,
 };
 
 pub use self::{
@@ -104,6 +105,8 @@ pub enum GenesisError {
     Rules(UnfitRules),
     #[error("{list}: {name} has a key of {kind}, which takes 'rules: {}'", .kind.since())]
     KeyKind { list: &'static str, name: String, kind: KeyKind },
+    #[error("{list}: {name} has a role of the network's own or a 'count', which takes 'rules: {OWN_ROLES_SINCE}'")]
+    OwnRoles { list: &'static str, name: String },
     #[error("{size} bytes encoded, at most {MAX_GENESIS_BYTES} are accepted")]
     Oversized { size: usize },
     #[error("timeouts.{key}: {value} is not between {least} and {MAX_TIMEOUT_MILLIS}")]
@@ -160,6 +163,7 @@ impl Genesis {
         unique("nodes and users", nodes().chain(users()))?;
         self.check_references()?;
         self.check_kinds()?;
+        self.check_roles()?;
         self.check_sharing()
     }
 
@@ -258,6 +262,20 @@ impl Genesis {
         let users = self.users.iter().map(|user| ("users", user.identity(), user.public_key.kind()));
         match nodes.chain(users).find(|(_, _, kind)| kind.since() > self.rules) {
             Some((list, name, kind)) => Err(GenesisError::KeyKind { list, name: name.to_string(), kind }),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the roles of the network's own, and that the rules allow them.
+    fn check_roles(&self) -> Result<(), GenesisError> {
+        for user in self.users.iter().filter(|user| user.own_roles() > 0) {
+            if self.rules < OWN_ROLES_SINCE {
+                return Err(GenesisError::OwnRoles { list: "users", name: user.identity().to_string() });
+            }
+            size("roles of the network's own for one user", user.own_roles(), MAX_OWN_ROLES)?;
+        }
+        match self.policies.iter().find(|(_, policy)| policy.since() > self.rules) {
+            Some((name, _)) => Err(GenesisError::OwnRoles { list: "policies", name: name.to_string() }),
             None => Ok(()),
         }
     }

@@ -23,6 +23,7 @@
 //! | [`cost`] | how much of a block's and the mempool's limits it uses |
 //! | [`private`] | the content of its private record, which comes with it |
 //! | [`revise`] | its edits of records with a key |
+//! | [`roles`] | the roles and policies that it brings |
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
 
@@ -34,6 +35,7 @@ mod private;
 mod readable;
 mod refusal;
 mod revise;
+mod roles;
 mod signed;
 
 use std::sync::Arc;
@@ -158,6 +160,7 @@ impl Transaction {
             let what = "it lives longer than 24 hours, which is possible from version 3 of the rules on";
             return Err(Refusal::Malformed(what.into()));
         }
+        self.check_roles_are_readable(registry)?;
         let most = max_endorsements(registry.rules);
         if self.endorsements.len() > most {
             return Err(Refusal::Malformed(format!("more than {most} endorsements")));
@@ -486,9 +489,11 @@ impl Transaction {
         if let Effect::Contract(change) = &self.effect {
             contract::check_usable(change)?;
         }
+        self.check_roles_are_held(registry)?;
         match self.check_endorsements(registry) {
             Err(refused) if !refused.is_lack_of_endorsements() => Err(refused),
-            _ => self.try_on(registry, now),
+            Err(_) => self.try_on(registry, now).and_then(|()| self.check_signers_exist(registry)),
+            Ok(()) => self.try_on(registry, now),
         }
     }
 

@@ -10,7 +10,7 @@ use minidlt_protocol::{
     governance::{Change, SetPolicy},
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES, MAX_REFUSAL_BYTES},
     registry::{
-        Entry, FormerKey, MemberStatus, Node, NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, policies,
+        Entry, FormerKey, MemberStatus, Node, NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, User, policies,
     },
     transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes},
     types::{Hash, Identity},
@@ -283,6 +283,22 @@ fn endorsements_of_a_resubmission_are_added() {
     case.asks(&[node(2)]);
     assert!(case.collection.merge(&again, &case.registry));
     assert_eq!(case.complete(), [node(2)]);
+}
+
+#[test]
+fn resubmission_adds_as_many_people_as_a_policy_counts() {
+    let two = Policy::Several { organisation: name("Org03"), role: Role::Auditor.into(), count: 2 };
+    let mut case = Case::new(Policy::Any { any: vec![two, peer("Org03")] }, 0);
+    let (second, third) = (("second@Org03", 60), ("third@Org03", 61));
+    for (who, seed) in [second, third] {
+        let user = User::new(identity(who), key(seed).public_key(), [Role::Auditor].into(), [].into());
+        case.registry.put(Entry::User(user));
+    }
+    let one = endorsed_by(&case.registry, &[AUDITOR]);
+    assert!(case.collection.merge(&one, &case.registry));
+    assert!(!case.collection.merge(&one, &case.registry), "the same person again");
+    assert!(case.collection.merge(&endorsed_by(&case.registry, &[AUDITOR, second, third]), &case.registry));
+    assert_eq!(case.complete(), [identity(AUDITOR.0), identity(second.0)]);
 }
 
 #[test]

@@ -173,7 +173,7 @@ fn policy_in_json_has_exactly_one_form() {
         json!({"at_least": -1, "of": [leaf]}),
         json!({"at_least": 1.5, "of": [leaf]}),
         json!({"organisation": "Org01"}),
-        json!({"organisation": "Org01", "role": "king"}),
+        json!({"organisation": "Org01", "role": "King"}),
         json!({"organisation": "Org01", "role": "admin", "more": 1}),
         json!({"any": leaf}),
         json!({"any": [[leaf]]}),
@@ -186,7 +186,7 @@ fn policy_in_json_has_exactly_one_form() {
 /// An untagged enum tries one variant after another. Hostile nesting must not double the work on each level.
 #[test]
 fn nested_policies_take_no_exponential_time() {
-    let mut value = json!({"organisation": "Org01", "role": "king"});
+    let mut value = json!({"organisation": "Org01", "role": "King"});
     for _ in 0..60 {
         value = json!({"any": [value], "all": []});
     }

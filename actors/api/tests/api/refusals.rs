@@ -235,7 +235,7 @@ async fn each_is_answered_by_its_problem_and_counted() {
 #[actix_web::test]
 async fn a_refusal_names_what_is_wrong_its_value_and_what_is_right() {
     let node = Node::start();
-    let policy = r#"{"change": {"set_policy": {"name": "a", "policy": {"organisation": "Org01", "role": "boss"}}}}"#;
+    let policy = r#"{"change": {"set_policy": {"name": "a", "policy": {"organisation": "Org01", "role": "admn"}}}}"#;
     for (who, (method, path), body, said) in [
         (
             TRADER,
@@ -254,7 +254,7 @@ async fn a_refusal_names_what_is_wrong_its_value_and_what_is_right() {
             TRADER,
             (Method::POST, "/v1/transactions/prepare"),
             policy,
-            r#"change.set_policy.policy: {"organisation":"Org01","role":"boss"}: a policy is "#,
+            r#"change.set_policy.policy: {"organisation":"Org01","role":"admn"}: a policy is "#,
         ),
         (TRADER, (Method::POST, "/v1/transactions"), r#"{"body": ""}"#, "signature is missing"),
         (ADMIN, (Method::POST, "/v1/admin/compare"), r#"{"height": "x"}"#, r#"height: "x": a whole number from 0 on"#),

@@ -216,12 +216,7 @@ async fn one_transaction(source: Source, network: &Hash, flag: &str) -> Result<(
 }
 
 fn asks_people(policy: &Policy) -> bool {
-    match policy {
-        Policy::Majority { majority: role } | Policy::Named { role, .. } | Policy::Leaf { role, .. } => {
-            matches!(role, SignerRole::User(_))
-        }
-        composed => composed.parts().iter().any(asks_people),
-    }
+    matches!(policy.role(), Some(SignerRole::User(_))) || policy.parts().iter().any(asks_people)
 }
 
 async fn write_out(source: Source, network: &Hash, out: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {

@@ -48,7 +48,9 @@ impl Genesis {
             }
             let record_type = definition.compile().map_err(|error| wrong(&format_args!("the schema: {error}")))?;
             record_type.check_definition(name, &registry.record_types).map_err(|error| wrong(&error))?;
-            record_type.check_policies(registry).map_err(|error| wrong(&format_args!("a policy: {error}")))
+            let held = record_type.policies().try_for_each(|policy| policy.check_roles(registry));
+            held.and_then(|()| record_type.check_policies(registry))
+                .map_err(|error| wrong(&format_args!("a policy: {error}")))
         })
     }
 }

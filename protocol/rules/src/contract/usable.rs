@@ -37,9 +37,10 @@ fn people_can_meet(policy: &Policy, only: Option<&Name>) -> bool {
     let is_of_users = |role: &SignerRole| matches!(role, SignerRole::User(_));
     match policy {
         Policy::Leaf { organisation, role } => is_of_users(role) && only.is_none_or(|only| only == organisation),
+        Policy::Several { organisation, count, .. } => only.is_none_or(|only| only == organisation && *count == 1),
         // In a network of one organisation, a single user is a majority.
         Policy::Majority { majority } => is_of_users(majority),
-        Policy::Named { .. } => true,
+        Policy::Named { .. } | Policy::SeveralNamed { .. } => true,
         Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
             policy.parts().iter().filter(|part| people_can_meet(part, only)).count() >= policy.least()
         }
@@ -49,7 +50,7 @@ fn people_can_meet(policy: &Policy, only: Option<&Name>) -> bool {
 /// The organisations that it names.
 fn organisations(policy: &Policy) -> Vec<&Name> {
     match policy {
-        Policy::Leaf { organisation, .. } => vec![organisation],
+        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => vec![organisation],
         _ => policy.parts().iter().flat_map(organisations).collect(),
     }
 }
@@ -80,6 +81,7 @@ mod tests {
             (json!({ "majority": "submitter" }), true),
             (json!({ "majority": "peer" }), false),
             (peer, false),
+            (json!({ "organisation": "Org01", "role": "treasurer", "count": 2 }), false),
         ] {
             assert_eq!(one_user_can_meet(&serde_json::from_value(policy.clone()).unwrap()), possible, "{policy}");
         }

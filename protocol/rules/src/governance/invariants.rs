@@ -6,11 +6,11 @@
 //! more is disabled at the end of the block.
 
 use super::ChangeRefused;
-use crate::registry::{Entry, EntryKey, MemberStatus, Node, Registry, Role, policies};
+use crate::registry::{Entry, EntryKey, MemberStatus, Node, Registry, Role, User, policies};
 use minidlt_core::{
     limits::{
-        MAX_MEMBERS, MAX_NODES_PER_ORGANISATION, MAX_POLICIES, MAX_RECORD_TYPES, MAX_USERS_PER_ORGANISATION,
-        MAX_VALIDATORS,
+        MAX_MEMBERS, MAX_NODES_PER_ORGANISATION, MAX_OWN_ROLES, MAX_POLICIES, MAX_RECORD_TYPES,
+        MAX_USERS_PER_ORGANISATION, MAX_VALIDATORS,
     },
     types::Name,
 };
@@ -25,6 +25,8 @@ pub fn check(registry: &Registry, keys: &[EntryKey], before: &[Option<Entry>]) -
         match key {
             EntryKey::User(user) => {
                 admin_left(registry, &user.organisation)?;
+                let own_roles = registry.users.get(user).map_or(0, User::own_roles);
+                at_most("roles of the network's own for one user", own_roles, MAX_OWN_ROLES)?;
                 if is_counted {
                     let of_it = registry.users.keys().filter(|other| other.organisation == user.organisation).count();
                     at_most("users of this organisation", of_it, MAX_USERS_PER_ORGANISATION)?;

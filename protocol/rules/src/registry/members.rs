@@ -5,48 +5,11 @@ use std::{collections::BTreeSet, fmt};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::{NodeRole, Role};
 use minidlt_core::{
     crypto::PublicKey,
     types::{Identity, Name, Timestamp},
 };
-
-/// A permission of a user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-#[schemars(rename = "UserRole")]
-pub enum Role {
-    Admin,
-    ContractInvoker,
-    UserInvoker,
-    NodeInvoker,
-    PolicyInvoker,
-    Submitter,
-    Auditor,
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Admin => "admin",
-            Self::ContractInvoker => "contractinvoker",
-            Self::UserInvoker => "userinvoker",
-            Self::NodeInvoker => "nodeinvoker",
-            Self::PolicyInvoker => "policyinvoker",
-            Self::Submitter => "submitter",
-            Self::Auditor => "auditor",
-        })
-    }
-}
-
-/// A task of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum NodeRole {
-    /// Checks and endorses transactions.
-    Peer,
-    /// Is a validator: votes and proposes blocks.
-    Orderer,
-}
 
 /// Whether a member may act. Entries are never removed: what a member signed stays on the ledger, and nobody else may
 /// get its name.
@@ -191,5 +154,10 @@ impl User {
 
     pub fn identity(&self) -> Identity {
         Identity::new(self.name.clone(), self.organisation.clone())
+    }
+
+    /// The number of its roles that are the network's own.
+    pub fn own_roles(&self) -> usize {
+        self.roles.iter().filter(|role| role.is_own()).count()
     }
 }

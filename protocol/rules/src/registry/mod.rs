@@ -6,10 +6,12 @@
 
 mod contract;
 mod entries;
+mod explanation;
 mod key_rules;
 mod members;
 mod policy;
 mod record_type;
+mod role;
 mod rules;
 mod validators;
 pub(crate) mod wording;
@@ -19,12 +21,14 @@ use std::{collections::BTreeMap, sync::Arc};
 pub use self::{
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     entries::{Entry, EntryKey, InvalidEntryKey},
+    explanation::{Explanation, Requirement},
     key_rules::{
         DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS, MAX_TYPE_LIST, States, Step,
     },
-    members::{FormerKey, MemberStatus, Node, NodeRole, Organisation, Role, User},
-    policy::{Explanation, Policy, PolicyContext, PolicyError, Requirement, SignerRole, UnknownRole},
+    members::{FormerKey, MemberStatus, Node, Organisation, User},
+    policy::{Policy, PolicyContext, PolicyError},
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
+    role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
     wording::waits_for,
@@ -140,11 +144,9 @@ impl Registry {
 
     /// All roles of a member. Empty if it is not active.
     pub fn roles_of(&self, identity: &Identity) -> impl Iterator<Item = SignerRole> {
-        let (user, node) = (self.active_user(identity), self.active_node(identity));
-        SignerRole::ALL.into_iter().filter(move |role| match role {
-            SignerRole::User(role) => user.is_some_and(|user| user.roles.contains(role)),
-            SignerRole::Node(role) => node.is_some_and(|node| node.roles.contains(role)),
-        })
+        let of_user = self.active_user(identity).into_iter().flat_map(|user| &user.roles);
+        let of_node = self.active_node(identity).into_iter().flat_map(|node| &node.roles);
+        of_user.copied().map(SignerRole::User).chain(of_node.copied().map(SignerRole::Node))
     }
 
     /// The owner of a key. Keys of revoked members stay taken.

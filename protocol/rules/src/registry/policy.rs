@@ -3,6 +3,7 @@
 //! | expression | is met if |
 //! |---|---|
 //! | `{organisation: Org01, role: admin}` | a member of this organisation with this role signed |
+//! | the same with `count: 2`, also for `organisation_in` | so many different users did |
 //! | `{majority: admin}` | members with this role signed in more than half of all organisations |
 //! | `{organisation_in: /seller, role: peer}` | a peer signed of each organisation that records name there |
 //! | `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}` | one, all, or at least n of the parts are met |
@@ -11,96 +12,27 @@
 //! names no organisation there. A role is one of a user, or one of a node (`peer`, `orderer`). The ledger accepts a
 //! policy only if the current members could meet it.
 
-use std::{collections::BTreeSet, fmt, str::FromStr};
+use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use thiserror::Error;
 
-use super::{NodeRole, Registry, Role};
+use super::{OWN_ROLES_SINCE, Registry, SignerRole};
 use minidlt_core::{
     limits::{MAX_ENDORSEMENTS, MAX_NAMED_PARTS, MAX_POLICY_DEPTH, MAX_POLICY_PARTS},
-    types::{Identity, Name},
+    types::{Identity, Name, RulesVersion},
 };
 
-/// A role of a user or of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
-#[schemars(with = "String", extend("enum" = SignerRole::ALL))]
-pub enum SignerRole {
-    User(Role),
-    Node(NodeRole),
-}
-
-impl SignerRole {
-    pub(crate) const ALL: [Self; 9] = [
-        Self::User(Role::Admin),
-        Self::User(Role::ContractInvoker),
-        Self::User(Role::UserInvoker),
-        Self::User(Role::NodeInvoker),
-        Self::User(Role::PolicyInvoker),
-        Self::User(Role::Submitter),
-        Self::User(Role::Auditor),
-        Self::Node(NodeRole::Peer),
-        Self::Node(NodeRole::Orderer),
-    ];
-}
-
-impl fmt::Display for SignerRole {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::User(role) => role.fmt(f),
-            Self::Node(NodeRole::Peer) => f.write_str("peer"),
-            Self::Node(NodeRole::Orderer) => f.write_str("orderer"),
-        }
-    }
-}
-
-impl From<Role> for SignerRole {
-    fn from(role: Role) -> Self {
-        Self::User(role)
-    }
-}
-
-impl From<NodeRole> for SignerRole {
-    fn from(role: NodeRole) -> Self {
-        Self::Node(role)
-    }
-}
-
-/// Text that is not a role.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{0:?} is not a role; roles are {list}", list = SignerRole::ALL.map(|role| role.to_string()).join(", "))]
-pub struct UnknownRole(String);
-
-impl FromStr for SignerRole {
-    type Err = UnknownRole;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let known = Self::ALL.into_iter().find(|role| role.to_string() == text);
-        known.ok_or_else(|| UnknownRole(minidlt_core::codec::clip(text)))
-    }
-}
-
-impl Serialize for SignerRole {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for SignerRole {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
-    }
-}
-
 /// Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or,
-/// for a record type, `{organisation_in, role}` with a JSON pointer into each record.
+/// for a record type, `{organisation_in, role}` with a JSON pointer into each record. With `count`, the last two ask
+/// for so many different users.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     deny_unknown_fields,
-    expecting = "a policy is {\"organisation\": NAME, \"role\": ROLE}, {\"majority\": ROLE}, {\"any\": [POLICY, …]}, {\"all\": [POLICY, …]} or {\"at_least\": NUMBER, \"of\": [POLICY, …]}, of a record type also {\"organisation_in\": POINTER, \"role\": ROLE}; roles are admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, peer, orderer"
+    expecting = "a policy is {\"organisation\": NAME, \"role\": ROLE}, {\"majority\": ROLE}, {\"any\": [POLICY, …]}, {\"all\": [POLICY, …]} or {\"at_least\": NUMBER, \"of\": [POLICY, …]}, of a record type also {\"organisation_in\": POINTER, \"role\": ROLE}; \"count\": NUMBER may follow \"role\"; roles are admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, peer, orderer, or the network's own, in small letters and unlike these"
 )]
 pub enum Policy {
     Any { any: Vec<Policy> },
@@ -109,6 +41,8 @@ pub enum Policy {
     Majority { majority: SignerRole },
     Named { organisation_in: String, role: SignerRole },
     Leaf { organisation: Name, role: SignerRole },
+    SeveralNamed { organisation_in: String, role: SignerRole, count: usize },
+    Several { organisation: Name, role: SignerRole, count: usize },
 }
 
 /// Why a policy is refused.
@@ -132,6 +66,12 @@ pub enum PolicyError {
     TooManyNamed { count: usize },
     #[error("it could never be met: {0}")]
     Unmeetable(String),
+    #[error("count {0}: it must be between 1 and {MAX_POLICY_PARTS}")]
+    Count(usize),
+    #[error("'count' asks for people, and {0} is a node's role")]
+    CountOfNodes(SignerRole),
+    #[error("nobody has the role {0}; correct it, or give it to a user first")]
+    UnheldRole(SignerRole),
 }
 
 impl Policy {
@@ -139,7 +79,36 @@ impl Policy {
     pub fn parts(&self) -> &[Self] {
         match self {
             Self::Any { any: parts } | Self::All { all: parts } | Self::AtLeast { of: parts, .. } => parts,
-            Self::Majority { .. } | Self::Named { .. } | Self::Leaf { .. } => &[],
+            _ => &[],
+        }
+    }
+
+    /// The role that a leaf asks for.
+    pub fn role(&self) -> Option<SignerRole> {
+        match self {
+            Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => None,
+            Self::Majority { majority: role }
+            | Self::Named { role, .. }
+            | Self::Leaf { role, .. }
+            | Self::SeveralNamed { role, .. }
+            | Self::Several { role, .. } => Some(*role),
+        }
+    }
+
+    /// How many members of one organisation a leaf asks for.
+    pub(crate) fn count(&self) -> usize {
+        match self {
+            Self::SeveralNamed { count, .. } | Self::Several { count, .. } => *count,
+            _ => 1,
+        }
+    }
+
+    /// The first version of the rules whose programs can read it.
+    pub fn since(&self) -> RulesVersion {
+        match self {
+            Self::SeveralNamed { .. } | Self::Several { .. } => OWN_ROLES_SINCE,
+            _ if self.role().is_some_and(|role| role.is_own()) => OWN_ROLES_SINCE,
+            _ => self.parts().iter().map(Self::since).max().unwrap_or(RulesVersion::FIRST),
         }
     }
 
@@ -164,9 +133,9 @@ impl Policy {
         }
     }
 
-    /// The number of parts, including itself and nested ones.
+    /// The number of parts, including itself and nested ones. Each person that `count` asks for is one.
     pub(super) fn size(&self) -> usize {
-        1 + self.parts().iter().map(Self::size).sum::<usize>()
+        self.count() + self.parts().iter().map(Self::size).sum::<usize>()
     }
 
     /// The number of parts that look into records.
@@ -177,7 +146,9 @@ impl Policy {
     /// The JSON pointers with which its parts look into records.
     pub fn pointers(&self) -> Box<dyn Iterator<Item = &str> + '_> {
         match self {
-            Self::Named { organisation_in, .. } => Box::new([organisation_in.as_str()].into_iter()),
+            Self::Named { organisation_in, .. } | Self::SeveralNamed { organisation_in, .. } => {
+                Box::new([organisation_in.as_str()].into_iter())
+            }
             _ => Box::new(self.parts().iter().flat_map(Self::pointers)),
         }
     }
@@ -199,15 +170,19 @@ impl Policy {
                 Some(organisation) => Self::Leaf { organisation, role: *role },
                 None => self.clone(),
             },
-            Self::Majority { .. } | Self::Leaf { .. } => self.clone(),
+            Self::SeveralNamed { organisation_in, role, count } => match name_at(content, organisation_in) {
+                Some(organisation) => Self::Several { organisation, role: *role, count: *count },
+                None => self.clone(),
+            },
+            Self::Majority { .. } | Self::Leaf { .. } | Self::Several { .. } => self.clone(),
         }
     }
 
     /// The same without the parts that need a pointer to be met. `None` if too few are left.
     pub fn without_pointers(&self) -> Option<Self> {
         match self {
-            Self::Named { .. } => None,
-            Self::Majority { .. } | Self::Leaf { .. } => Some(self.clone()),
+            Self::Named { .. } | Self::SeveralNamed { .. } => None,
+            Self::Majority { .. } | Self::Leaf { .. } | Self::Several { .. } => Some(self.clone()),
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
                 let of: Vec<Self> = self.parts().iter().filter_map(Self::without_pointers).collect();
                 (of.len() >= self.least()).then_some(Self::AtLeast { at_least: self.least(), of })
@@ -223,15 +198,34 @@ impl Policy {
                 return Err(PolicyError::AtLeast { at_least: *at_least, count });
             }
             Self::Any { .. } | Self::All { .. } if count == 0 => return Err(PolicyError::Empty),
-            Self::Named { organisation_in, .. } if !records => {
+            Self::Named { organisation_in, .. } | Self::SeveralNamed { organisation_in, .. } if !records => {
                 return Err(PolicyError::NoContents(minidlt_core::codec::clip(organisation_in)));
             }
-            Self::Named { organisation_in, .. } if !organisation_in.starts_with('/') => {
+            Self::Named { organisation_in, .. } | Self::SeveralNamed { organisation_in, .. }
+                if !organisation_in.starts_with('/') =>
+            {
                 return Err(PolicyError::Pointer(minidlt_core::codec::clip(organisation_in)));
             }
+            Self::SeveralNamed { role, count, .. } | Self::Several { role, count, .. } => match role {
+                SignerRole::Node(_) => return Err(PolicyError::CountOfNodes(*role)),
+                SignerRole::User(_) if !(1..=MAX_POLICY_PARTS).contains(count) => {
+                    return Err(PolicyError::Count(*count));
+                }
+                SignerRole::User(_) => {}
+            },
             _ => {}
         }
         self.parts().iter().try_for_each(|part| part.check_below(levels, records))
+    }
+
+    /// Refuses a role of the network's own that nobody has, even where the policy can be met without it: it is likely
+    /// mistyped. This is no invariant, so the last user with such a role can leave.
+    pub fn check_roles(&self, registry: &Registry) -> Result<(), PolicyError> {
+        let is_held = |role: &SignerRole| registry.active_organisations().any(|of| registry.holders(of, *role) > 0);
+        match self.role().filter(|role| role.is_own() && !is_held(role)) {
+            Some(role) => Err(PolicyError::UnheldRole(role)),
+            None => self.parts().iter().try_for_each(|part| part.check_roles(registry)),
+        }
     }
 
     /// Checks that it would be met if every active member signed. Otherwise, names what is missing.
@@ -248,16 +242,23 @@ impl Policy {
     fn lacking(&self, registry: &Registry, among: Option<&[Name]>) -> Result<(), String> {
         let may_sign = |organisation: &Name| among.is_none_or(|among| among.contains(organisation));
         match self {
-            Self::Leaf { organisation, role } if !may_sign(organisation) => {
+            Self::Leaf { organisation, role } | Self::Several { organisation, role, .. } if !may_sign(organisation) => {
                 Err(format!("{role} of {organisation}, which is none of them"))
             }
-            Self::Leaf { organisation, .. } if !registry.is_active(organisation) => {
+            Self::Leaf { organisation, .. } | Self::Several { organisation, .. }
+                if !registry.is_active(organisation) =>
+            {
                 Err(format!("{organisation} is no organisation of this network"))
             }
-            Self::Leaf { organisation, role } => match registry.holders(organisation, *role) {
-                0 => Err(format!("nobody of {organisation} is {role}")),
-                _ => Ok(()),
-            },
+            Self::Leaf { organisation, role } | Self::Several { organisation, role, .. } => {
+                match (registry.holders(organisation, *role), self.count()) {
+                    (0, _) => Err(format!("nobody of {organisation} is {role}")),
+                    (has, count) if has < count => {
+                        Err(format!("{count} people of {organisation} must sign as {role}, and it has only {has}"))
+                    }
+                    _ => Ok(()),
+                }
+            }
             Self::Majority { majority } => {
                 let all = registry.active_organisations().count();
                 let able = registry.active_organisations().filter(|name| may_sign(name));
@@ -273,7 +274,7 @@ impl Policy {
                 }
             }
             // The records that will name organisations do not exist yet.
-            Self::Named { .. } => Ok(()),
+            Self::Named { .. } | Self::SeveralNamed { .. } => Ok(()),
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
                 let (least, count) = (self.least(), self.parts().len());
                 let lacking: Vec<_> =
@@ -299,48 +300,13 @@ impl Policy {
             Self::Named { organisation_in, role } => case.contents.iter().all(|content| {
                 case.named_in(content, organisation_in).is_some_and(|organisation| case.signed_in(&organisation, *role))
             }),
+            Self::Several { organisation, role, count } => case.people_in(organisation, *role).len() >= *count,
+            Self::SeveralNamed { organisation_in, role, count } => case.named(organisation_in).iter().all(|named| {
+                named.as_ref().is_some_and(|organisation| case.people_in(organisation, *role).len() >= *count)
+            }),
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
                 let least = self.least();
                 self.parts().iter().filter(|part| part.is_met(case)).take(least).count() == least
-            }
-        }
-    }
-
-    /// Explains which parts the signers meet.
-    pub fn explain(&self, case: &PolicyContext) -> Explanation {
-        let parts: Vec<_> = self.parts().iter().map(|part| part.explain(case)).collect();
-        let met = self.is_met(case);
-        match self {
-            Self::Leaf { organisation, role } => case.explain_member(organisation, *role),
-            Self::Majority { majority } => {
-                let all = case.registry.active_organisations().count();
-                let signed = |name| case.signers_in(name, *majority).cloned().collect::<Vec<_>>();
-                let signed: Vec<_> = case.registry.active_organisations().map(signed).collect();
-                let count = signed.iter().filter(|by| !by.is_empty()).count();
-                let rule = format!("{majority} of {} of the {all} organisations ({count} signed)", all / 2 + 1);
-                let lacks = case.registry.active_organisations().zip(&signed).filter(|(_, by)| by.is_empty());
-                let lacks = lacks.map(|(name, _)| (name.clone(), *majority)).collect();
-                let asks = Requirement::Majority { majority: *majority, at_least: all / 2 + 1, organisations: all };
-                Explanation { met, rule, asks, by: signed.concat(), parts, lacks }
-            }
-            Self::Named { organisation_in, role } => {
-                // Many records name few organisations, so each is explained once. All that name none are explained as
-                // one.
-                let named = case.contents.iter().map(|content| case.named_in(content, organisation_in));
-                let named: BTreeSet<Option<Name>> = named.collect();
-                let explain = |name: &Option<Name>| match name {
-                    Some(organisation) => case.explain_member(organisation, *role),
-                    None => Explanation::unnamed(organisation_in, *role),
-                };
-                let parts: Vec<_> = named.iter().map(explain).collect();
-                let rule = format!("{role} of the organisation at {organisation_in} of each record");
-                let asks = Requirement::Named { organisation_in: organisation_in.clone(), role: *role };
-                Explanation::of_parts(met, rule, asks, parts)
-            }
-            Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
-                let at_least = self.least();
-                let rule = format!("{at_least} of these {}", parts.len());
-                Explanation::of_parts(met, rule, Requirement::Parts { at_least }, parts)
             }
         }
     }
@@ -367,21 +333,24 @@ impl<'a> PolicyContext<'a> {
         self.signers.iter().filter(of_it)
     }
 
+    /// The same, each once: an author may endorse, too.
+    pub(super) fn people_in(&self, organisation: &Name, role: SignerRole) -> Vec<Identity> {
+        let mut seen = BTreeSet::new();
+        self.signers_in(organisation, role).filter(|who| seen.insert(*who)).cloned().collect()
+    }
+
     fn signed_in(&self, organisation: &Name, role: SignerRole) -> bool {
         self.signers_in(organisation, role).next().is_some()
+    }
+
+    /// The organisations that the records name at this pointer. Many records name few of them.
+    pub(super) fn named(&self, pointer: &str) -> BTreeSet<Option<Name>> {
+        self.contents.iter().map(|content| self.named_in(content, pointer)).collect()
     }
 
     /// The active organisation that a record names at this pointer.
     fn named_in(&self, content: &Value, pointer: &str) -> Option<Name> {
         name_at(content, pointer).filter(|name| self.registry.is_active(name))
-    }
-
-    fn explain_member(&self, organisation: &Name, role: SignerRole) -> Explanation {
-        let by: Vec<_> = self.signers_in(organisation, role).cloned().collect();
-        let lacks = if by.is_empty() { vec![(organisation.clone(), role)] } else { vec![] };
-        let rule = format!("{role} of {organisation}");
-        let asks = Requirement::Member { organisation: organisation.clone(), role };
-        Explanation { met: !by.is_empty(), rule, asks, by, parts: vec![], lacks }
     }
 }
 
@@ -405,75 +374,6 @@ fn index(part: &str) -> Option<usize> {
     if other { None } else { part.parse().ok() }
 }
 
-/// What a policy asks for, without its parts. Programs read this, people the text of [`Explanation::rule`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Requirement {
-    /// The signature of a member with this role.
-    Member { organisation: Name, role: SignerRole },
-    /// Signatures of members with this role, in so many of all organisations.
-    Majority { majority: SignerRole, at_least: usize, organisations: usize },
-    /// The signature of a member of each organisation that records name there. Those are its parts; it has none where a
-    /// record names no organisation.
-    Named { organisation_in: String, role: SignerRole },
-    /// So many of its parts.
-    Parts { at_least: usize },
-}
-
-/// A policy with the result for each part.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Explanation {
-    pub met: bool,
-    /// The rule as text.
-    pub rule: String,
-    pub asks: Requirement,
-    /// For a leaf: the signers that count for it.
-    pub by: Vec<Identity>,
-    pub parts: Vec<Explanation>,
-    /// For a leaf: the signatures that would count for it and are missing.
-    lacks: Vec<(Name, SignerRole)>,
-}
-
-/// Most missing leaves that an error names.
-const MISSING_NAMED: usize = 8;
-
-impl Explanation {
-    /// Of records that name no organisation. Nobody can meet it.
-    fn unnamed(organisation_in: &str, role: SignerRole) -> Self {
-        let rule = format!("{role} of an organisation, which {organisation_in} of a record does not name");
-        Self::of_parts(false, rule, Requirement::Named { organisation_in: organisation_in.into(), role }, vec![])
-    }
-
-    fn of_parts(met: bool, rule: String, asks: Requirement, parts: Vec<Self>) -> Self {
-        Self { met, rule, asks, by: vec![], parts, lacks: vec![] }
-    }
-
-    /// The signatures that would help to meet it. There may be more than are needed. Empty if it is met.
-    pub fn missing_signers(&self) -> BTreeSet<(Name, SignerRole)> {
-        if self.met {
-            return BTreeSet::new();
-        }
-        self.lacks.iter().cloned().chain(self.parts.iter().flat_map(Self::missing_signers)).collect()
-    }
-
-    /// The missing leaves as text, in order. There may be more than are needed. Empty if it is met.
-    pub fn missing(&self) -> String {
-        let mut leaves = Vec::new();
-        self.collect_missing(&mut leaves);
-        let more = leaves.len().saturating_sub(MISSING_NAMED);
-        leaves.truncate(MISSING_NAMED);
-        let named = leaves.join(", ");
-        if more > 0 { format!("{named} and {more} more") } else { named }
-    }
-
-    fn collect_missing<'a>(&'a self, leaves: &mut Vec<&'a str>) {
-        match self.parts.is_empty() {
-            _ if self.met => {}
-            true => leaves.push(&self.rule),
-            false => self.parts.iter().for_each(|part| part.collect_missing(leaves)),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -482,9 +382,10 @@ mod tests {
 
     #[test]
     fn policy_error_lists_all_forms_and_roles() {
-        let said = serde_json::from_value::<Policy>(json!({"any": [{"majority": "boss"}]})).unwrap_err().to_string();
-        let roles = SignerRole::ALL.map(|role| role.to_string()).join(", ");
-        assert!(said.starts_with("a policy is ") && said.ends_with(&format!("; roles are {roles}")), "{said}");
+        let said = serde_json::from_value::<Policy>(json!({"any": [{"majority": "admn"}]})).unwrap_err().to_string();
+        let refused = "?".parse::<SignerRole>().unwrap_err().to_string();
+        let roles = refused.split_once("; ").and_then(|(_, roles)| roles.split_once(':')).unwrap().0;
+        assert!(said.starts_with("a policy is ") && said.contains(roles), "{said}");
     }
 
     #[test]

@@ -36,15 +36,15 @@ impl<'a> Missing<'a> {
         let signed = !part.by.is_empty();
         let (role, missing) = match &part.asks {
             _ if part.met => return None,
-            Requirement::Member { organisation, role } => {
-                (*role, Self::People { organisation, role: *role, count: 1, signed })
+            Requirement::Member { organisation, role, count } => {
+                (*role, Self::People { organisation, role: *role, count: count.saturating_sub(part.by.len()), signed })
             }
             Requirement::Majority { majority, at_least, .. } => {
                 let have = part.by.chunk_by(|one, other| one.organisation == other.organisation).count();
                 (*majority, Self::Organisations { role: *majority, count: at_least.saturating_sub(have), signed })
             }
-            Requirement::Named { organisation_in, role, .. } if part.parts.is_empty() => {
-                let (who, pointer) = (people(1, *role, false), clip(organisation_in));
+            Requirement::Named { organisation_in, role, count } if part.parts.is_empty() => {
+                let (who, pointer) = (people(*count, *role, false), clip(organisation_in));
                 return Some(Self::Unreachable(format!("{who} of an organisation that is missing at {pointer}")));
             }
             asks => {

@@ -38,13 +38,15 @@ pub fn needs(
 
 fn rest(policy: &Policy, holders: &[Name], author: &Name) -> Rest {
     match policy {
-        Policy::Named { .. } => Rest::Impossible,
-        Policy::Leaf { organisation, .. } if !holders.contains(organisation) => Rest::Impossible,
+        Policy::Named { .. } | Policy::SeveralNamed { .. } => Rest::Impossible,
+        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } if !holders.contains(organisation) => {
+            Rest::Impossible
+        }
         Policy::Leaf { role, .. } if *role == NodeRole::Peer.into() => Rest::Nothing,
         Policy::Leaf { organisation, role } if organisation == author && *role == Role::Submitter.into() => {
             Rest::Nothing
         }
-        Policy::Leaf { .. } | Policy::Majority { .. } => Rest::Policy(policy.clone()),
+        Policy::Leaf { .. } | Policy::Several { .. } | Policy::Majority { .. } => Rest::Policy(policy.clone()),
         Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
             let (mut least, mut parts) = (policy.least(), Vec::new());
             for part in policy.parts() {
@@ -98,7 +100,10 @@ mod tests {
         let by = |organisation: &str, role: &str| json!({"organisation": organisation, "role": role});
         let (a, b, c, outsider) = (by("A", "admin"), by("B", "admin"), by("C", "admin"), by("D", "admin"));
         let unnamed = json!({"organisation_in": "/agent", "role": "admin"});
+        let two = |organisation: &str| json!({"organisation": organisation, "role": "submitter", "count": 2});
         for (policies, expected) in [
+            (json!([two("A")]), Some(two("A"))),
+            (json!([two("D")]), None),
             (json!([]), Some(Value::Null)),
             (json!([by("B", "peer"), by("A", "submitter")]), Some(Value::Null)),
             (json!([{"any": [b, by("C", "peer")]}]), Some(Value::Null)),

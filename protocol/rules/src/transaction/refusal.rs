@@ -3,13 +3,18 @@
 use thiserror::Error;
 
 use crate::{
-    contract::ContractRefused, evidence::EvidenceError, governance::ChangeRefused, keyed::EditRefused,
-    private::PrivateRefused, record_type::TypeRefused, registry::Role,
+    contract::ContractRefused,
+    evidence::EvidenceError,
+    governance::ChangeRefused,
+    keyed::EditRefused,
+    private::PrivateRefused,
+    record_type::TypeRefused,
+    registry::{OWN_ROLES_SINCE, Role},
 };
 use minidlt_core::{
     calendar::rfc3339,
     crypto::CryptoError,
-    types::{Hash, Identity, Name, Timestamp},
+    types::{Hash, Identity, Name, RulesVersion, Timestamp},
 };
 
 /// Why a transaction was refused. [`Self::kind`] is also the name of its problem type and counter.
@@ -39,6 +44,11 @@ pub enum Refusal {
         organisation = author.organisation
     )]
     NotPermitted { author: Identity, role: Role },
+    #[error(
+        "roles of the network's own, and 'count' in a policy, need version {OWN_ROLES_SINCE} of the rules, and version {0} \
+         is in force; correct the role, or have the members agree on newer rules (minidlt rules adopt {OWN_ROLES_SINCE})"
+    )]
+    OwnRoles(RulesVersion),
     #[error("the change is not possible: {0}")]
     Change(#[from] ChangeRefused),
     #[error(transparent)]
@@ -87,6 +97,7 @@ impl Refusal {
             Self::UnknownAuthor(_) => "unknown-author",
             Self::GatewayNotPermitted { .. } => "gateway-not-permitted",
             Self::NotPermitted { .. } => "role-missing",
+            Self::OwnRoles(_) => "rules-too-old",
             Self::Change(reason) => reason.kind(),
             Self::Record(reason) => reason.kind(),
             Self::Edit(reason) => reason.kind(),

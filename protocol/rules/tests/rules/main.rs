@@ -8,4 +8,5 @@ mod evidence;
 mod governance;
 mod private;
 mod record_types;
+mod roles;
 mod transactions;

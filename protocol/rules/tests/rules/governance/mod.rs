@@ -174,8 +174,8 @@ fn changes_of_users_have_named_refusals() {
         assert_eq!(refused(&Change::ChangeUser(last), &by), ChangeRefused::NoAdmin(name("Org01")));
     }
     let text = serde_json::json!({"enrol_user": {"user": {"name": "x", "organisation": "Org01"},
-        "public_key": public(50), "roles": ["king"], "gateways": []}});
-    assert!(serde_json::from_value::<Change>(text).unwrap_err().to_string().contains("king"), "no role nobody knows");
+        "public_key": public(50), "roles": ["King"], "gateways": []}});
+    assert!(serde_json::from_value::<Change>(text).unwrap_err().to_string().contains("King"), "no role has capitals");
 }
 
 #[test]

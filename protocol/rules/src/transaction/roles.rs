@@ -1,0 +1,91 @@
+//! The roles and policies that a transaction brings, and those that its records need.
+
+use std::collections::BTreeSet;
+
+use super::{Content, Effect, Refusal, Transaction};
+use crate::{
+    contract::{ContractChange, ContractRefused},
+    governance::{Change, ChangeRefused},
+    keyed::Demand,
+    registry::{KeyRules, OWN_ROLES_SINCE, Policy, Registry, Role},
+};
+
+impl Effect {
+    /// The roles that a user gets.
+    fn given_roles(&self) -> Option<&BTreeSet<Role>> {
+        let Self::Change(change) = self else { return None };
+        match &**change {
+            Change::EnrolUser(enrol) => Some(&enrol.roles),
+            Change::ChangeUser(change) => change.roles.as_ref(),
+            Change::AddOrganisation(add) => Some(&add.admin.roles),
+            _ => None,
+        }
+    }
+
+    /// All policies that stand in it.
+    fn policies(&self) -> Vec<&Policy> {
+        match self {
+            Self::Change(change) => match &**change {
+                Change::SetPolicy(set) => vec![&set.policy],
+                Change::SetRecordType(set) => {
+                    set.policy.iter().chain(set.keyed.iter().flat_map(KeyRules::policies)).collect()
+                }
+                _ => vec![],
+            },
+            Self::Contract(change) => match &**change {
+                ContractChange::Deploy(deploy) => [&deploy.policy].into_iter().chain(&deploy.invokers).collect(),
+                ContractChange::Update(update) => update.policy.iter().chain(&update.invokers).collect(),
+                _ => vec![],
+            },
+            Self::Invoke(invoke) => invoke.needs.iter().collect(),
+            Self::Private(private) => private.needs.iter().collect(),
+            Self::Records { .. } | Self::Revise(_) | Self::Custody(_) | Self::Evidence(_) => vec![],
+        }
+    }
+}
+
+impl Transaction {
+    /// Refuses roles of the network's own and `count` under older rules, whose programs cannot read them. This is a rule
+    /// of blocks.
+    pub(super) fn check_roles_are_readable(&self, registry: &Registry) -> Result<(), Refusal> {
+        let is_unreadable = registry.rules < OWN_ROLES_SINCE
+            && (self.effect.given_roles().is_some_and(|roles| roles.iter().any(Role::is_own))
+                || self.effect.policies().iter().any(|policy| policy.since() > registry.rules));
+        if is_unreadable { Err(Refusal::OwnRoles(registry.rules)) } else { Ok(()) }
+    }
+
+    /// Refuses to set a policy with a role that nobody has. This is a check on arrival only.
+    pub(super) fn check_roles_are_held(&self, registry: &Registry) -> Result<(), Refusal> {
+        let Err(reason) = self.effect.policies().iter().try_for_each(|policy| policy.check_roles(registry)) else {
+            return Ok(());
+        };
+        Err(match &self.effect {
+            Effect::Change(change) => match &**change {
+                Change::SetPolicy(set) => ChangeRefused::BadPolicy { name: set.name.clone(), reason }.into(),
+                Change::SetRecordType(set) if set.standing.unwrap_or_default().is_active() => {
+                    ChangeRefused::BadTypePolicy { name: set.name.clone(), reason }.into()
+                }
+                _ => return Ok(()),
+            },
+            Effect::Contract(change) => {
+                ContractRefused::BadPolicy { name: change.name().clone(), what: "policy", reason }.into()
+            }
+            _ => return Ok(()),
+        })
+    }
+
+    /// Refuses records without a key that name an organisation with too few users of a role, so that nobody waits for
+    /// those. This is a check on arrival only.
+    pub(super) fn check_signers_exist(&self, registry: &Registry) -> Result<(), Refusal> {
+        let Effect::Records { record_type: Some(name), .. } = &self.effect else { return Ok(()) };
+        let policy = registry.record_types.get(name).and_then(|found| found.policy.as_ref());
+        let Some(policy) = policy.filter(|it| it.looks_into_records() && it.since() >= OWN_ROLES_SINCE) else {
+            return Ok(());
+        };
+        let filled = |content: &Content| policy.for_content(&content.to_json().unwrap_or_default());
+        for policy in self.contents()?.iter().map(filled).collect::<BTreeSet<_>>() {
+            Demand { record_type: name.clone(), rule: String::new(), policy }.check_meetable(registry)?;
+        }
+        Ok(())
+    }
+}

@@ -16,6 +16,7 @@ pub use minidlt_storage::{fatal, fork, index, panics, restore, succession, vault
 mod check_queue;
 pub mod consensus;
 pub mod custody;
+pub mod display_names;
 pub mod endorsement;
 mod fair_queue;
 pub mod frame;

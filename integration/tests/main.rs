@@ -40,6 +40,7 @@ mod mirror;
 mod monitoring;
 mod one_missing;
 mod organisations_cas;
+mod people;
 mod private;
 mod private_keys;
 mod proof;

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     contract::Contract,
     registry::{EntryKey, KeyRules, Node, Organisation, PolicyEntry, User, default_policy, policies},
 };
-use minidlt_wire::{Changes, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry};
+use minidlt_wire::{Changes, DisplayNames, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry};
 use serde_json::{Value, json};
 
 use crate::{
@@ -72,7 +72,10 @@ impl Kind {
 /// All entries of a kind, a line each.
 async fn list(node: &NodeClient, kind: Kind) -> Result<Vec<String>, ClientError> {
     Ok(match kind {
-        Kind::User => node.users().await?.iter().map(user_line).collect(),
+        Kind::User => {
+            let names = node.display_names().await?;
+            node.users().await?.iter().map(|user| user_line(user, &names)).collect()
+        }
         Kind::Node => node.nodes().await?.iter().map(node_line).collect(),
         Kind::Organisation => node.organisations().await?.iter().map(organisation_line).collect(),
         Kind::Policy => policy_lines(&node.policies().await?),
@@ -81,8 +84,13 @@ async fn list(node: &NodeClient, kind: Kind) -> Result<Vec<String>, ClientError>
     })
 }
 
-fn user_line(user @ User { standing, roles, gateways, revision, .. }: &User) -> String {
-    format!("{}  {standing}  {}  through {}  revision {revision}", user.identity(), names(roles), names(gateways))
+fn user_line(user @ User { standing, roles, gateways, revision, .. }: &User, called: &DisplayNames) -> String {
+    format!(
+        "{}  {standing}  {}  through {}  revision {revision}",
+        called.show(&user.identity()),
+        names(roles),
+        names(gateways)
+    )
 }
 
 fn node_line(node @ Node { standing, roles, address, revision, .. }: &Node) -> String {
@@ -148,10 +156,14 @@ impl EntryAction {
                 };
                 let mut entry = match found {
                     Some(entry) => entry,
-                    None => {
-                        default_of(&key).ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })?
-                    }
+                    None => default_of(&key)
+                        .ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key: key.clone() })?,
                 };
+                if let EntryKey::User(user) = &key
+                    && let Some(name) = node.display_names().await?.of(user)
+                {
+                    entry["display_name"] = json!(name);
+                }
                 // Nodes leave it out as long as it is 0, and a change must name it.
                 if matches!(kind, Kind::User | Kind::Node | Kind::Organisation) && entry["revision"].is_null() {
                     entry["revision"] = 0.into();
@@ -212,7 +224,10 @@ mod tests {
     fn entries_are_listed_one_a_line() {
         let mut genesis = genesis();
         let user = User { standing: MemberStatus::Suspended, revision: 2, ..genesis.users.remove(0) };
-        assert_eq!(user_line(&user), "trader@Org01  suspended  admin,submitter  through none  revision 2");
+        assert_eq!(
+            user_line(&user, &DisplayNames::default()),
+            "trader@Org01  suspended  admin,submitter  through none  revision 2"
+        );
         assert_eq!(node_line(&genesis.nodes[0]), "node1@Org01  active  peer,orderer  at localhost:3412  revision 0");
         let organisation = Organisation { former_ca: Some("…".into()), ..genesis.organisations.remove(0) };
         assert_eq!(organisation_line(&organisation), "Org01  active  with its former CA  revision 0");

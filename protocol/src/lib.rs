@@ -9,6 +9,7 @@
 #![forbid(unsafe_code)]
 
 pub mod contract;
+pub mod display_names;
 pub mod endorsement;
 pub mod genesis;
 pub mod mempool;

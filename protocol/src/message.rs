@@ -21,6 +21,7 @@ use crate::{
     codec::{self, CodecError},
     consensus::{self, ConsensusMessage, ConsensusMessageError},
     crypto::{CryptoError, Domain, SecretKey, Signature, Statement},
+    display_names::NameMessage,
     endorsement::{EndorsementContent, EndorsementError},
     limits::{CLOCK_WINDOW_MILLIS, MAX_BLOCK_TRANSACTIONS, MAX_FRAME_BYTES},
     membership::{MAX_MEMBERSHIP_PROOF_BYTES, MembershipProof, MembershipProofError},
@@ -96,6 +97,7 @@ pub enum Content {
     Proposals(ProposalMessage),
     /// Text from an administrator, for the logs of all nodes.
     Text(String),
+    DisplayNames(NameMessage),
 }
 
 impl Content {

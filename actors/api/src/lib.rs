@@ -43,6 +43,7 @@ use minidlt_services::{
     members::Members,
     messages::{
         consensus::GetConsensusStatus,
+        display_names::SetDisplayName,
         endorsement::Collect,
         mempool::{FindPending, GetMempoolStatus, Submit},
         network::GetPeers,
@@ -56,7 +57,7 @@ use minidlt_services::{
     quota::{Quotas, quota_of},
     tls::Live,
 };
-use minidlt_storage::{index::Index, ledger::reader::ReadError, panics, vault::Vault};
+use minidlt_storage::{display_names::NameStore, index::Index, ledger::reader::ReadError, panics, vault::Vault};
 use openssl::ssl::SslAcceptorBuilder;
 use socket2::SockRef;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -100,6 +101,12 @@ pub struct ProposalLinks {
     pub propose: Recipient<Propose>,
 }
 
+/// The display names that this node knows, and who changes them.
+pub struct NameLinks {
+    pub store: Arc<NameStore>,
+    pub set: Recipient<SetDisplayName>,
+}
+
 /// Verifies the whole chain. Called on a blocking thread, one call at a time.
 pub type VerifyChain = Arc<dyn Fn() -> Result<Verification, ReadError> + Send + Sync>;
 
@@ -136,6 +143,7 @@ pub struct Api {
     pub limits: Limits,
     /// The web applications whose pages may use the API.
     pub origins: Vec<String>,
+    pub display_names: NameLinks,
 }
 
 /// The state that all handlers share.

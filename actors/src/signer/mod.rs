@@ -35,8 +35,8 @@ use minidlt_services::{
     messages::{
         network::OutgoingFrame,
         signer::{
-            Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage, SignPrepared,
-            SignProposal, SignVote, VoteFrom,
+            Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage, SignNaming,
+            SignPrepared, SignProposal, SignVote, VoteFrom,
         },
     },
 };
@@ -322,6 +322,14 @@ impl Handler<SignEndorsements> for Signer {
     fn handle(&mut self, SignEndorsements(transactions): SignEndorsements, _: &mut Self::Context) -> Self::Result {
         let key = self.keys.of_transactions();
         MessageResult(transactions.iter().map(|transaction| key.sign(&transaction.statement())).collect())
+    }
+}
+
+impl Handler<SignNaming> for Signer {
+    type Result = MessageResult<SignNaming>;
+
+    fn handle(&mut self, SignNaming { origin, naming }: SignNaming, _: &mut Self::Context) -> Self::Result {
+        MessageResult(naming.sign(&origin, self.keys.of_transactions()))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{fs, net::TcpListener, num::NonZeroUsize, path::PathBuf, sync::Arc};
 
 use minidlt_api::{
-    self as api, Api, BadBlock, MempoolRecipients, ProposalLinks, Verification,
+    self as api, Api, BadBlock, MempoolRecipients, NameLinks, ProposalLinks, Verification,
     health::{self, Health, HealthServer},
     readiness::Readiness,
 };
@@ -32,6 +32,7 @@ pub struct Settings {
     pub private: PrivateReading,
     pub limits: Limits,
     pub origins: Vec<String>,
+    pub display_names: NameLinks,
 }
 
 pub struct Servers {
@@ -44,8 +45,19 @@ pub struct Servers {
 }
 
 pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings) -> Result<Servers, StartError> {
-    let Settings { socket, health_socket, tls, acceptor, index, follower, administrators, private, limits, origins } =
-        settings;
+    let Settings {
+        socket,
+        health_socket,
+        tls,
+        acceptor,
+        index,
+        follower,
+        administrators,
+        private,
+        limits,
+        origins,
+        display_names,
+    } = settings;
     let stop = Arc::new(Notify::new());
     let api = Api {
         ledger: Arc::new(node.reader.clone()),
@@ -76,6 +88,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         metrics: node.metrics.clone(),
         limits: api::Limits::chosen(limits.requests, limits.subscribers),
         origins,
+        display_names,
     };
     let server = api::start(api, socket, acceptor).map_err(|error| StartError::Serve("the API", error))?;
     let index = follower.start().map_err(StartError::Indexer)?;

@@ -6,6 +6,7 @@
 
 mod api;
 mod blocks;
+mod display_names;
 mod network;
 mod storage;
 
@@ -13,6 +14,7 @@ use std::{io, net::SocketAddr, path::PathBuf, sync::Arc};
 
 use actix::{Actor, Addr, Arbiter};
 use minidlt_api::{
+    NameLinks,
     health::{self, HealthServer},
     readiness::{Connections, Readiness, Unready},
 };
@@ -45,7 +47,7 @@ use thiserror::Error;
 use tokio::{sync::Notify, task::JoinHandle};
 
 use self::{api::Servers, blocks::Blocks, network::Network, storage::Ports};
-use crate::{listener::Listener, store::Store};
+use crate::{display_names::DisplayNames, listener::Listener, store::Store};
 
 /// Why a node did not start, in one line.
 #[derive(Debug, Error)]
@@ -194,7 +196,9 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
     let network = network::start(&node, &arbiters, network_settings)?;
     let blocks_settings = blocks::Settings { store: store.clone(), endorse: settings.endorse, pool: limits.mempool };
     let blocks = blocks::start(&node, &arbiters, &network, blocks_settings).await?;
+    let (name_store, names) = display_names::start(&node, &arbiters, &network, &blocks);
     let api_settings = api::Settings {
+        display_names: NameLinks { store: name_store, set: names.clone().recipient() },
         socket: storage.ports.api,
         health_socket: storage.ports.health,
         tls: tls.clone(),
@@ -211,7 +215,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
     let connections = Arc::new(Notify::new());
     let told_of_connections = Connections(connections.clone()).start();
     let listener = network.listener.clone();
-    listener.send(Begin(routes(network, blocks, told_of_connections))).await?;
+    listener.send(Begin(routes(network, blocks, names, told_of_connections))).await?;
     let pruner = settings.prune_after.map(|after| Pruner::new(node.reader.clone()).start(after, node.metrics.clone()));
     let pruner = pruner.transpose().map_err(StartError::Pruner)?;
     let renew = Arc::new(Notify::new());
@@ -237,7 +241,12 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
 }
 
 /// Where the messages of other nodes go.
-fn routes(network: Network, blocks: Blocks, told_of_connections: Addr<Connections>) -> Routes {
+fn routes(
+    network: Network,
+    blocks: Blocks,
+    names: Addr<DisplayNames>,
+    told_of_connections: Addr<Connections>,
+) -> Routes {
     let Blocks { mempool, endorsement, custody, proposals, consensus, sync, .. } = blocks;
     Routes {
         sign_message: network.signer.recipient(),
@@ -249,12 +258,14 @@ fn routes(network: Network, blocks: Blocks, told_of_connections: Addr<Connection
         sync: sync.clone().recipient(),
         private: custody.clone().recipient(),
         proposals: proposals.clone().recipient(),
+        display_names: names.clone().recipient(),
         changed: vec![
             sync.recipient(),
             mempool.recipient(),
             endorsement.recipient(),
             custody.recipient(),
             proposals.recipient(),
+            names.recipient(),
             told_of_connections.recipient(),
         ],
     }

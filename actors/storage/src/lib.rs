@@ -8,6 +8,7 @@
 //! | [`contracts`] | `contracts/`: contracts' modules as native code |
 //! | [`vault`] | `private/`, `private.keys`: the contents of private records |
 //! | [`proposals`] | `proposals/`: transactions that wait for the endorsements of people |
+//! | [`display_names`] | `display-names`: what users are called |
 //! | [`vote_log`] | `signer-0.log`, `signer-1.log`: the vote log |
 //! | [`fork`] | `fork.json`: the proof that the chain forked |
 //! | [`restore`] | makes a data directory from a copy of a ledger |
@@ -19,6 +20,7 @@
 mod atomic_file;
 pub mod contracts;
 pub mod disk;
+pub mod display_names;
 pub mod fatal;
 pub mod fork;
 pub mod index;

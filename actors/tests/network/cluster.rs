@@ -26,6 +26,7 @@ use minidlt_protocol::{
     block::Head,
     consensus::ConsensusMessage,
     crypto::SecretKey,
+    display_names::NameMessage,
     endorsement::EndorsementContent,
     genesis::{Genesis, Timeouts},
     message::{CheckedConsensus, ConsensusContent, Content, PoolContent, PrivateMessage, Recipient, SyncContent},
@@ -78,6 +79,7 @@ pub enum Delivery {
     Endorsement(Identity, EndorsementContent),
     Private(Identity, PrivateMessage),
     Proposals(Identity, ProposalMessage),
+    DisplayNames(Identity, NameMessage),
     Changed(Identity, bool),
 }
 
@@ -132,6 +134,13 @@ impl Handler<FromPeer<ProposalMessage>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<ProposalMessage>, _: &mut Self::Context) {
         self.hear(Delivery::Proposals(peer, content));
+    }
+}
+
+impl Handler<FromPeer<NameMessage>> for Ear {
+    type Result = ();
+    fn handle(&mut self, FromPeer { peer, content }: FromPeer<NameMessage>, _: &mut Self::Context) {
+        self.hear(Delivery::DisplayNames(peer, content));
     }
 }
 
@@ -257,6 +266,7 @@ impl Network {
             endorsement: ear.clone().recipient(),
             private: ear.clone().recipient(),
             proposals: ear.clone().recipient(),
+            display_names: ear.clone().recipient(),
             changed: vec![ear.recipient()],
         };
         listener.send(Begin(routes)).await.unwrap();

@@ -22,6 +22,7 @@ mod admin;
 mod blocks;
 pub mod conditions;
 mod contracts;
+mod display_names;
 mod endpoint;
 mod events;
 mod history;
@@ -40,8 +41,8 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, blocks::*, contracts::*, endpoint::*, events::*, history::*, node::*, problem::*, problem_kind::*,
-    proposals::*, query::*, record_lists::*, records::*, registry::*, submission::*, transactions::*,
+    admin::*, blocks::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, node::*, problem::*,
+    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -60,6 +61,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         record_lists::endpoints,
         proposals::endpoints,
         registry::endpoints,
+        display_names::endpoints,
         contracts::endpoints,
         admin::endpoints,
     ];

@@ -156,6 +156,7 @@ fn handle(content: Content) {
         | Content::Private(_)
         | Content::Proposals(_)
         | Content::Sync(_)
+        | Content::DisplayNames(_)
         | Content::Text(_) => {}
     }
 }

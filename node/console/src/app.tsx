@@ -10,6 +10,7 @@ import { GuestNotice } from "./frame/guest.js";
 import { InterruptionNotice } from "./frame/interruption.js";
 import { LagNotice } from "./frame/lag.js";
 import { Menu } from "./frame/menu.js";
+import { DisplayNamesProvider } from "./ledger/display-names.js";
 import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
 import { ProposalsContext, useProposalPolling } from "./ledger/proposals.js";
 import { type Session, SessionContext, hasRole, openSession } from "./ledger/session.js";
@@ -159,7 +160,7 @@ function Providers(given: {
   return (
     <StatusProvider pauseMs={statusPauseMs}>
       <BlockFeedContext.Provider value={live}>
-        <ProposalsContext.Provider value={proposals}>{children}</ProposalsContext.Provider>
+        <ProposalsContext.Provider value={proposals}><DisplayNamesProvider>{children}</DisplayNamesProvider></ProposalsContext.Provider>
       </BlockFeedContext.Provider>
     </StatusProvider>
   );

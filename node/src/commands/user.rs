@@ -1,12 +1,16 @@
 //! `minidlt user`: lists the users on the ledger, and changes them.
 
-use std::path::{Path, PathBuf};
+use std::{
+    io::Write as _,
+    path::{Path, PathBuf},
+};
 
 use minidlt_client::{NodeClient, block_on};
 use minidlt_config::user::{self, USER_FILE, UserFile};
 use minidlt_networks::layout::lay_out_user;
 use minidlt_protocol::{
     crypto::PublicKey,
+    display_names::DisplayName,
     governance::{Change, ChangeUser, EnrolUser},
     registry::{Node, Role},
     types::Identity,
@@ -33,6 +37,7 @@ enum Action {
     Enrol(Enrol),
     Change(ChangeCommand),
     RotateKey(RotateKey),
+    Name(SetName),
     #[command(flatten)]
     Status(ChangeStatus),
     #[command(flatten)]
@@ -87,6 +92,25 @@ struct RotateKey {
     key: String,
 }
 
+/// Set or erase what a user is called
+///
+/// All members see this display name beside the identity. It is not on the ledger. The user and the admins of its
+/// organisation may change it, at a node of that organisation.
+#[derive(Debug, clap::Args)]
+struct SetName {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// Name this user
+    #[arg(value_name = "NAME@ORGANISATION")]
+    identity: Identity,
+    /// Call it so, in any script
+    #[arg(value_name = "DISPLAY_NAME", required_unless_present = "erase")]
+    display_name: Option<DisplayName>,
+    /// Erase its display name at all nodes
+    #[arg(long, conflicts_with = "display_name")]
+    erase: bool,
+}
+
 /// The directory for a new user is that of another one.
 #[derive(Debug, Error)]
 #[error(
@@ -120,6 +144,17 @@ impl UserCommand {
                 let key: PublicKey = public_key(&key)?;
                 member.change(|change| ChangeUser { public_key: Some(key), ..change })
             }
+            Action::Name(SetName { connect, identity, display_name, .. }) => block_on(async {
+                connect.node().await?.set_display_name(&identity, display_name.as_ref()).await?;
+                match display_name {
+                    Some(name) => writeln!(say::out(), "shown as {} from now on", name.beside(&identity))?,
+                    None => writeln!(
+                        say::out(),
+                        "display name of {identity} erased; nodes that are off erase it when they are back"
+                    )?,
+                }
+                Ok(())
+            }),
             Action::Status(status) => status.run::<ChangeUser>(),
             Action::Entry(action) => action.run(Kind::User),
         }

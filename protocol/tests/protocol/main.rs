@@ -4,6 +4,7 @@
 mod common;
 
 mod custody;
+mod display_names;
 mod endorsement;
 mod genesis;
 mod keyed;

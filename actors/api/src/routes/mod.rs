@@ -6,6 +6,7 @@ mod attachments;
 mod backup;
 mod blocks;
 mod contracts;
+mod display_names;
 pub mod events;
 mod explain;
 mod history;
@@ -77,6 +78,8 @@ fn handler(id: &str) -> Route {
         }
         "getUserHistory" | "getNodeHistory" | "getOrganisationHistory" => web::to(history::get),
         "getPolicyHistory" | "getRecordTypeHistory" | "getContractHistory" => web::to(history::get),
+        "listDisplayNames" => web::to(display_names::list),
+        "setDisplayName" => web::to(display_names::put),
         "getIntroduction" => web::to(registry::membership_proof),
         "getContractModule" => web::to(contracts::module),
         "listContractState" => web::to(state::list),

@@ -14,7 +14,7 @@ use awc::{
     http::{Method, StatusCode},
 };
 use minidlt_api::{
-    Api, BadBlock, Ledger, Limits, MempoolRecipients, ProposalLinks, Server, Verification, health::Health,
+    Api, BadBlock, Ledger, Limits, MempoolRecipients, NameLinks, ProposalLinks, Server, Verification, health::Health,
     readiness::Readiness, start,
 };
 use minidlt_config::{Administrators, PrivateReading, Readers};
@@ -30,6 +30,7 @@ use minidlt_services::{
     members::Members,
     messages::{
         consensus::{ConsensusStatus, GetConsensusStatus},
+        display_names::SetDisplayName,
         endorsement::{Collect, NotTaken},
         mempool::{Admission, Cause, FindPending, GetMempoolStatus, MempoolStatus, PoolStatus, Submit},
         network::{GetPeers, Peer, PeerState},
@@ -42,6 +43,7 @@ use minidlt_services::{
     tls::{Authority, Live},
 };
 use minidlt_storage::{
+    display_names::NameStore,
     index::{self, IndexerHandle},
     proposals::ProposalStore,
     vault::{self, Vault},
@@ -141,6 +143,14 @@ impl Handler<Propose> for Fake {
         let (bare, endorsements) = divide(&submission.transaction)?;
         let bare = Transaction::parse(bare, &self.network)?.verify(&self.members.registry())?;
         self.inbox.propose(&by, (bare.into(), &endorsements), submission.content)
+    }
+}
+
+impl Handler<SetDisplayName> for Fake {
+    type Result = std::io::Result<()>;
+
+    fn handle(&mut self, _: SetDisplayName, _: &mut Context<Self>) -> Self::Result {
+        Err(std::io::Error::other("this node has no key"))
     }
 }
 
@@ -392,6 +402,7 @@ impl Node {
             metrics: metrics.clone(),
             limits: Limits { workers: 1, ..limits },
             origins: vec![APP.to_owned()],
+            display_names: NameLinks { store: NameStore::open(directory.path()).into(), set: fake.clone().recipient() },
         };
         let running = start(api, TcpListener::bind("127.0.0.1:0").unwrap(), acceptor).unwrap();
         Self {

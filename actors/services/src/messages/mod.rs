@@ -9,6 +9,7 @@
 mod class;
 pub mod consensus;
 pub mod custody;
+pub mod display_names;
 pub mod endorsement;
 pub mod evidence;
 pub mod mempool;

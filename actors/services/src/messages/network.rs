@@ -4,6 +4,7 @@ use actix::Message;
 use bytes::Bytes;
 use minidlt_config::tls::Validity;
 use minidlt_protocol::{
+    display_names::NameMessage,
     endorsement::EndorsementContent,
     message::{CheckedConsensus, PoolContent, PrivateMessage, Recipient, SyncContent},
     proposals::ProposalMessage,
@@ -28,6 +29,7 @@ pub struct Routes {
     pub sync: actix::Recipient<FromPeer<SyncContent>>,
     pub private: actix::Recipient<FromPeer<PrivateMessage>>,
     pub proposals: actix::Recipient<FromPeer<ProposalMessage>>,
+    pub display_names: actix::Recipient<FromPeer<NameMessage>>,
     /// The actors that are told when a peer connects or disconnects.
     pub changed: Vec<actix::Recipient<PeerChanged>>,
 }

@@ -7,10 +7,11 @@ use bytes::Bytes;
 use minidlt_protocol::{
     block::SharedTransaction,
     crypto::{PublicKey, Signature},
+    display_names::{Naming, SignedNaming},
     evidence::Evidence,
     message::{Content, Recipient, UnsignedMessage},
     transaction::SignedTransaction,
-    types::{Height, Timestamp},
+    types::{Hash, Height, Timestamp},
     vote::{Proposal, Vote},
 };
 use tokio::sync::watch;
@@ -61,6 +62,14 @@ pub struct SignEvidence {
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Signature>")]
 pub struct SignEndorsements(pub Vec<SharedTransaction>);
+
+/// Signs a display name, for the network that had this id at block 0.
+#[derive(Debug, Clone, Message)]
+#[rtype(result = "SignedNaming")]
+pub struct SignNaming {
+    pub origin: Hash,
+    pub naming: Naming,
+}
 
 /// Appends the entries to the vote log, then signs the messages and sends them. If the entries belong to a finished
 /// height, nothing is sent.

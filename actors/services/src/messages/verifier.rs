@@ -5,6 +5,7 @@ use actix::Message;
 use bytes::Bytes;
 use minidlt_protocol::{
     block::SharedTransaction,
+    display_names::NameMessage,
     endorsement::EndorsementContent,
     message::{CheckedConsensus, MessageError, PoolContent, PrivateMessage, SyncContent},
     proposals::ProposalMessage,
@@ -27,6 +28,7 @@ pub enum CheckedContent {
     Private(PrivateMessage),
     Proposals(ProposalMessage),
     Text(String),
+    DisplayNames(NameMessage),
 }
 
 /// Verifies a frame from the node at the other end of a connection.

@@ -550,6 +550,21 @@ export class Ledger {
     return this.#connection.json(route`/v1/${kind}/${name}`);
   }
 
+  /** Returns what users are called, by `name@organisation`. Nothing proves it: show the identity beside it. */
+  async displayNames(): Promise<ReadonlyMap<string, string>> {
+    const { display_names } = await this.#connection.json<api.DisplayNames>("/v1/display-names");
+    return new Map(display_names.map(({ user, display_name }) => [`${user.name}@${user.organisation}`, display_name]));
+  }
+
+  /** Sets the user's own display name, or as an admin one of the organisation. `null` erases it at all nodes. */
+  async setDisplayName(user: string, name: string | null): Promise<void> {
+    await this.#connection.send("PUT", route`/v1/users/${user}/display-name`, {
+      type: "application/json",
+      body: JSON.stringify({ display_name: name ?? "" }),
+      only: [this.user.identity.organisation],
+    });
+  }
+
   /** Returns the proof of an entry, or that there is none. */
   async prove(kind: keyof Kinds, name: string): Promise<Proof> {
     const path = route`/v1/${kind}/${name}`;

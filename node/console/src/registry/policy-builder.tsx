@@ -13,7 +13,9 @@ import {
   type Signers,
   USERS,
   isMeetable,
+  isOfUsers,
   majorityOf,
+  ownRoles,
   partsOf,
   readPolicy,
   signersOf,
@@ -45,7 +47,7 @@ export function PolicyBuilder({ label, use, value, set }: BuilderProps) {
         <Notice tone="bad">
           {use === "callers"
             ? "No user could meet this alone."
-            : "Nobody could meet this: a part that it needs has no active member of that role."}
+            : "Nobody could meet this: a part that it needs has too few active members of that role."}
         </Notice>
       )}
       <JsonField label={`${label}, as JSON`} value={value} set={set} read={(text) => readPolicy(text, use)} />
@@ -148,10 +150,14 @@ function Part({ value, set, remove, level, given }: PartProps) {
   );
 }
 
+/** Others can be written as JSON. */
+const COUNTS = [1, 2, 3, 4, 5];
+
 /** Chooses who counts in a part that has no others. */
 function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">) {
   const { organisations, signers } = given;
   const { majority, organisation, organisation_in, role } = value;
+  const { count = 1, ...ofOne } = value;
   const chosen = majority ?? role ?? "admin";
   const roles = rolesFor(given, (role) => {
     const holders = signers.get(role);
@@ -165,7 +171,7 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
           aria-label="Organisation"
           value={organisation}
           onChange={({ currentTarget: { value: organisation } }) =>
-            set({ organisation, role: signers.get(chosen)?.has(organisation) ? chosen : "admin" })
+            set({ ...value, organisation, role: signers.get(chosen)?.has(organisation) ? chosen : "admin" })
           }
         >
           {withChosen(organisations, organisation).map((name) => (
@@ -187,8 +193,8 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
         aria-label="Role"
         value={chosen}
         onChange={({ currentTarget }) => {
-          const role = currentTarget.value as api.SignerRole;
-          set(majority === undefined ? { ...value, role } : { majority: role });
+          const role = currentTarget.value;
+          set(majority === undefined ? { ...(isOfUsers(role) ? value : ofOne), role } : { majority: role });
         }}
       >
         {withChosen(roles, chosen).map((role) => (
@@ -197,18 +203,31 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
           </option>
         ))}
       </select>
+      {majority === undefined && given.use !== "callers" && isOfUsers(chosen) && (
+        <select
+          aria-label="Different people"
+          value={count}
+          onChange={({ currentTarget: { value: count } }) => set(count === "1" ? ofOne : { ...ofOne, count: Number(count) })}
+        >
+          {withChosen(COUNTS, count).map((count) => (
+            <option key={count} value={count}>
+              {count === 1 ? "one person" : `${count} different people`}
+            </option>
+          ))}
+        </select>
+      )}
     </>
   );
 }
 
 /** What is there stays there, also if it could not be chosen any more. */
-function withChosen<Name extends string>(names: readonly Name[], chosen: Name): readonly Name[] {
+function withChosen<Name>(names: readonly Name[], chosen: Name): readonly Name[] {
   return names.includes(chosen) ? names : [chosen, ...names];
 }
 
 /** People decide about the network. Only records and contracts can be left to nodes. */
-function rolesFor({ use }: Context, isHeld: (role: api.SignerRole) => boolean): readonly api.SignerRole[] {
-  return [...USERS, ...(["network", "callers"].includes(use) ? [] : (["peer"] as const))].filter(isHeld);
+function rolesFor({ use, signers }: Context, isHeld: (role: api.SignerRole) => boolean): readonly api.SignerRole[] {
+  return [...USERS, ...ownRoles(signers), ...(["network", "callers"].includes(use) ? [] : (["peer"] as const))].filter(isHeld);
 }
 
 function grouped(kind: Kind, parts: readonly api.Policy[], atLeast = 1): api.Policy {

@@ -26,11 +26,11 @@ function branchOf(policy: api.Policy, organisations: number): Branch {
 
 /** What a policy itself asks for, without its parts. */
 function ruleOf(policy: api.Policy, organisations: number): string {
-  const { any, all, at_least, of = [], majority, organisation, organisation_in, role = "" } = policy;
+  const { any, all, at_least, of = [], majority, organisation, organisation_in, role = "", count } = policy;
   if (majority !== undefined) return majorityText(majority, majorityOf(organisations), organisations);
-  if (organisation !== undefined) return `${aRole(role)} of ${organisation}`;
+  if (organisation !== undefined) return `${aRole(role, count)} of ${organisation}`;
   if (organisation_in !== undefined) {
-    return `${aRole(role)} of the organisation that the record names at ${organisation_in}`;
+    return `${aRole(role, count)} of the organisation that the record names at ${organisation_in}`;
   }
   return groupText(at_least ?? (any ? 1 : (all ?? []).length), (any ?? all ?? of).length);
 }
@@ -52,13 +52,16 @@ export function SignaturesTree({ explained }: { readonly explained: api.NeededPo
 }
 
 function explainedBranch(explained: api.Explanation, organisations: readonly string[]): Branch {
-  const { met, majority, at_least = 0, organisation, by = [], parts = [] } = explained;
+  const { met, majority, at_least = 0, organisation, organisation_in, by = [], parts = [] } = explained;
+  // Its parts name the organisations, which says more than where the records have them.
+  if (organisation_in !== undefined && parts[0] && !parts[1]) return explainedBranch(parts[0], organisations);
   const signed = by.length > 0 ? `signed: ${enumerate(by.map(nameOf))}` : undefined;
   const have = new Set(by.map(({ organisation }) => organisation));
   const others = organisations.filter((name) => !have.has(name));
   const isMissing = !met && majority !== undefined;
   const missing = isMissing ? `missing: ${at_least - have.size} of ${enumerate(others)}` : undefined;
-  const more = [signed, organisation !== undefined && !met ? "missing" : missing].filter(Boolean).join("; ");
+  const lacking = by.length > 0 ? `missing: ${(explained.count ?? 1) - by.length} more` : "missing";
+  const more = [signed, organisation !== undefined && !met ? lacking : missing].filter(Boolean).join("; ");
   return {
     text: askedText(explained),
     isMet: met,
@@ -69,10 +72,10 @@ function explainedBranch(explained: api.Explanation, organisations: readonly str
 
 /** What a part of a policy asks for, as a node tells it. */
 function askedText({ parts = [], at_least = 0, organisations = 0, ...asked }: api.Explanation): string {
-  const { majority, organisation, organisation_in, role = "" } = asked;
+  const { majority, organisation, organisation_in, role = "", count } = asked;
   if (majority !== undefined) return majorityText(majority, at_least, organisations);
-  if (organisation !== undefined) return `${aRole(role)} of ${organisation}`;
+  if (organisation !== undefined) return `${aRole(role, count)} of ${organisation}`;
   if (organisation_in === undefined) return groupText(at_least, parts.length);
-  const named = parts.length > 0 ? "that each record names" : "that a record should name";
-  return `${aRole(role)} of the organisation ${named} at ${organisation_in}`;
+  if (parts.length > 0) return groupText(parts.length, parts.length);
+  return `${aRole(role, count)} of the organisation that a record should name at ${organisation_in}`;
 }

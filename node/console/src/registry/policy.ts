@@ -4,6 +4,7 @@ import type { api } from "minidlt/browser";
 
 import { readJson } from "../formats/json.js";
 import { type Registry, activeOrganisations, isActive } from "./registry.js";
+import { OWN_ROLE, isOwnRole } from "./roles.js";
 
 /** What is asked of a policy. */
 export type PolicyUse = "network" | "contract" | "callers" | "record-type";
@@ -30,20 +31,28 @@ export function partsOf({ any, all, of }: api.Policy): readonly api.Policy[] {
 }
 
 export function sizeOf(policy: api.Policy): number {
-  return partsOf(policy).reduce((sum, part) => sum + sizeOf(part), 1);
+  return partsOf(policy).reduce((sum, part) => sum + sizeOf(part), policy.count ?? 1);
 }
 
-/** Which organisations have an active member of a role. */
-export type Signers = ReadonlyMap<string, ReadonlySet<string>>;
+/** For each role, the organisations that have active members of it, and how many. */
+export type Signers = ReadonlyMap<string, ReadonlyMap<string, number>>;
 
 export function signersOf(registry: Registry): Signers {
   const organisations = new Set(activeOrganisations(registry));
-  const signers = new Map<string, Set<string>>(ROLES.map((role) => [role, new Set()]));
+  const signers = new Map<string, Map<string, number>>();
   for (const { organisation, roles, ...member } of [...registry.users, ...registry.nodes]) {
     if (!isActive(member) || !organisations.has(organisation)) continue;
-    for (const role of roles) signers.get(role)?.add(organisation);
+    for (const role of roles) {
+      const holders = signers.get(role) ?? new Map<string, number>();
+      signers.set(role, holders.set(organisation, (holders.get(organisation) ?? 0) + 1));
+    }
   }
   return signers;
+}
+
+/** The roles of the network's own that somebody has. */
+export function ownRoles(signers: Signers): readonly string[] {
+  return [...signers.keys()].filter(isOwnRole).sort();
 }
 
 /** How many organisations are more than half of them. */
@@ -56,15 +65,15 @@ export function isMeetable(policy: api.Policy, use: PolicyUse, registry: Registr
   const organisations = activeOrganisations(registry);
   if (use !== "callers") return canBeMet(policy, signersOf(registry), organisations.length);
   return registry.users.some(({ organisation, roles, ...user }) => {
-    const signers = new Map(roles.map((role) => [role, new Set([organisation])]));
+    const signers = new Map(roles.map((role) => [role, new Map([[organisation, 1]])]));
     return isActive(user) && canBeMet(policy, signers, organisations.length);
   });
 }
 
 function canBeMet(policy: api.Policy, signers: Signers, organisations: number): boolean {
-  const { any, at_least, majority, organisation, role = "" } = policy;
+  const { any, at_least, majority, organisation, role = "", count = 1 } = policy;
   if (majority !== undefined) return (signers.get(majority)?.size ?? 0) >= majorityOf(organisations);
-  if (organisation !== undefined) return signers.get(role)?.has(organisation) === true;
+  if (organisation !== undefined) return (signers.get(role)?.get(organisation) ?? 0) >= count;
   const parts = partsOf(policy);
   const least = at_least ?? (any ? 1 : parts.length);
   return parts.filter((part) => canBeMet(part, signers, organisations)).length >= least;
@@ -102,20 +111,32 @@ function readPart(value: unknown, use: PolicyUse, level: number): api.Policy {
     throw new TypeError("at_least is a whole number from 1 to the number of parts.");
   }
   const { organisation, organisation_in } = policy;
-  if (names === "organisation role" && typeof organisation === "string") {
-    return { organisation, role: roleOf(policy.role) };
+  const leaf = names.replace(/^count /, "");
+  if (leaf === "organisation role" && typeof organisation === "string") {
+    return { organisation, ...peopleOf(policy) };
   }
-  if (names === "organisation_in role" && typeof organisation_in === "string") {
+  if (leaf === "organisation_in role" && typeof organisation_in === "string") {
     if (use !== "record-type") throw new TypeError("Only the policy of a record type can have organisation_in.");
     if (!organisation_in.startsWith("/")) throw new TypeError("organisation_in begins with /, such as /seller.");
-    return { organisation_in, role: roleOf(policy.role) };
+    return { organisation_in, ...peopleOf(policy) };
   }
   throw new TypeError("Each part is one of organisation with role, majority, any, all, and at_least with of.");
 }
 
+function peopleOf({ role: given, count }: Readonly<Record<string, unknown>>): api.Policy {
+  const role = roleOf(given);
+  if (count === undefined) return { role };
+  if (typeof count === "number" && Number.isInteger(count) && count >= 1 && isOfUsers(role)) return { role, count };
+  throw new TypeError("count is a whole number from 1 on, and goes with a role of users.");
+}
+
+export function isOfUsers(role: string): boolean {
+  return USERS.includes(role) || isOwnRole(role);
+}
+
 function roleOf(role: unknown): api.SignerRole {
-  if (typeof role === "string" && ROLES.includes(role)) return role as api.SignerRole;
-  throw new TypeError(`A role is one of ${ROLES.join(", ")}.`);
+  if (typeof role === "string" && new RegExp(`^${OWN_ROLE}$`).test(role)) return role;
+  throw new TypeError(`A role is one of ${ROLES.join(", ")}, or one of the network's own.`);
 }
 
 /** What a policy says with which members agree on a version of the rules. If it says anything else, they do not. */

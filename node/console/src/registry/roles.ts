@@ -2,12 +2,14 @@
 
 import type { api } from "minidlt/browser";
 
+import { counted } from "../formats/words.js";
+
 interface Role {
   readonly name: string;
   readonly allows: string;
 }
 
-export const USER_ROLES: Readonly<Record<api.UserRole, Role>> = {
+const USER_ROLES: Readonly<Record<string, Role>> = {
   admin: { name: "admin", allows: "manages all members of the organisation, and signs for it" },
   userinvoker: { name: "user manager", allows: "enrols and changes submitters and auditors" },
   nodeinvoker: { name: "node manager", allows: "enrols and changes nodes" },
@@ -22,13 +24,26 @@ export const NODE_ROLES: Readonly<Record<api.NodeRole, Role>> = {
   orderer: { name: "validator", allows: "proposes blocks, and votes on them" },
 };
 
-/** The name of a role, as people say it. */
-export function roleName(role: string): string {
-  return ({ ...USER_ROLES, ...NODE_ROLES } as Readonly<Record<string, Role>>)[role]?.name ?? role;
+const BUILT_IN = new Map(Object.entries<Role>({ ...USER_ROLES, ...NODE_ROLES }));
+
+/** The form of a role of the network's own, as a pattern. */
+export const OWN_ROLE = "[a-z][a-z0-9_\\-]{0,31}";
+
+export function isOwnRole(role: string): boolean {
+  return !BUILT_IN.has(role);
 }
 
-/** Writes `an admin`. */
-export function aRole(role: string): string {
-  const name = roleName(role);
-  return `${/^[aeio]/.test(name) ? "an" : "a"} ${name}`;
+/** The name of a role, as people say it. */
+export function roleName(role: string): string {
+  return BUILT_IN.get(role)?.name ?? role;
+}
+
+export function roleAllows(role: string): string {
+  return BUILT_IN.get(role)?.allows ?? "only counts in policies that ask for it";
+}
+
+/** Writes `an admin`, `a quality user` or `2 treasurers`. */
+export function aRole(role: string, count = 1): string {
+  const name = isOwnRole(role) && !/(admin|er|or|ant|ist)$/.test(role) ? `${role} user` : roleName(role);
+  return count === 1 ? `${/^([aeio]|un)/.test(name) ? "an" : "a"} ${name}` : counted(count, name);
 }

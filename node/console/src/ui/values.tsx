@@ -2,13 +2,21 @@ import { type Identity, visible, writeJson } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { href } from "../browser/router.js";
+import { useDisplayNames } from "../ledger/display-names.js";
 
-/** The name of a member, which leads to its entry. */
+/** A member, which leads to its entry. Its display name never stands without its identity. */
 export function Member({ of: { name, organisation }, kind = "users" }: MemberProps) {
+  const called = useDisplayNames().names.get(`${name}@${organisation}`);
   return (
     <a href={href(kind, `${name}@${organisation}`)}>
+      {called !== undefined && (
+        <>
+          <bdi>{called}</bdi> (
+        </>
+      )}
       {name}
       <wbr />@{organisation}
+      {called !== undefined && ")"}
     </a>
   );
 }

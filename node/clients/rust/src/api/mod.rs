@@ -5,6 +5,7 @@ pub mod attachments;
 pub mod blocks;
 mod contracts;
 pub(crate) mod custody;
+mod display_names;
 pub mod entries;
 pub mod events;
 pub(crate) mod ownership;

@@ -1,15 +1,55 @@
 /** What users and nodes may be given. */
 
 import type { api } from "minidlt/browser";
+import { useState } from "preact/hooks";
 
 import { nameOf } from "../../formats/words.js";
-import { useSession } from "../../ledger/session.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { ownRoles, signersOf } from "../../registry/policy.js";
 import { isActive, useRegistry } from "../../registry/registry.js";
-import { NODE_ROLES, USER_ROLES } from "../../registry/roles.js";
+import { NODE_ROLES, OWN_ROLE, isOwnRole, roleAllows, roleName } from "../../registry/roles.js";
 import { Choices } from "../../signing/form.js";
+import { rolesToGive } from "./rights.js";
 
 export function userRoleOptions(roles: readonly api.UserRole[]) {
-  return roles.map((value) => ({ value, text: USER_ROLES[value].name, more: USER_ROLES[value].allows }));
+  return roles.map((value) => ({ value, text: roleName(value), more: roleAllows(value) }));
+}
+
+interface RoleProps {
+  readonly value: readonly api.UserRole[];
+  readonly set: (value: readonly api.UserRole[]) => void;
+}
+
+/** The roles of a user. Only an admin gives those of the network's own. */
+export function RoleChoice({ value, set }: RoleProps) {
+  const session = useSession();
+  const given = ownRoles(signersOf(useRegistry()));
+  const [typed, setTyped] = useState(value.filter(isOwnRole).join(", "));
+  const [builtIn, setBuiltIn] = useState<readonly string[]>(value.filter((role) => !isOwnRole(role)));
+  const choose = (builtIn: readonly string[], typed: string) => {
+    setBuiltIn(builtIn);
+    setTyped(typed);
+    set([...new Set([...builtIn, ...typed.split(/[ ,]+/).filter(Boolean)])]);
+  };
+  return (
+    <>
+      <Choices label="Roles" value={builtIn} set={(chosen) => choose(chosen, typed)} options={userRoleOptions(rolesToGive(session))} />
+      {hasRole(session, "admin") && (
+        <label>
+          Roles of the network's own, which only count in policies
+          <input
+            placeholder={`such as ${given.length > 0 ? given.join(", ") : "quality, treasurer"}`}
+            pattern={`(${OWN_ROLE}([ ,]+|$))*`}
+            title="small letters, digits, hyphens and underscores; a comma between two roles"
+            autocomplete="off"
+            spellcheck={false}
+            value={typed}
+            onInput={({ currentTarget }) => choose(builtIn, currentTarget.value)}
+          />
+        </label>
+      )}
+    </>
+  );
 }
 
 export const NODE_ROLE_OPTIONS = (["peer", "orderer"] as const).map((value) => ({

@@ -7,14 +7,15 @@ import { History } from "../../operations/history.js";
 import { gatewaysText } from "../../operations/members.js";
 import { KeyView, StandingMark } from "../../registry/members.js";
 import { useRegistry } from "../../registry/registry.js";
-import { USER_ROLES } from "../../registry/roles.js";
-import { Choices, Form } from "../../signing/form.js";
+import { roleAllows, roleName } from "../../registry/roles.js";
+import { Form } from "../../signing/form.js";
 import { useEditor } from "../../ui/editor.js";
 import { Notice } from "../../ui/notice.js";
-import { GatewayChoice, userRoleOptions } from "./choices.js";
+import { GatewayChoice, RoleChoice } from "./choices.js";
 import { differences } from "./differences.js";
+import { DisplayName } from "./display-name.js";
 import { KeyField } from "./key-fields.js";
-import { mayChangeUser, rolesToGive } from "./rights.js";
+import { mayChangeUser } from "./rights.js";
 import { StandingButtons } from "./standing.js";
 
 export function UserEntry({ name }: { readonly name: string }) {
@@ -26,6 +27,10 @@ export function UserEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="User">
         <dl>
+          <dt>Shown as</dt>
+          <dd>
+            <DisplayName key={name} of={user} />
+          </dd>
           <dt>State</dt>
           <dd>
             <StandingMark of={user.standing} />
@@ -34,7 +39,7 @@ export function UserEntry({ name }: { readonly name: string }) {
           <dd>
             {user.roles.map((role) => (
               <div key={role}>
-                {USER_ROLES[role].name} <span class="quiet small">{USER_ROLES[role].allows}</span>
+                {roleName(role)} <span class="quiet small">{roleAllows(role)}</span>
               </div>
             ))}
           </dd>
@@ -69,7 +74,6 @@ interface ChangeProps {
 }
 
 function ChangeUser({ user, close }: ChangeProps) {
-  const session = useSession();
   const identity = nameOf(user);
   const before = { roles: user.roles, gateways: user.gateways.map(nameOf) };
   const [roles, setRoles] = useState<readonly api.UserRole[]>(before.roles);
@@ -85,7 +89,7 @@ function ChangeUser({ user, close }: ChangeProps) {
       operation={{ change: { change_user: { user: identity, revision: user.revision ?? 0, ...set } } }}
       close={close}
     >
-      <Choices label="Roles" value={roles} set={setRoles} options={userRoleOptions(rolesToGive(session))} />
+      <RoleChoice value={roles} set={setRoles} />
       <GatewayChoice value={gateways} set={setGateways} />
       <KeyField label="New public key, if the old one is to be replaced" value={public_key} set={setKey} />
     </Form>

@@ -7,10 +7,10 @@ import { gatewaysText } from "../../operations/members.js";
 import { EntryTable } from "../../registry/entry-table.js";
 import { Roles, StandingMark } from "../../registry/members.js";
 import { activeFirst, useRegistry } from "../../registry/registry.js";
-import { Choices, Form, NameField } from "../../signing/form.js";
+import { Form, NameField } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
 import { Member } from "../../ui/values.js";
-import { GatewayChoice, useOwnGateways, userRoleOptions } from "./choices.js";
+import { GatewayChoice, RoleChoice, useOwnGateways } from "./choices.js";
 import { KeyField } from "./key-fields.js";
 import { rolesToGive } from "./rights.js";
 
@@ -58,7 +58,7 @@ function EnrolUser({ close }: { readonly close: () => void }) {
     >
       <NameField label="Name" value={name} set={setName} />
       <KeyField label="Public key" value={key} set={setKey} />
-      <Choices label="Roles" value={roles} set={setRoles} options={userRoleOptions(rolesToGive(session))} />
+      <RoleChoice value={roles} set={setRoles} />
       <GatewayChoice value={gateways} set={setGateways} />
       <p class="quiet small">
         The user also needs a certificate of your organisation's CA, which <code>minidlt renew</code> makes.

@@ -79,6 +79,14 @@ def call(admin, user, module):
         print(caller.call("keeper", "keep", {"to": "x", "price": 27.18}))
 
 
+def names(user):
+    """Print the display names after the user has set one, and after it was erased."""
+    with Ledger.open(user) as ledger:
+        for name in ("李明", None):
+            ledger.set_display_name(str(ledger.user.identity), name)
+            print(json.dumps(ledger.display_names()))
+
+
 def values(user):
     """Check that records, private records, disclosures and searches have each value exactly."""
     samples = runpy.run_path(str(Path(__file__).parents[2] / "node/clients/python/tests/samples.py"))
@@ -162,6 +170,8 @@ elif sys.argv[1] == "call":
     call(*sys.argv[2:])
 elif sys.argv[1] == "follow":
     follow_recovery(sys.argv[2])
+elif sys.argv[1] == "names":
+    names(sys.argv[2])
 elif sys.argv[1] == "values":
     values(sys.argv[2])
 else:

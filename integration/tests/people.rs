@@ -5,9 +5,11 @@ use std::{fs, process::Command};
 use minidlt_integration::{
     Cluster, Mode,
     commands::{done, minidlt, refused},
-    until,
+    root, run, until,
 };
 use serde_json::json;
+
+use crate::clients::python_client;
 
 const NETWORK: &str = "\
 organisations: [Bank, Seller]
@@ -79,6 +81,9 @@ fn display_name_reaches_all_nodes_outlasts_a_lost_disk_and_is_erased_everywhere(
         cluster.ask(node, "joerg", "/v1/users/joerg@Bank/display-name", &["-X", "PUT", "--json", &body]).status
     };
     assert_eq!([put(1, NAME), put(0, "J\u{202e}rg")], [403, 400]);
+    let program = root().join("integration/clients/python_client.py");
+    let printed = run(python_client(&cluster).arg(program).arg("names").arg(cluster.user("joerg")));
+    assert_eq!(printed, "{\"joerg@Bank\": \"\\u674e\\u660e\"}\n{}\n");
     done(&cluster, "joerg", &set);
     until_named(&cluster, 1, 1);
     assert!(done(&cluster, "head", &["user", "list"]).contains("\nJörg Müller (joerg@Bank)  active  auditor"));

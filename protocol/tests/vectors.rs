@@ -21,6 +21,7 @@ use minidlt_protocol::{
         Stop,
     },
     crypto::{Domain, KeyKind, SecretKey, digest},
+    display_names::{NameMessage, Naming, Namings},
     draft::Draft,
     endorsement::{Answer, EndorsementContent, Reason, Verdict},
     evidence::{Evidence, state_key},
@@ -547,6 +548,17 @@ fn messages(vectors: &mut Vectors) {
     for (name, content) in contents {
         vectors.encoded(&format!("content, {name}"), &content);
     }
+    let naming = Naming { user: common::identity(TRADER.0), name: "Jörg".parse().ok(), changed: NOW };
+    let (naming, mut namings) = (naming.sign(&network.id, &node_key(0)), Namings::default());
+    namings.put(naming.clone());
+    let get = NameMessage::Get(vec![node(0).organisation]);
+    for (name, message) in
+        [("have", NameMessage::Have(namings.digests())), ("get", get), ("got", NameMessage::Got(vec![naming]))]
+    {
+        vectors.encoded(&format!("content, display names {name}"), &Content::DisplayNames(message));
+    }
+    let role = "treasurer".parse().expect("a role");
+    vectors.encoded("policy with count", &Policy::Several { organisation: node(0).organisation, role, count: 2 });
     let header = network.certified(&network.head, &[], &[]).block.header;
     let body = Content::Consensus(ConsensusContent::Body(CompactBlock { header, leaves: vec![] }));
     vectors.encoded("content, body", &body);

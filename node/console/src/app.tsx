@@ -160,7 +160,9 @@ function Providers(given: {
   return (
     <StatusProvider pauseMs={statusPauseMs}>
       <BlockFeedContext.Provider value={live}>
-        <ProposalsContext.Provider value={proposals}><DisplayNamesProvider>{children}</DisplayNamesProvider></ProposalsContext.Provider>
+        <ProposalsContext.Provider value={proposals}>
+          <DisplayNamesProvider>{children}</DisplayNamesProvider>
+        </ProposalsContext.Provider>
       </BlockFeedContext.Provider>
     </StatusProvider>
   );

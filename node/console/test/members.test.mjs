@@ -132,6 +132,32 @@ describe("members", { skip }, () => {
     assert.equal(await history.getByRole("row").count(), 4);
   });
 
+  test("an admin gives a role of the network's own and a name, and asks for four eyes", async () => {
+    const page = await people.show("admin", "users/trader@Org01");
+    await page.getByRole("button", { name: "Change" }).click();
+    await page.getByLabel("Roles of the network's own").fill("treasurer");
+    await page.getByRole("form").getByRole("button", { name: "Change" }).click();
+    await sign(page, "admin");
+    await part(page, "User").getByText("only counts in policies").waitFor();
+
+    const shown = part(page, "Shown as");
+    await shown.getByLabel("Display name").fill("Jörg Müller");
+    await shown.getByRole("button", { name: "Save" }).click();
+    await shown.getByRole("link", { name: /^Jörg Müller \(trader ?@Org01\)$/ }).waitFor();
+    await shown.getByRole("button", { name: "Erase" }).click();
+    await shown.getByText("Jörg Müller").waitFor({ state: "detached" });
+
+    await people.show("admin", "policies");
+    await page.getByRole("button", { name: "Set another policy" }).click();
+    const form = page.getByRole("form");
+    await form.getByLabel("Who counts").selectOption("One organisation");
+    await form.getByLabel("Role").selectOption("by a treasurer");
+    await form.getByLabel("Different people").selectOption("2 different people");
+    await form.getByText("Nobody could meet this").waitFor();
+    const written = await form.getByLabel("Who has to sign, as JSON").inputValue();
+    assert.deepEqual(JSON.parse(written), { organisation: "Org01", role: "treasurer", count: 2 });
+  });
+
   test("a node manager enrols a node, changes it, and revokes it", async () => {
     // The other nodes try to reach it.
     const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");

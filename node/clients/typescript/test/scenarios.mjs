@@ -109,6 +109,13 @@ export const admin = {
     assert.deepEqual((await ledger.entry("record-types", name)).value.schema, schema);
   },
 
+  async "names a user, and erases the name"(ledger) {
+    await ledger.setDisplayName("trader@Org01", "Jörg Müller");
+    assert.equal((await ledger.displayNames()).get("trader@Org01"), "Jörg Müller");
+    await ledger.setDisplayName("trader@Org01", null);
+    assert.equal((await ledger.displayNames()).size, 0);
+  },
+
   async "deploys a contract, calls and asks it, and follows its events"(ledger) {
     const [name, policy] = [`greeting-${Date.now()}`, { organisation: "Org01", role: "admin" }];
     const deploy = { name, version: "1", module: greeting(), policy };

@@ -207,7 +207,9 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
         <select
           aria-label="Different people"
           value={count}
-          onChange={({ currentTarget: { value: count } }) => set(count === "1" ? ofOne : { ...ofOne, count: Number(count) })}
+          onChange={({ currentTarget: { value: count } }) =>
+            set(count === "1" ? ofOne : { ...ofOne, count: Number(count) })
+          }
         >
           {withChosen(COUNTS, count).map((count) => (
             <option key={count} value={count}>
@@ -227,7 +229,9 @@ function withChosen<Name>(names: readonly Name[], chosen: Name): readonly Name[]
 
 /** People decide about the network. Only records and contracts can be left to nodes. */
 function rolesFor({ use, signers }: Context, isHeld: (role: api.SignerRole) => boolean): readonly api.SignerRole[] {
-  return [...USERS, ...ownRoles(signers), ...(["network", "callers"].includes(use) ? [] : (["peer"] as const))].filter(isHeld);
+  return [...USERS, ...ownRoles(signers), ...(["network", "callers"].includes(use) ? [] : (["peer"] as const))].filter(
+    isHeld,
+  );
 }
 
 function grouped(kind: Kind, parts: readonly api.Policy[], atLeast = 1): api.Policy {

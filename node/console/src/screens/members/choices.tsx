@@ -33,7 +33,12 @@ export function RoleChoice({ value, set }: RoleProps) {
   };
   return (
     <>
-      <Choices label="Roles" value={builtIn} set={(chosen) => choose(chosen, typed)} options={userRoleOptions(rolesToGive(session))} />
+      <Choices
+        label="Roles"
+        value={builtIn}
+        set={(chosen) => choose(chosen, typed)}
+        options={userRoleOptions(rolesToGive(session))}
+      />
       {hasRole(session, "admin") && (
         <label>
           Roles of the network's own, which only count in policies

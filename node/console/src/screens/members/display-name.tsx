@@ -20,8 +20,10 @@ export function DisplayName({ of: user }: { readonly of: api.User }) {
     again();
   };
   return (
-    <>
-      <Member of={user} />
+    <section class="card" aria-label="Shown as">
+      <p>
+        Shown to all members as <Member of={user} />.
+      </p>
       {mayChange && (
         <div class="row">
           <input
@@ -38,6 +40,6 @@ export function DisplayName({ of: user }: { readonly of: api.User }) {
           {names.has(identity) && <Action run={() => change(null)}>Erase</Action>}
         </div>
       )}
-    </>
+    </section>
   );
 }

@@ -27,10 +27,6 @@ export function UserEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="User">
         <dl>
-          <dt>Shown as</dt>
-          <dd>
-            <DisplayName key={name} of={user} />
-          </dd>
           <dt>State</dt>
           <dd>
             <StandingMark of={user.standing} />
@@ -63,6 +59,7 @@ export function UserEntry({ name }: { readonly name: string }) {
         )}
       </section>
       {edited && <ChangeUser user={edited} close={close} />}
+      <DisplayName key={name} of={user} />
       <History kind="users" name={name} revision={user.revision} />
     </>
   );

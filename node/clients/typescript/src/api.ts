@@ -397,6 +397,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/display-names": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * What users are called
+         * @description Names are not on the chain, and nothing proves them. Show each beside its identity.
+         */
+        get: operations["listDisplayNames"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/events": {
         parameters: {
             query?: {
@@ -1219,6 +1242,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/users/{user}/display-name": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Set or erase a user's display name
+         * @description For the user and the admins of its organisation, at a node of that organisation.
+         */
+        put: operations["setDisplayName"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/users/{user}/history": {
         parameters: {
             query?: {
@@ -1640,6 +1686,11 @@ export interface components {
             short: boolean;
             total_bytes: number;
         };
+        /** @description What a user is called, such as `Jörg Müller`. Only the user's organisation vouches for it: never show it without the identity. */
+        DisplayName: string;
+        DisplayNames: {
+            display_names: components["schemas"]["NamedUser"][];
+        };
         /** @description It expired before a block held it, and never will be in one. */
         Dumped: {
             /** @description Only if it had not expired by this node's clock. */
@@ -1742,6 +1793,8 @@ export interface components {
             policies: components["schemas"]["NeededPolicy"][];
             /** @description Null if it would be taken. */
             refusal: components["schemas"]["Refusal"] | null;
+            /** @description The people who must still sign, in words. Empty if nobody is missing, or only peers are. */
+            waits_for: string;
         };
         /** @description A policy or a part of one, and whether it is met. */
         Explanation: {
@@ -1749,6 +1802,8 @@ export interface components {
             at_least?: number;
             /** @description Whose signatures count, if it has no parts. */
             by?: components["schemas"]["Identity"][];
+            /** @description With `role`: how many different people it asks for. Left out for one. */
+            count?: number;
             /** @description It asks for signatures of this role in `at_least` of `organisations`. */
             majority?: components["schemas"]["SignerRole"];
             met: boolean;
@@ -2099,12 +2154,18 @@ export interface components {
         };
         /** @description The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`, starting with a letter or digit. So it is safe in a file name, a URL and the subject of a certificate. */
         Name: string;
+        NamedUser: {
+            display_name: components["schemas"]["DisplayName"];
+            user: components["schemas"]["Identity"];
+        };
         /** @description A policy, and what of it is met. */
         NeededPolicy: {
             /** @description How many of its parts it asks for, or of the organisations. */
             at_least?: number;
             /** @description Whose signatures count, if it has no parts. */
             by?: components["schemas"]["Identity"][];
+            /** @description With `role`: how many different people it asks for. Left out for one. */
+            count?: number;
             /** @description It asks for signatures of this role in `at_least` of `organisations`. */
             majority?: components["schemas"]["SignerRole"];
             met: boolean;
@@ -2130,6 +2191,10 @@ export interface components {
         NetworkName: {
             id: components["schemas"]["Hash"];
             name: components["schemas"]["Name"];
+        };
+        NewDisplayName: {
+            /** @description Up to 100 characters of any script, without `@` and without control or invisible ones. Empty to erase it. */
+            display_name: string;
         };
         /** @description As PublicKey. To prepare a change, it may also be in PEM. In hexadecimal, a point with 02 or 03 is taken for one of secp256k1, even if it is one of P-256. */
         NewPublicKey: string;
@@ -2245,11 +2310,12 @@ export interface components {
         Policies: {
             policies: (components["schemas"]["PolicyEntry"] & Record<string, unknown>)[];
         };
-        /** @description Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or, for a record type, `{organisation_in, role}` with a JSON pointer into each record. */
+        /** @description Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or, for a record type, `{organisation_in, role}` with a JSON pointer into each record. With `count`, the last two ask for so many different users. */
         Policy: {
             all?: components["schemas"]["Policy"][];
             any?: components["schemas"]["Policy"][];
             at_least?: number;
+            count?: number;
             majority?: components["schemas"]["SignerRole"];
             of?: components["schemas"]["Policy"][];
             organisation?: components["schemas"]["Name"];
@@ -2754,11 +2820,8 @@ export interface components {
             vote: components["schemas"]["Vote"];
             voter: components["schemas"]["Identity"];
         };
-        /**
-         * @description A role of a user or of a node.
-         * @enum {string}
-         */
-        SignerRole: "admin" | "contractinvoker" | "userinvoker" | "nodeinvoker" | "policyinvoker" | "submitter" | "auditor" | "peer" | "orderer";
+        /** @description A role of a user, or one of a node: `peer` or `orderer`. */
+        SignerRole: string;
         /** @description What a call would do. */
         Simulation: {
             /** @description The fuel that it used. */
@@ -2988,11 +3051,8 @@ export interface components {
             key: string;
             value: components["schemas"]["User"];
         };
-        /**
-         * @description A permission of a user.
-         * @enum {string}
-         */
-        UserRole: "admin" | "contractinvoker" | "userinvoker" | "nodeinvoker" | "policyinvoker" | "submitter" | "auditor";
+        /** @description A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`, `submitter`, `auditor`, or one of the network's own, such as `treasurer`, which only counts in policies. */
+        UserRole: string;
         Users: {
             users: components["schemas"]["User"][];
         };
@@ -3215,6 +3275,8 @@ export type CustodyChange = components['schemas']['CustodyChange'];
 export type DeployContract = components['schemas']['DeployContract'];
 export type DisableContract = components['schemas']['DisableContract'];
 export type Disk = components['schemas']['Disk'];
+export type DisplayName = components['schemas']['DisplayName'];
+export type DisplayNames = components['schemas']['DisplayNames'];
 export type Dumped = components['schemas']['Dumped'];
 export type Edit = components['schemas']['Edit'];
 export type EnableContract = components['schemas']['EnableContract'];
@@ -3261,9 +3323,11 @@ export type ManyRecords = components['schemas']['ManyRecords'];
 export type MempoolStatus = components['schemas']['MempoolStatus'];
 export type Module = components['schemas']['Module'];
 export type Name = components['schemas']['Name'];
+export type NamedUser = components['schemas']['NamedUser'];
 export type NeededPolicy = components['schemas']['NeededPolicy'];
 export type NeededSigner = components['schemas']['NeededSigner'];
 export type NetworkName = components['schemas']['NetworkName'];
+export type NewDisplayName = components['schemas']['NewDisplayName'];
 export type NewPublicKey = components['schemas']['NewPublicKey'];
 export type Node = components['schemas']['Node'];
 export type NodeAtHeight = components['schemas']['NodeAtHeight'];
@@ -4136,6 +4200,31 @@ export interface operations {
                 };
                 content: {
                     "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listDisplayNames: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The users of all organisations who have one. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DisplayNames"];
                 };
             };
             429: components["responses"]["Busy"];
@@ -6021,6 +6110,56 @@ export interface operations {
                 };
             };
             /** @description Such as `nothing-certified`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    setDisplayName: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description `NAME@ORGANISATION`. */
+                user: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewDisplayName"];
+            };
+        };
+        responses: {
+            /** @description It is on this node's disk, and on its way to the others. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NewDisplayName"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `rules-too-old`. */
             409: {
                 headers: {
                     [name: string]: unknown;

@@ -62,6 +62,10 @@ class Disk(TypedDict):
     total_bytes: int
 
 
+DisplayName: TypeAlias = str
+"""What a user is called, such as `Jörg Müller`. Only the user's organisation vouches for it: never show it without the identity."""
+
+
 FieldChange = TypedDict(
     "FieldChange",
     {
@@ -135,6 +139,11 @@ Name: TypeAlias = str
 class NetworkName(TypedDict):
     id: Hash
     name: Name
+
+
+class NewDisplayName(TypedDict):
+    display_name: str
+    """Up to 100 characters of any script, without `@` and without control or invisible ones. Empty to erase it."""
 
 
 NewPublicKey: TypeAlias = str
@@ -303,10 +312,8 @@ Signature: TypeAlias = str
 """64 bytes; for ECDSA R and S."""
 
 
-SignerRole: TypeAlias = Literal[
-    "admin", "contractinvoker", "userinvoker", "nodeinvoker", "policyinvoker", "submitter", "auditor", "peer", "orderer"
-]
-"""A role of a user or of a node."""
+SignerRole: TypeAlias = str
+"""A role of a user, or one of a node: `peer` or `orderer`."""
 
 
 Standing: TypeAlias = Literal["active", "suspended", "revoked"]
@@ -358,10 +365,8 @@ class ToldModule(TypedDict):
     hash: Hash
 
 
-UserRole: TypeAlias = Literal[
-    "admin", "contractinvoker", "userinvoker", "nodeinvoker", "policyinvoker", "submitter", "auditor"
-]
-"""A permission of a user."""
+UserRole: TypeAlias = str
+"""A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`, `submitter`, `auditor`, or one of the network's own, such as `treasurer`, which only counts in policies."""
 
 
 class Validity(TypedDict):
@@ -623,6 +628,11 @@ class Module(TypedDict):
     """The work to compile it, in units of about a microsecond."""
 
 
+class NamedUser(TypedDict):
+    display_name: DisplayName
+    user: Identity
+
+
 class NeededSigner(TypedDict):
     count: NotRequired[int]
     """How many different people are missing. Left out for one."""
@@ -721,11 +731,12 @@ class Peer(TypedDict):
 
 
 class Policy(TypedDict):
-    """Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or, for a record type, `{organisation_in, role}` with a JSON pointer into each record."""
+    """Who must sign: `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}`, `{majority: role}`, `{organisation, role}`, or, for a record type, `{organisation_in, role}` with a JSON pointer into each record. With `count`, the last two ask for so many different users."""
 
     all: NotRequired[list[Policy]]
     any: NotRequired[list[Policy]]
     at_least: NotRequired[int]
+    count: NotRequired[int]
     majority: NotRequired[SignerRole]
     of: NotRequired[list[Policy]]
     organisation: NotRequired[Name]
@@ -1330,6 +1341,10 @@ class DeployContract(TypedDict):
     """The version for people. It has no effect."""
 
 
+class DisplayNames(TypedDict):
+    display_names: list[NamedUser]
+
+
 class DumpedClock(TypedDict):
     """Only if it had not expired by this node's clock."""
 
@@ -1404,6 +1419,8 @@ class Explanation(TypedDict):
     """How many of its parts it asks for, or of the organisations."""
     by: NotRequired[list[Identity]]
     """Whose signatures count, if it has no parts."""
+    count: NotRequired[int]
+    """With `role`: how many different people it asks for. Left out for one."""
     majority: NotRequired[SignerRole]
     """It asks for signatures of this role in `at_least` of `organisations`."""
     met: bool
@@ -1517,6 +1534,8 @@ class NeededPolicy(TypedDict):
     """How many of its parts it asks for, or of the organisations."""
     by: NotRequired[list[Identity]]
     """Whose signatures count, if it has no parts."""
+    count: NotRequired[int]
+    """With `role`: how many different people it asks for. Left out for one."""
     majority: NotRequired[SignerRole]
     """It asks for signatures of this role in `at_least` of `organisations`."""
     met: bool
@@ -1642,6 +1661,8 @@ class Explained(TypedDict):
     policies: list[NeededPolicy]
     refusal: Refusal | None
     """Null if it would be taken."""
+    waits_for: str
+    """The people who must still sign, in words. Empty if nobody is missing, or only peers are."""
 
 
 class Fork(TypedDict):

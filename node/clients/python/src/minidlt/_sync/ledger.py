@@ -564,6 +564,17 @@ class Ledger:
         """
         return self.connection.json(route(kind, name))
 
+    def display_names(self) -> dict[str, str]:
+        """Return what users are called, by ``name@organisation``. Nothing proves it: show the identity beside it."""
+        found: api.DisplayNames = self.connection.json("/v1/display-names")
+        return {"{name}@{organisation}".format(**one["user"]): one["display_name"] for one in found["display_names"]}
+
+    def set_display_name(self, user: str, name: str | None) -> None:
+        """Set the user's own display name, or as an admin one of the organisation. ``None`` erases it at all nodes."""
+        body, own = json.dumps({"display_name": name or ""}).encode(), [self.user.identity.organisation]
+        path = route("users", user, "display-name")
+        self.connection.send("PUT", path, content=body, headers={"content-type": "application/json"}, only=own)
+
     def prove(self, kind: str, name: str) -> Proof:
         """Return the proof of an entry, or that there is none."""
         answer = self.connection.send("GET", route(kind, name), params={"proof": "true"})

@@ -36,7 +36,7 @@ fn explain(state: &State, asked: &[u8]) -> Result<PolicyReport, Problem> {
     Ok(PolicyReport {
         id: transaction.id,
         met: policies.iter().all(|(_, explanation)| explanation.met),
-        waits_for: transaction.waits_for(&registry),
+        waits_for: transaction.waits_for(&policies),
         policies: policies.into_iter().map(NeededPolicy::from).collect(),
         refusal,
     })

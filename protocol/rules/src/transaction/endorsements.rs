@@ -105,10 +105,10 @@ impl Transaction {
         self.explain(registry).iter().flat_map(|(_, explanation)| explanation.missing_signers()).collect()
     }
 
-    /// The people who must still sign, in [plain words](wording::waits_for). No peer signs the change of a contract.
-    pub fn waits_for(&self, registry: &Registry) -> String {
+    /// Who is missing by [`Self::explain`], in [plain words](wording::waits_for). No peer signs the change of a contract.
+    pub fn waits_for(&self, explained: &[(String, Explanation)]) -> String {
         let peers_sign = !matches!(self.effect, Effect::Contract(_));
-        wording::words(self.explain(registry).iter().map(|(_, policy)| policy), peers_sign)
+        wording::words(explained.iter().map(|(_, policy)| policy), peers_sign)
     }
 
     /// Whether the rules of blocks may judge this transaction differently after the registry changed from `before` to

@@ -91,7 +91,7 @@ fn count_asks_for_different_people_who_have_the_role_now() {
     let mut registry = registry();
     let waits = |signers: &[(&str, u8)], registry: &Registry| {
         let payment = payment("Org01", signers).unwrap();
-        let waits = payment.waits_for(registry);
+        let waits = payment.waits_for(&payment.explain(registry));
         assert_eq!(payment.check_rules(registry).is_ok(), waits.is_empty());
         assert_eq!(payment.missing_signers(registry).is_empty(), waits.is_empty());
         waits
@@ -208,5 +208,6 @@ fn missing_people_are_told_in_plain_words() {
     let many = read(json!({"all": (0..99).map(|at| of(&format!("O{at}"), "admin")).collect::<Value>()}));
     assert!(waits_for([&many.explain(&case)]).ends_with("an admin of O7 and 91 more"));
     let [_, _, deploy, ..] = setting(&json!({"any": [fourth, of("Org04", "peer")]}));
-    assert_eq!(by_admins(&deploy).waits_for(&registry), "an admin of Org04", "no peer approves a contract");
+    let deploy = by_admins(&deploy);
+    assert_eq!(deploy.waits_for(&deploy.explain(&registry)), "an admin of Org04", "no peer approves a contract");
 }

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     draft::Draft,
     private::PrivateContent,
     proposals::{NotKept, Proposal},
-    registry::{Registry, waits_for},
+    registry::Registry,
     transaction::{Readable, open},
     types::{Hash, Identity, Timestamp},
 };
@@ -123,7 +123,7 @@ impl Viewer {
             operation: draft.map(|draft| Readable(&draft.body.operation)),
             content: self.content(proposal, content_bytes)?,
             endorsers: proposal.endorsers().cloned().collect(),
-            waits_for: waits_for(policies.iter().map(|(_, explanation)| explanation)),
+            waits_for: transaction.waits_for(&policies),
             policies: policies.into_iter().map(NeededPolicy::from).collect(),
             complete,
             refusal: refusal.flatten(),

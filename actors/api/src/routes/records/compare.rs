@@ -268,7 +268,7 @@ impl Judge<'_> {
 fn count_missing(part: &Explanation, missing: &mut BTreeMap<(Name, SignerRole), usize>) {
     let lacks = match part.asks {
         _ if part.met => return,
-        Requirement::Member { .. } => 1,
+        Requirement::Member { count, .. } => count.saturating_sub(part.by.len()),
         Requirement::Majority { .. } => 1,
         _ => return part.parts.iter().for_each(|part| count_missing(part, missing)),
     };

@@ -124,8 +124,14 @@ fn transactions(vectors: &mut Vectors) {
     let body = network.body_of(TRADER.0, u64::MAX, &[record, json!("second")]);
     vectors.encoded("body", &body);
     let Operation::Record { contents, .. } = body.operation.clone() else { panic!("it holds records") };
-    let operation = Operation::Record { record_type: Some(name("trade")), contents };
-    vectors.encoded("body, of a type", &Body { operation, ..body });
+    let operation = Operation::Record { record_type: Some(name("trade")), contents, documents: vec![] };
+    vectors.encoded("body, of a type", &Body { operation, ..body.clone() });
+    let contents = vec![transaction::Content::from_json(&json!({"a": 1}))];
+    let documents = vec![Attachment { name: "a.pdf".into(), bytes: 3, sha256: Hash::from_bytes([7; 32]) }];
+    let body = Body { operation: Operation::Record { record_type: None, contents, documents }, ..body };
+    vectors.encoded("body, with a document", &body);
+    let derived = body.documents(|| Hash::from_bytes([8; 32])).expect("it has one");
+    vectors.text("documents, root", derived.root().unwrap().to_string());
     let schema = transaction::Content::from_json(&json!({"type": "object", "required": ["a"]}));
     let policy = Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() };
     let set = SetRecordType {

@@ -25,8 +25,10 @@ pub const MAX_PROPOSED: usize = 256;
 pub const MAX_PROPOSED_BYTES: usize = 2 << 20;
 /// Most organisations that hold a private record. Each of them endorses it.
 pub const MAX_HOLDERS: usize = 32;
-/// Most attachments of a private record.
+/// Most attachments of a private record, and most documents of a transaction.
 pub const MAX_ATTACHMENTS: usize = 64;
+/// Largest document that a transaction may name, in bytes. Nodes take less: see `limits.private.attachment_bytes`.
+pub const MAX_DOCUMENT_BYTES: u64 = 1 << 30;
 /// Most bytes of the name of an attachment.
 pub const MAX_ATTACHMENT_NAME_BYTES: usize = 255;
 /// Most bytes of the reason why an endorsement was refused.

@@ -54,7 +54,7 @@ impl PrivateContent {
     }
 }
 
-/// A file that belongs to a private record.
+/// A file that belongs to a record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Attachment {
@@ -102,6 +102,12 @@ impl PrivateContent {
 
     pub fn with_attachments(self, attachments: Vec<Attachment>) -> Self {
         Self { attachments, ..self }
+    }
+
+    /// Whether it stands for the documents of this transaction, which are for all members. Its seed is the id then. That of
+    /// a private record cannot be, because the id depends on the seed.
+    pub fn is_public(&self, transaction: &Hash) -> bool {
+        self.seed == *transaction
     }
 
     /// The fields, ordered by name, and then the attachments.
@@ -165,6 +171,12 @@ pub fn fields_of<'a>(
     if fields.is_empty() {
         return Err(PrivateError::NoFields);
     }
+    check_names(attachments, |name| fields.binary_search_by_key(&name, |(field, _)| field).is_ok())?;
+    Ok(fields)
+}
+
+/// Checks the number of attachments, and that each can be written to a file of its name.
+pub fn check_names(attachments: &[Attachment], is_field: impl Fn(&str) -> bool) -> Result<(), PrivateError> {
     let count = attachments.len();
     if count > MAX_ATTACHMENTS {
         return Err(PrivateError::TooManyAttachments(count));
@@ -175,15 +187,13 @@ pub fn fields_of<'a>(
             "" | "." | ".." => "it is no name of a file",
             _ if name.len() > MAX_ATTACHMENT_NAME_BYTES => "it is too long",
             _ if name.contains('/') || name.chars().any(char::is_control) => "it has a character that no file has",
-            _ if fields.binary_search_by_key(&name.as_str(), |(field, _)| field).is_ok() => {
-                "a field of the record has it"
-            }
+            _ if is_field(name) => "a field of the record has it",
             _ if is_repeated => "another attachment has it",
             _ => continue,
         };
         return Err(PrivateError::AttachmentName(clip(name), reason));
     }
-    Ok(fields)
+    Ok(())
 }
 
 impl Attachment {

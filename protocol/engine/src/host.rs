@@ -350,7 +350,7 @@ fn readable(id: &Hash, found: &CommittedTransaction) -> Result<Option<String>, S
     if id_of(&body.network, &signed.body) != *id {
         return Err(broken(&"another one stands in its place"));
     }
-    let Operation::Record { record_type, contents } = body.operation else { return Ok(None) };
+    let Operation::Record { record_type, contents, .. } = body.operation else { return Ok(None) };
     let readable = Readable {
         author: body.author.to_string(),
         contents,

@@ -44,7 +44,8 @@ pub fn id(record_type: &str, key: String, owner: &str) -> Option<RecordId> {
 
 /// The fuel to decode a revision, and to write it as text.
 pub fn fuel(revision: &Revision) -> u64 {
-    revision.content.as_bytes().len() as u64 * FUEL_PER_RECORD_BYTE + revision.links.len() as u64 * FUEL_PER_LINK
+    let entries = revision.links.len() + revision.documents.len();
+    revision.content.as_bytes().len() as u64 * FUEL_PER_RECORD_BYTE + entries as u64 * FUEL_PER_LINK
 }
 
 pub fn text(of: &Revision) -> Result<String, StateError> {

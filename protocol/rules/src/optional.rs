@@ -1,8 +1,15 @@
 //! Members that may be left out.
 
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de::Error as _};
 
 /// For `deserialize_with`: a null is not taken for a member that is left out. It is refused, unless `T` can be null.
 pub fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)
+}
+
+/// For `deserialize_with`: a list that is left out if it is empty. Programs that do not know the member refuse it in any
+/// form, so a null and an empty list are refused here, too.
+pub fn filled<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
+    let list = Vec::deserialize(deserializer)?;
+    if list.is_empty() { Err(D::Error::custom("an empty list must be left out")) } else { Ok(list) }
 }

@@ -168,11 +168,14 @@ pub enum PrivateRefused {
     #[error("it would change nothing: {0}")]
     Custody(&'static str),
     #[error(
-        "the private records of {0} take all the room that this node has for them (limits.private.organisation_bytes), or \
-         those that wait for their commit take 1 GiB: these go when their transactions expire"
+        "the private records and documents of {0} take all the room that this node has for them \
+         (limits.private.organisation_bytes), or those that wait for their commit take 1 GiB: these go when their \
+         transactions expire"
     )]
     Full(Name),
-    #[error("the disk of this node is nearly full, so it takes no private records until its operator makes room")]
+    #[error(
+        "the disk of this node is nearly full, so it takes no private records or documents until its operator makes room"
+    )]
     DiskFull,
     #[error("attachments are still missing: {}", .0.join(", "))]
     Attachments(Vec<String>),
@@ -350,7 +353,7 @@ fn check_holder(holder: &Name, registry: &Registry) -> Result<(), PrivateRefused
 }
 
 /// A member with this role of each organisation.
-fn each(organisations: &[Name], role: SignerRole) -> Vec<Policy> {
+pub(crate) fn each(organisations: &[Name], role: SignerRole) -> Vec<Policy> {
     organisations.iter().map(|organisation| Policy::Leaf { organisation: organisation.clone(), role }).collect()
 }
 

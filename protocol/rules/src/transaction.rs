@@ -22,12 +22,14 @@
 //! | [`endorsements`] | which endorsements it needs, and which it has |
 //! | [`cost`] | how much of a block's and the mempool's limits it uses |
 //! | [`private`] | the content of its private record, which comes with it |
+//! | [`documents`] | the files that belong to its public records |
 //! | [`revise`] | its edits of records with a key |
 //! | [`roles`] | the roles and policies that it brings |
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
 
 mod cost;
+mod documents;
 mod effect;
 mod endorsements;
 mod kind;
@@ -43,6 +45,7 @@ use std::sync::Arc;
 pub use minidlt_core::content::Content;
 
 pub use self::{
+    documents::DOCUMENTS_SINCE,
     effect::Effect,
     kind::Kind,
     private::{WithContent, private_record},
@@ -61,6 +64,7 @@ use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
     limits::{CLOCK_WINDOW_MILLIS, LONGEST_LIFETIME_MILLIS, max_endorsements, max_lifetime_millis},
     merkle,
+    private::Attachment,
     types::{Hash, Identity, Name, RulesVersion, Timestamp},
     verified::Verified,
 };
@@ -76,6 +80,7 @@ pub struct Transaction {
     pub created: Timestamp,
     pub expires: Timestamp,
     pub effect: Effect,
+    documents: Box<[Attachment]>,
     pub signature: Signature,
     pub endorsements: Vec<Endorsement>,
     pub bytes: TransactionBytes,
@@ -119,6 +124,7 @@ impl Transaction {
             id: id_of(network, &signed.body),
             network: *network,
             leaf: merkle::leaf_hash(bytes.as_slice()),
+            documents: body.operation.checked_documents()?,
             effect: Effect::of(body.operation, bytes.as_slice().len(), network)?,
             author: body.author,
             created: body.created,
@@ -164,6 +170,9 @@ impl Transaction {
         let most = max_endorsements(registry.rules);
         if self.endorsements.len() > most {
             return Err(Refusal::Malformed(format!("more than {most} endorsements")));
+        }
+        if self.has_documents() && registry.rules < DOCUMENTS_SINCE {
+            return Err(Refusal::DocumentsTooEarly(registry.rules));
         }
         match &self.effect {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),

@@ -5,6 +5,7 @@ mod common;
 
 mod custody;
 mod display_names;
+mod documents;
 mod endorsement;
 mod genesis;
 mod keyed;

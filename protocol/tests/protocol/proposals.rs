@@ -69,7 +69,11 @@ fn order(nonce: u64, text: &str) -> Proposal {
     let Operation::Record { contents, .. } = NETWORK.body_of(ADMIN.0, nonce, &[json!(text)]).operation else {
         panic!()
     };
-    waiting(&proposal_of(Operation::Record { record_type: Some(name("order")), contents }, nonce, &[]))
+    waiting(&proposal_of(
+        Operation::Record { record_type: Some(name("order")), contents, documents: vec![] },
+        nonce,
+        &[],
+    ))
 }
 
 fn private_order(nonce: u64) -> SharedTransaction {

@@ -71,6 +71,7 @@ fn keyed_records(engine: &Engine, vectors: &mut Vectors) {
         cancelled: false,
         content: Content::from_json(&json!({"number": "L-1", "kg": 1.5, "from": ["L-0", "M-0"]})),
         links: vec![id("L-0", Some("Org02")), id("M-0", None)],
+        documents: vec![],
         author: identity("trader@Org01"),
         transaction: Hash::from_bytes([7; 32]),
         height: Height::new(1),

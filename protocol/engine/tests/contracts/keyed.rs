@@ -75,7 +75,8 @@ fn world() -> World {
 /// Makes the lot `L-1` go from one weight to another. The weight is its revision.
 fn lot(world: &mut World, before: Option<u64>, kg: Option<u64>) -> SignedTransaction {
     let [old, content] = [before, kg].map(|kg| kg.map(|kg| Content::from_json(&json!({"id": "L-1", "kg": kg}))));
-    let edit = Edit { record_type: name("lot"), owner: None, replaces: before, before: old, content };
+    let edit =
+        Edit { record_type: name("lot"), owner: None, replaces: before, before: old, content, documents: vec![] };
     world.sign(TRADER, Operation::Revise(vec![edit]))
 }
 

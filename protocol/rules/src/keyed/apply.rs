@@ -9,13 +9,15 @@ use super::{
     id::RecordId,
     links::{EarlierLinks, references, resolve},
     refusal::{EditRefusal, EditRefused},
-    revision::{Moment, Revision},
+    revision::{Document, Moment, Revision},
     table::RecordTable,
 };
 use crate::registry::Registry;
 use minidlt_core::{
     codec,
     content::Content,
+    limits::MAX_ATTACHMENTS,
+    private::Attachment,
     types::{Hash, Identity},
 };
 use minidlt_state::{Row, StateError, StateReader, Writes};
@@ -97,7 +99,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
                 // Until its links are known, only its standing counts.
                 let (owner, author, content) =
                     (next.owner.clone(), next.author.clone(), Content::from_json(&().into()));
-                self.put_current(&id, &Revision { owner, author, content, links: vec![], ..next });
+                self.put_current(&id, &Revision { owner, author, content, links: vec![], documents: vec![], ..next });
                 referring.push((at, id, rules, next));
             }
         }
@@ -125,7 +127,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         }
     }
 
-    /// The revision that an edit makes, with the links of the one before.
+    /// The revision that an edit makes, with the links and the documents of the one before.
     fn next(&self, edit: &Edit, current: Option<(Revision, Hash)>) -> Result<Revision, EditRefusal> {
         let (current, previous) = current.unzip();
         let Origin { author, transaction, block: Moment { created, height }, .. } = *self.origin;
@@ -137,6 +139,10 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             return Err(EditRefusal::OtherContent(current.revision));
         }
         let revision = current.as_ref().map_or(1, |current| current.revision + 1);
+        let added = edit.documents.iter().cloned();
+        let added = added.map(|Attachment { name, bytes, sha256 }| Document { name, bytes, sha256, transaction });
+        let mut documents: Vec<_> = current.iter().flat_map(|it| it.documents.iter().cloned()).chain(added).collect();
+        documents.drain(..documents.len().saturating_sub(MAX_ATTACHMENTS));
         let (before, links) = current.map(|current| (current.content, current.links)).unzip();
         Ok(Revision {
             revision,
@@ -144,6 +150,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             cancelled: edit.content.is_none(),
             content: edit.content.clone().or(before).ok_or(EditRefusal::Nothing)?,
             links: links.unwrap_or_default(),
+            documents,
             author: author.clone(),
             transaction,
             height,

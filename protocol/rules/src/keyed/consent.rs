@@ -126,7 +126,7 @@ pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) ->
                 step.fields.contains(field) || rules.states.as_ref().is_some_and(|states| states.field == *field)
             };
             match step.and_then(|step| Some((step, step.policy.as_ref()?))) {
-                _ if changed.is_empty() => return Err(EditRefusal::Nothing),
+                _ if changed.is_empty() && edit.documents.is_empty() => return Err(EditRefusal::Nothing),
                 None => to_amend("amend"),
                 Some((step, policy)) => {
                     let is_all = changed.iter().all(|change| is_of_step(&change.field, step));

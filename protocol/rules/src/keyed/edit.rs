@@ -14,6 +14,7 @@ use minidlt_core::{
     codec::{self, Json, Profile},
     content::Content,
     limits::MAX_RECORDS,
+    private::Attachment,
     types::{Name, RulesVersion},
 };
 
@@ -41,11 +42,14 @@ pub struct Edit {
     /// The whole new content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Content>,
+    /// Files that it adds to the record, which all members get.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    pub documents: Vec<Attachment>,
 }
 
 impl Edit {
     pub fn create(record_type: Name, content: Content) -> Self {
-        Self { record_type, owner: None, replaces: None, before: None, content: Some(content) }
+        Self { record_type, owner: None, replaces: None, before: None, content: Some(content), documents: vec![] }
     }
 
     /// The owner, if the author is of this organisation.

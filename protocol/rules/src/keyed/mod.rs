@@ -45,7 +45,7 @@ pub use self::{
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
     refusal::{EditRefusal, EditRefused},
-    revision::{Moment, Revision},
+    revision::{Document, Moment, Revision},
     spelling::{Misspelling, check_spelling},
     table::{Lookup, RecordTable, split_name},
 };

@@ -1,5 +1,6 @@
 //! One revision of a record, as the state holds it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{edit::Edit, id::RecordId};
@@ -42,6 +43,9 @@ pub struct Revision {
     /// The records that its references name, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<RecordId>,
+    /// Those that it and earlier revisions have added, the oldest first: the last 64. Their transactions name all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub documents: Vec<Document>,
     pub author: Identity,
     pub transaction: Hash,
     pub height: Height,
@@ -50,6 +54,18 @@ pub struct Revision {
     /// The SHA-256 of the encoded revision before it. So the current one vouches for the whole history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<Hash>,
+}
+
+/// A file that belongs to a public record with a key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Document {
+    pub name: String,
+    /// Its size.
+    pub bytes: u64,
+    pub sha256: Hash,
+    /// The transaction that added it, by which it is fetched.
+    pub transaction: Hash,
 }
 
 impl Revision {
@@ -64,6 +80,6 @@ impl Revision {
     /// The edit that replaces it by this content, or cancels the record.
     pub fn edit(&self, record_type: Name, content: Option<Content>) -> Edit {
         let (owner, before) = (Some(self.owner.clone()), Some(self.content.clone()));
-        Edit { record_type, owner, replaces: Some(self.revision), before, content }
+        Edit { record_type, owner, replaces: Some(self.revision), before, content, documents: vec![] }
     }
 }

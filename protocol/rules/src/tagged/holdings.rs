@@ -135,6 +135,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             cancelled,
             content,
             links,
+            documents: vec![],
             author,
             transaction,
             height,

@@ -37,7 +37,7 @@ impl Effect {
     /// Checks the form of an operation. `size` is that of the whole transaction.
     pub(super) fn of(operation: Operation, size: usize, network: &Hash) -> Result<Self, Refusal> {
         match operation {
-            Operation::Record { record_type, contents } => {
+            Operation::Record { record_type, contents, .. } => {
                 let records = check_contents(&contents, size)?;
                 Ok(Self::Records { record_type, records })
             }

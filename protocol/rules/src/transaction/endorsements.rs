@@ -16,6 +16,12 @@ impl Transaction {
     /// endorsements of a transaction and have it committed as failed. Its author could not submit it again, because
     /// each id is committed only once.
     pub fn check_endorsements(&self, registry: &Registry) -> Result<(), Refusal> {
+        self.check_policies(registry)?;
+        let lacking = self.explain_documents(registry).filter(|explained| !explained.met);
+        lacking.map_or(Ok(()), |lacking| Err(Refusal::DocumentsNotHeld(lacking.missing())))
+    }
+
+    fn check_policies(&self, registry: &Registry) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { record_type: Some(name), .. } => {
                 let policy = record_type::active(name, registry)?.policy.as_ref();
@@ -55,6 +61,11 @@ impl Transaction {
 
     /// Explains, for each policy that applies, which parts its signers meet.
     pub fn explain(&self, registry: &Registry) -> Vec<(String, Explanation)> {
+        let documents = self.explain_documents(registry).map(|explained| ("documents".to_owned(), explained));
+        self.explain_policies(registry).into_iter().chain(documents).collect()
+    }
+
+    fn explain_policies(&self, registry: &Registry) -> Vec<(String, Explanation)> {
         match &self.effect {
             Effect::Records { record_type, .. } => {
                 let name = record_type.as_ref();
@@ -132,7 +143,8 @@ impl Transaction {
                 true
             }
         };
-        other || self.signed_by().any(signer)
+        // Who must hold documents depends on which organisations have a peer.
+        other || self.has_documents() || self.signed_by().any(signer)
     }
 
     /// Explains which holders have confirmed that they hold a private record, and which parts of its type's policy are

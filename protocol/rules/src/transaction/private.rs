@@ -52,7 +52,7 @@ impl Transaction {
         matches!(&self.effect, Effect::Custody(change) if matches!(**change, CustodyChange::Share(_)))
     }
 
-    /// The private content that a peer of this organisation must hold to endorse this. `None` if there is none.
+    /// The content that a peer of this organisation must hold to endorse this. `None` if there is none.
     pub fn content_for(&self, organisation: &Name) -> Option<ContentId> {
         match &self.effect {
             Effect::Private(private) if private.holders.contains(organisation) => {
@@ -64,7 +64,7 @@ impl Transaction {
                 }
                 CustodyChange::Share(_) | CustodyChange::Purge(_) => None,
             },
-            _ => None,
+            _ => Some(ContentId { record: self.id, root: self.documents()?.root().ok()? }),
         }
     }
 

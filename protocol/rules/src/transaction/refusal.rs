@@ -59,6 +59,13 @@ pub enum Refusal {
     Private(#[from] PrivateRefused),
     #[error(transparent)]
     Contract(#[from] ContractRefused),
+    #[error(
+        "documents for all members are possible from version 3 of the rules on, and version {0} is in force; the members can \
+         agree on newer ones (minidlt rules adopt 3)"
+    )]
+    DocumentsTooEarly(RulesVersion),
+    #[error("peers of more than a third of the organisations must confirm that they hold its documents; missing: {0}")]
+    DocumentsNotHeld(String),
     #[error("the key of {0} was replaced after this was signed; sign it anew")]
     KeyReplaced(Identity),
     #[error("{0} is a node, which authors nothing but evidence; let a user submit this")]
@@ -103,6 +110,8 @@ impl Refusal {
             Self::Edit(reason) => reason.kind(),
             Self::Private(reason) => reason.kind(),
             Self::Contract(reason) => reason.kind(),
+            Self::DocumentsTooEarly(_) => "rules-too-old",
+            Self::DocumentsNotHeld(_) => "policy-not-met",
             Self::KeyReplaced(_) => "key-replaced",
             Self::NodeAuthor(_) => "node-author",
             Self::BadSignature(CryptoError::HighS) => "high-s-signature",
@@ -126,6 +135,7 @@ impl Refusal {
             Self::Change(ChangeRefused::Policy { .. })
                 | Self::Record(TypeRefused::Policy { .. })
                 | Self::Private(PrivateRefused::NotHeld { .. })
+                | Self::DocumentsNotHeld(_)
                 | Self::Contract(ContractRefused::Policy { .. })
         )
     }

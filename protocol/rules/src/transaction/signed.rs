@@ -19,6 +19,7 @@ use minidlt_core::{
     content::Content,
     crypto::{Domain, SecretKey, Signature, Statement, digest},
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS},
+    private::Attachment,
     types::{Hash, Identity, Name, Timestamp},
 };
 
@@ -48,6 +49,9 @@ pub enum Operation {
         #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
         record_type: Option<Name>,
         contents: Vec<Content>,
+        /// The files that belong to them, which all members get.
+        #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+        documents: Vec<Attachment>,
     },
     /// Reports that a validator equivocated.
     Evidence(Box<Evidence>),
@@ -69,7 +73,7 @@ pub enum Operation {
 impl Operation {
     /// An operation that stores records without a type.
     pub fn records(contents: Vec<Content>) -> Self {
-        Self::Record { record_type: None, contents }
+        Self::Record { record_type: None, contents, documents: vec![] }
     }
 }
 

@@ -65,7 +65,7 @@ fn by_admins(operation: &Value) -> Transaction {
 
 fn payment(payer: &str, signers: &[(&str, u8)]) -> Result<Transaction, Refusal> {
     let contents = vec![Content::from_json(&json!({"payer": payer}))];
-    parse(Operation::Record { record_type: Some(name("payment")), contents }, signers)
+    parse(Operation::Record { record_type: Some(name("payment")), contents, documents: vec![] }, signers)
 }
 
 fn enrol(roles: Value) -> Value {

@@ -112,8 +112,11 @@ fn bad_edits_are_refused_by_name() {
         let refusal = food.check(BOTH, Operation::Revise(edits)).unwrap_err();
         assert!(refusal.kind() == kind && refusal.to_string().contains(words), "{kind}, {words}: {refusal:?}");
     }
-    let plain =
-        Operation::Record { record_type: Some(name("lot")), contents: lot("L-9", 1).content.into_iter().collect() };
+    let plain = Operation::Record {
+        record_type: Some(name("lot")),
+        contents: lot("L-9", 1).content.into_iter().collect(),
+        documents: vec![],
+    };
     assert_eq!(food.check(FARM, plain).unwrap_err().kind(), "wrong-operation");
     let lines: Vec<u8> = vec![0; 60_000];
     let large = (0..5).map(|n| create("shipment", json!({"year": n, "number": 1, "lines": lines})));

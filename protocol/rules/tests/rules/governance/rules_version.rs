@@ -167,7 +167,7 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
     let mut pool = Mempool::new(Bounds::default());
     let ids = [bound, bound + 1].map(|amount| {
         let contents = vec![Content::from_json(&json!({ "amount": amount }))];
-        let operation = Operation::Record { record_type: Some(name("large")), contents };
+        let operation = Operation::Record { record_type: Some(name("large")), contents, documents: vec![] };
         let body = Body { operation, ..network.body(TRADER.0, amount) };
         let signed = SignedTransaction::sign(&body, &key(TRADER.1));
         let parsed = Transaction::parse(TransactionBytes::from(&signed), &network.id).unwrap();

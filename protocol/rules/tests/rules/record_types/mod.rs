@@ -86,7 +86,7 @@ fn change(set: SetRecordType) -> Change {
 fn record(run: &Run, (who, seed): (&str, u8), nonce: u64, contents: &[Value]) -> SignedTransaction {
     let created = run.ledger.head.created;
     let contents = contents.iter().map(Content::from_json).collect();
-    let operation = Operation::Record { record_type: Some(name("trade")), contents };
+    let operation = Operation::Record { record_type: Some(name("trade")), contents, documents: vec![] };
     let body = Body { operation, created, expires: created.plus_millis(60_000), ..run.network.body(who, nonce) };
     SignedTransaction::sign(&body, &key(seed))
 }

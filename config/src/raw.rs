@@ -55,7 +55,7 @@ pub struct NodeFile {
     /// What a node with the role `peer` endorses: `everything` that a policy asks its organisation for, `nothing`, or
     /// up to [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. With a list, it
     /// also endorses calls that only the call itself asks it for. It never endorses changes of contracts, and always
-    /// holds the private records of its organisation.
+    /// holds the private records of its organisation, and all documents.
     pub endorse: RawEndorse,
     /// Up to [`MAX_INDEXES`] fields of records that the node keeps an index of, such as `[ISIN, seller.name]`, each of
     /// up to [`MAX_FIELD_BYTES`].
@@ -180,11 +180,11 @@ pub struct RawMempool {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivateLimits {
-    /// What the private records of one organisation's users may take of this node's disk, with their attachments; from
-    /// [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not endorsed. What the ledger
-    /// says that the node holds always has room.
+    /// What the private records of one organisation's users may take of this node's disk, with their attachments and
+    /// documents; from [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not endorsed.
+    /// What the ledger says that the node holds always has room.
     pub organisation_bytes: u64,
-    /// The largest attachment of a private record, up to [`crate::limits::MAX_ATTACHMENT_BYTES`]. A larger one gets
+    /// The largest attachment or document, up to [`crate::limits::MAX_ATTACHMENT_BYTES`]. A larger one gets
     /// 413, and is not endorsed.
     pub attachment_bytes: u64,
 }

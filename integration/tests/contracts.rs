@@ -202,6 +202,7 @@ impl Both {
             cancelled: content.is_none(),
             content: content.as_ref().map(Content::from_json).or(current.map(|one| one.content)).expect("a content"),
             links: vec![id.clone()],
+            documents: vec![],
             author: author.parse().expect("an identity"),
             transaction: Hash::from_bytes(transaction),
             height: Height::new(self.native.height()),

@@ -53,6 +53,7 @@ fn trade(trader: &Author, nonce: u64, seller: &str, buyer: &str) -> (String, Vec
     let operation = Operation::Record {
         record_type: Some(TYPE.parse().expect("a name")),
         contents: vec![Content::from_json(&content)],
+        documents: vec![],
     };
     let body = Body { operation, ..trader.body(nonce, &json!(null)) };
     (trader.id(&body), trader.sign(&body))

@@ -272,8 +272,16 @@ fn loser_of_a_race_leaves_the_winner_alone(chain: &Chain) {
         let file = input::open(chain.path("loser.csv").as_ref(), None).unwrap().whole().unwrap();
         let layout = file.look(&Default::default(), &Notices::default()).unwrap();
         let (node, record_type) = (&session.nodes[0], &"lot".parse().unwrap());
-        let sheet =
-            Sheet { node, file: &file, layout: &layout, record_type, amend: true, insist: false, holders: None };
+        let sheet = Sheet {
+            node,
+            file: &file,
+            layout: &layout,
+            record_type,
+            amend: true,
+            insist: false,
+            holders: None,
+            documents: &[],
+        };
         let mut load = Load::new(&sheet, sheet.survey(&mut ()).await.unwrap());
         chain.load(&format!("{LOTS}R-1,rye,2,2026-08-03\n"), "", 0, &["1 new"]);
         load.run(&session.nodes, Signer::new(&session.user, 60_000).unwrap(), (1, false), &mut ()).await

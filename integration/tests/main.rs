@@ -13,6 +13,7 @@ mod contracts;
 mod core_dumps;
 mod demo;
 mod disk;
+mod documents;
 mod dumped;
 mod endorsement;
 mod equivocation;

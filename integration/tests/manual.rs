@@ -31,6 +31,8 @@ const TYPESCRIPT: &str = "<!-- run by integration/tests/manual.rs: typescript --
 const TYPES: &str = "<!-- run by integration/tests/manual.rs: types -->";
 /// Marks the block about tables with a type.
 const TABLES: &str = "<!-- run by integration/tests/manual.rs: tables -->";
+/// Marks the block about documents.
+const DOCUMENTS: &str = "<!-- run by integration/tests/manual.rs: documents -->";
 /// Marks the block about contracts.
 const CONTRACT: &str = "<!-- run by integration/tests/manual.rs: contract -->";
 /// Marks the blocks about a private record.
@@ -189,6 +191,16 @@ fn manual_table_meets_its_type_and_loads_from_its_export() {
         (read("all.csv"), "height,position,index,created,id,author,type,result,content,number,sent,lots");
     assert!(all.starts_with(heading) && all.ends_with(",007,2024-01-31,\"L-1, L-2\"\n"), "{all}");
     assert_eq!((all.lines().count(), &all), (2, &read("found.csv")));
+}
+
+#[test]
+fn manual_document_goes_to_another_member() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let printed = type_in(&cluster, &marked("node/docs/use/records.md", DOCUMENTS, &[]));
+    assert!(
+        printed.contains("document report.txt, 18 bytes, SHA-256 ") && printed.ends_with("No residues found\n"),
+        "{printed}"
+    );
 }
 
 #[test]

@@ -110,6 +110,35 @@ impl Office {
 }
 
 #[test]
+fn proposed_document_is_read_before_it_is_signed() {
+    let office = Office::start();
+    let author = Author::of(&office.0, SELLER);
+    let [(signed, body), (withdrawn, _)] = [1, 2].map(|number| {
+        let sha256 = Hash::from_bytes(sha256(PDF.as_bytes()));
+        let documents = vec![Attachment { name: "terms.pdf".into(), bytes: PDF.len() as u64, sha256 }];
+        let contents = vec![Content::from_json(&json!({"kg": number}))];
+        let operation = Operation::Record { record_type: "order".parse().ok(), contents, documents };
+        let body = Body { operation, ..author.body(number, &Value::Null) };
+        let id = id_of(&body.network, &codec::encode(&body));
+        assert_eq!(office.propose(0, SELLER, &author.sign(&body)).problem(), "attachment-missing");
+        let upload = ["--upload-file", &office.file("terms.pdf", PDF)];
+        assert_eq!(
+            office.0.ask(0, SELLER, &format!("/v1/transactions/{id}/attachments/terms.pdf"), &upload).status,
+            204
+        );
+        assert_eq!(office.propose(0, SELLER, &author.sign(&body)).json()["waits_for"], "an admin of Org03");
+        until("the buyer has it", || office.terms(&id).body == PDF);
+        (id, body)
+    });
+    assert_eq!(office.propose(2, BUYER, &author.sign_with(&body, [&Author::of(&office.0, BUYER)])).status, 202);
+    office.ends(&signed, "committed", "committed in block");
+    done(&office.0, SELLER, &["proposals", "withdraw", &withdrawn.to_string()]);
+    until("only the committed one has a file", || (0..4).all(|node| office.files_at(node) == 1));
+    let file = format!("/v1/transactions/{signed}/attachments/terms.pdf");
+    assert_eq!(office.0.ask(3, "admin-Org04", &file, &[]).body, PDF);
+}
+
+#[test]
 fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
     let mut office = Office::start();
     let [(signed, body), (withdrawn, _), (misfit, _)] = [1, 2, 3].map(|number| office.private_order(number));

@@ -38,7 +38,7 @@ fn trade(price: f64) -> Value {
 fn submitted(cluster: &Cluster, node: usize, of: &str, nonce: u64, content: &Value) -> (u16, String, String) {
     let author = Author::of(cluster, "trader");
     let contents = vec![Content::from_json(content)];
-    let operation = Operation::Record { record_type: Some(of.parse().expect("a name")), contents };
+    let operation = Operation::Record { record_type: Some(of.parse().expect("a name")), contents, documents: vec![] };
     let body = Body { operation, ..author.body(nonce, content) };
     let answer = cluster.post(node, "trader", "?wait=committed&timeout=30s", CBOR, &author.sign(&body));
     let detail = answer.json()["detail"].as_str().unwrap_or_default().to_owned();

@@ -16,6 +16,11 @@ use serde_json::{Value, json};
 
 use crate::say::one_line;
 
+/// A file that belongs to a public record.
+pub fn document(name: &str, bytes: u64, sha256: &Hash) -> String {
+    format!("document {}, {bytes} bytes, SHA-256 {sha256}", one_line(name))
+}
+
 pub fn block_line(block: &BlockOutline) -> String {
     match block {
         AnyBlock::Block(block) => {

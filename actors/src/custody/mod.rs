@@ -8,7 +8,8 @@
 //!
 //! A node that endorses a private record has its content before the record is on the ledger (`endorsement`). The other
 //! nodes of its organisation get it here, and so does a node that has lost its disk. Each content is checked against the
-//! root on the ledger. Attachments come piece by piece ([`fetch`]).
+//! root on the ledger. Attachments come piece by piece ([`fetch`]). Documents go the same way, with all organisations as
+//! their holders.
 
 mod fetch;
 mod refill;

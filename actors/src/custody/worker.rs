@@ -56,11 +56,14 @@ pub struct SearchProgress {
     pub found: bool,
 }
 
-/// A private record on the ledger.
+/// A private record on the ledger, or what stands for the documents of a transaction.
 struct CommittedRecord {
     /// The organisation of its author.
     by: Name,
+    /// For documents, its holders are the organisations that endorsed them.
     private: PrivateRecord,
+    /// Whether all organisations hold it.
+    is_public: bool,
 }
 
 /// What is asked for next.
@@ -141,6 +144,7 @@ impl Worker {
         if let Some(block) = self.reader.recent(height) {
             for transaction in &block.transactions {
                 events.extend(self.event_of(|| transaction.id, transaction.effect.kind(), head)?);
+                events.extend(self.event_of_documents(|| transaction.id, transaction.documents())?);
             }
             return Ok(events);
         }
@@ -150,6 +154,7 @@ impl Worker {
                 open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
             let id = || id_of(&body.network, &signed.body);
             events.extend(self.event_of(id, body.operation.kind(), head)?);
+            events.extend(self.event_of_documents(id, body.documents(id))?);
         }
         Ok(events)
     }
@@ -166,6 +171,18 @@ impl Worker {
             Kind::Custody(change) => self.changed(id(), change, head),
             _ => Ok(vec![]),
         }
+    }
+
+    /// All organisations hold documents for ever, unless their transaction has failed.
+    fn event_of_documents(
+        &self,
+        id: impl FnOnce() -> Hash,
+        content: Option<PrivateContent>,
+    ) -> Result<Option<Event>, Trouble> {
+        let Some(root) = content.and_then(|content| content.root().ok()) else { return Ok(None) };
+        let record = id();
+        let held = Event::Held { id: ContentId { record, root }, until: None };
+        Ok(Some(if self.has_failed(&record)? { Event::Purged(record) } else { held }))
     }
 
     fn has_failed(&self, id: &Hash) -> Result<bool, Trouble> {
@@ -213,13 +230,17 @@ impl Worker {
         Ok(endorsers.any(|one| one.organisation == body.author.organisation && registry.nodes.contains_key(one)))
     }
 
-    /// The private record of a committed transaction.
+    /// The private record of a committed transaction, or its documents.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, Trouble> {
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(None) };
-        let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
+        let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
+        let (documents, by) = (body.documents(|| *id), body.author.organisation);
         Ok(match body.operation {
-            Operation::Private(private) => Some(CommittedRecord { by: body.author.organisation, private: *private }),
-            _ => None,
+            Operation::Private(private) => Some(CommittedRecord { by, private: *private, is_public: false }),
+            _ => documents.and_then(|content| content.root().ok()).map(|root| {
+                let holders = signed.endorsements.into_iter().map(|one| one.endorser.organisation).collect();
+                CommittedRecord { by, private: PrivateRecord::new(root, holders), is_public: true }
+            }),
         })
     }
 
@@ -247,13 +268,15 @@ impl Worker {
             return Ok(Asks { last: None, is_all: true, ..asks });
         }
         for id in lacking {
-            let Some(CommittedRecord { private, .. }) = self.committed(&id.record)? else { continue };
+            let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)? else { continue };
             let is_own = |peer: &&Identity| peer.organisation == me.organisation;
             let own = connected.iter().filter(is_own);
             let later = [self.vault.shared_with(&id.record)?, self.vault.claimed_by(&id.record)?].concat();
             let holders = [private.holders, later].concat();
             let others = connected.iter().filter(|peer| holders.contains(&peer.organisation) && !is_own(peer));
-            let all: Vec<&Identity> = own.chain(others).collect();
+            let rest =
+                connected.iter().filter(|peer| is_public && !holders.contains(&peer.organisation) && !is_own(peer));
+            let all: Vec<&Identity> = own.chain(others).chain(rest).collect();
             let Some(peer) = rounds.checked_rem(all.len()).and_then(|at| all.get(at)).copied() else { continue };
             if id.root == private.root {
                 asks.contents.entry(peer.clone()).or_default().push(id.record);
@@ -266,19 +289,19 @@ impl Worker {
     }
 
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
-    fn may_have(&self, organisation: &Name, record: &Hash, private: &PrivateRecord) -> Result<bool, Trouble> {
+    fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, Trouble> {
         // Nodes of this organisation may have what it holds, however it came to hold it.
-        let is_named = *organisation == self.organisation || private.holders.contains(organisation);
-        Ok(is_named || self.vault.shared_with(record)?.contains(organisation))
+        let is_named = *organisation == self.organisation || committed.private.holders.contains(organisation);
+        Ok(committed.is_public || is_named || self.vault.shared_with(record)?.contains(organisation))
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.
     pub fn find_for(&self, organisation: &Name, ids: &[Hash]) -> Result<Vec<(Hash, PrivateContent)>, Trouble> {
         let (mut found, mut bytes) = (Vec::new(), 0);
         for id in ids {
-            let Some(CommittedRecord { private, .. }) = self.committed(id)? else { continue };
-            let content = match self.may_have(organisation, id, &private)? {
-                true => self.vault.get(&ContentId { record: *id, root: private.root })?,
+            let Some(committed) = self.committed(id)? else { continue };
+            let content = match self.may_have(organisation, id, &committed)? {
+                true => self.vault.get(&ContentId { record: *id, root: committed.private.root })?,
                 false => None,
             };
             let Some(content) = content else { continue };
@@ -295,8 +318,8 @@ impl Worker {
     /// says so, or because they are asked to endorse the record.
     pub fn pieces_for(&self, organisation: &Name, id: &ContentId, from: u64) -> Result<Vec<(u64, Vec<u8>)>, Trouble> {
         let may_have = match self.committed(&id.record)? {
-            Some(CommittedRecord { private, .. }) => self.may_have(organisation, &id.record, &private)?,
-            None => *organisation == self.organisation,
+            Some(committed) => self.may_have(organisation, &id.record, &committed)?,
+            None => *organisation == self.organisation || self.vault.is_document(id)?,
         };
         if !may_have && !self.vault.is_offered(&id.record, organisation, self.members.ledger_clock().now)? {
             return Ok(Vec::new());
@@ -315,7 +338,7 @@ impl Worker {
         let (mut fitting, mut bad) = (Vec::new(), 0);
         for (record, content) in got {
             match self.committed(&record)?.filter(|one| check_root(&one.private.root, &content).is_ok()) {
-                Some(CommittedRecord { by, private }) => {
+                Some(CommittedRecord { by, private, .. }) => {
                     fitting.push(FetchedContent { id: ContentId { record, root: private.root }, by, content });
                 }
                 None => bad += 1,

@@ -4,6 +4,7 @@ use minidlt_protocol::{
     contract::Event,
     genesis::Recovery,
     keyed::{Edit, FieldChange, changes},
+    private::Attachment,
     registry::KeyRules,
     transaction::{Body, Content},
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -139,6 +140,9 @@ pub struct RecordEvent {
     pub content: Content,
     /// What an amendment changed.
     pub changes: Vec<FieldChange>,
+    /// The files that this revision added.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub documents: Vec<Attachment>,
 }
 
 impl RecordEvent {
@@ -161,6 +165,7 @@ impl RecordEvent {
             cancelled: edit.content.is_none(),
             content: edit.content.as_ref().or(edit.before.as_ref())?.clone(),
             changes,
+            documents: edit.documents.clone(),
         })
     }
 }

@@ -94,7 +94,7 @@ kinds! {
     /// The node serves as many streams as it may.
     TooManySubscribers("too-many-subscribers", 503, "No more streams of events")
         => "Try another node, or raise `limits.subscribers`.",
-    /// A holder is still getting the attachments of a private record.
+    /// A holder is still getting the attachments of a record.
     AttachmentsOnTheirWay("attachments-on-their-way", 503, "The attachments are on their way to the holders")
         => "Submit the same transaction again.",
 
@@ -245,7 +245,7 @@ kinds! {
     PrivateNotHere("private-not-here", 503, REFUSED) => "Try again in a moment. Else see whether any holder has it.",
     /// A share or purge does not fit its private record.
     BadCustody("bad-custody", 409, REFUSED) => "The detail says why.",
-    /// The private records of the author's organisation take all the room that they may, or the disk is nearly full.
+    /// The private records and documents of the author's organisation take all the room that they may, or the disk is nearly full.
     PrivateShareFull("private-share-full", 429, REFUSED)
         => "Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk.",
     /// The node lacks the attachments that `missing` names.

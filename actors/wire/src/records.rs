@@ -1,7 +1,7 @@
 //! Records with a key: their revisions and proofs. `/v1/records`.
 
 use minidlt_protocol::{
-    keyed::{FieldChange, RecordId, Revision},
+    keyed::{Document, FieldChange, RecordId, Revision},
     private::{PrivateEdit, is_false},
     record_proof::RecordProof,
     registry::{Policy, SignerRole},
@@ -106,6 +106,9 @@ pub struct Record {
     pub content: Content,
     /// The records that its references name.
     pub links: Vec<RecordId>,
+    /// The files that this revision and earlier ones have added, the oldest first: the last 64.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub documents: Vec<Document>,
     /// Who made this revision.
     pub author: Identity,
     pub transaction: Hash,
@@ -119,8 +122,19 @@ pub struct Record {
 
 impl Record {
     pub fn new(id: RecordId, revision: Revision) -> Self {
-        let Revision { revision, owner, cancelled, content, links, author, transaction, height, created, .. } =
-            revision;
+        let Revision {
+            revision,
+            owner,
+            cancelled,
+            content,
+            links,
+            documents,
+            author,
+            transaction,
+            height,
+            created,
+            ..
+        } = revision;
         let (name, RecordId { record_type, key, .. }) = (id.name(), id);
         Self {
             record_type,
@@ -131,6 +145,7 @@ impl Record {
             cancelled,
             content,
             links,
+            documents,
             author,
             transaction,
             height,

@@ -7,6 +7,7 @@ use minidlt_protocol::{
     governance::Change,
     keyed::Edit,
     limits::{MAX_ENDORSEMENTS, MAX_RECORDS},
+    private::Attachment,
     registry::{self, Policy, Requirement, SignerRole},
     transaction::{self, Content},
     types::{Hash, Identity, Name, Timestamp},
@@ -177,6 +178,9 @@ pub struct OneRecord {
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub record_type: Option<Name>,
     pub content: Content,
+    /// Files for all members. Send them as the attachments of a private record are sent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub documents: Vec<Attachment>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -186,6 +190,9 @@ pub struct ManyRecords {
     pub record_type: Option<Name>,
     #[schemars(length(min = 1, max = MAX_RECORDS))]
     pub contents: Vec<Content>,
+    /// Files for all members. Send them as the attachments of a private record are sent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub documents: Vec<Attachment>,
 }
 
 /// A call of a contract's function.

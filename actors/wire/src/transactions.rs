@@ -30,10 +30,15 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<SecretQuery>()
             .answers_bytes(OCTETS, "The content in CBOR, in a message of CMS.")
             .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
-        of_one("getAttachment", "GET /v1/transactions/{id}/attachments/{name}", "A file of its private record")
-            .variable::<String>("The attachment's name.")
-            .answers_bytes(OCTETS, "The file.")
-            .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
+        of_one(
+            "getAttachment",
+            "GET /v1/transactions/{id}/attachments/{name}",
+            "A file of its private record, or a document",
+        )
+        .details("Every member may read a document, at any node. Check it against the digest in the signed body.")
+        .variable::<String>("The attachment's name.")
+        .answers_bytes(OCTETS, "The file.")
+        .problems([ProblemKind::Forbidden, ProblemKind::NotFound]),
         of_one("putAttachment", "PUT /v1/transactions/{id}/attachments/{name}", "Send a file that a record waits for")
             .details(
                 "Submit the record first. The problem `attachment-missing` names what the node lacks. Send that, and \

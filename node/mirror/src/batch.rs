@@ -7,7 +7,7 @@ use minidlt_protocol::{
     genesis::Lineage,
     governance,
     keyed::{Edit, keyed_type},
-    private::{CustodyChange, PrivateEdit, PrivateRecord},
+    private::{Attachment, CustodyChange, PrivateEdit, PrivateRecord},
     registry::{Entry, EntryKey, Registry},
     state::ExecutionResult,
     transaction::{Body, Content, Operation, Readable, open},
@@ -18,7 +18,8 @@ use crate::{
     database::Database,
     error::MirrorError,
     layout::{
-        BLOCKS, COMMITMENTS, ENDORSEMENTS, EVENTS, HOLDERS, PURGES, RECORDS, REFERENCES, REGISTRY, TRANSACTIONS, Table,
+        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, HOLDERS, PURGES, RECORDS, REFERENCES, REGISTRY,
+        TRANSACTIONS, Table,
     },
     links::{self, Referrer},
     private, registry,
@@ -152,7 +153,10 @@ impl Batch {
         }
         match &body.operation {
             _ if !result.is_ok() => {}
-            Operation::Record { record_type, contents } => self.add_records(place, record_type.as_ref(), contents),
+            Operation::Record { record_type, contents, documents } => {
+                self.add_records(place, record_type.as_ref(), contents);
+                self.add_documents(place, 0, documents);
+            }
             Operation::Revise(edits) => self.add_edits(place, edits, &body.author, &block.before)?,
             Operation::Private(private) => self.add_commitment(place, id, private),
             Operation::Custody(change) => match &**change {
@@ -199,6 +203,7 @@ impl Batch {
             let cells = cells_at(place).plain(item).plain(&edit.record_type).plain(&key).plain(owner).plain(revision);
             let content = edit.content.as_ref().or(edit.before.as_ref());
             self.add(RECORDS, cells.flag(edit.content.is_none()).json("content", content).with_original());
+            self.add_documents(place, item, &edit.documents);
             if edit.content.is_none() || !rules.references.is_empty() {
                 let source = (edit.record_type.clone(), key, owner.clone());
                 let referrer = Referrer { place, item, source, edit: edit.clone(), registry: registry.clone() };
@@ -207,6 +212,12 @@ impl Batch {
             }
         }
         Ok(())
+    }
+
+    fn add_documents(&mut self, place: Place, item: usize, documents: &[Attachment]) {
+        for Attachment { name, bytes, sha256 } in documents {
+            self.add(DOCUMENTS, cells_at(place).plain(item).plain(name).plain(bytes).plain(sha256).row());
+        }
     }
 
     fn add_commitment(&mut self, place: Place, id: &Hash, private: &PrivateRecord) {

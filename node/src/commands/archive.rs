@@ -26,7 +26,7 @@ use crate::{
 /// Limit: the longest `--every`.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
-/// Save the chain in a directory of files that never change, or add what is new
+/// Save the chain and its documents in a directory of files that never change, or add what is new
 ///
 /// Each block is checked from the genesis on, so no node is trusted. minidlt verify and minidlt restore read the
 /// directory. Exits with 1 if the archive may lack blocks of the network.
@@ -51,8 +51,8 @@ pub struct ArchiveCommand {
     /// A purge does not reach them there.
     #[arg(long, value_name = "CERTIFICATE")]
     private: Option<PathBuf>,
-    /// Leave out private records that all nodes of the organisation lack, and name them; they may be lost for good
-    #[arg(long, requires = "private", conflicts_with = "follow")]
+    /// Leave out documents and private records that all nodes lack, and name them; they may be lost for good
+    #[arg(long, conflicts_with = "follow")]
     without_lost: bool,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]
@@ -78,6 +78,9 @@ impl ArchiveCommand {
             let session = self.connect.session(&self.node)?;
             let recipient = self.private.as_deref().map(Recipient::load).transpose()?;
             let mut run = Run::open(&self.directory, session.clone(), self.every)?;
+            if self.without_lost {
+                run.without_lost_documents();
+            }
             if let Some(recipient) = recipient {
                 run = run.with_private(session, recipient, self.without_lost)?;
             }

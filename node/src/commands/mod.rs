@@ -9,6 +9,7 @@ mod compare;
 mod contract;
 mod deliver;
 mod demo;
+mod documents;
 mod endorse;
 mod export;
 mod genesis;
@@ -74,6 +75,7 @@ commands! {
     Revive(revive::Revive),
     Submit(submit::flags::Submit),
     Record(record::RecordCommand),
+    Documents(documents::Documents),
     Private(private::PrivateCommand),
     User(user::UserCommand),
     Node(node::NodeCommand),

@@ -20,7 +20,7 @@ use crate::{
     check,
     failure::Failure,
     from_archive::{
-        Source,
+        Source, documents,
         private::{self, NoArchive},
     },
     say,
@@ -29,7 +29,7 @@ use crate::{
 /// Restore a node's ledger from an archive, a backup, or another node's ledger
 ///
 /// The copy is checked completely, as by minidlt verify, before the ledger is there. After an interruption, the same
-/// command goes on.
+/// command goes on. An archive also brings the documents back, even to a node that still has its ledger.
 #[derive(Debug, Args)]
 pub struct Restore {
     /// Restore the node in this directory, which is not running and has its keys but no ledger
@@ -87,11 +87,13 @@ impl Restore {
             Err(OpenError::Missing(_) | OpenError::Locked(_)) => Ok(false),
             Err(error) => Err(Failure::failed(error)),
         };
-        if records.is_none() || !has_ledger()? {
+        let has_documents = source.0.has_documents();
+        if (records.is_none() && !has_documents) || !has_ledger()? {
             self.report(settings, source.restore(settings, failure)?)?;
         }
-        let Some(records) = records else { return Ok(()) };
-        private::restore(&records, settings, open_ledger(settings).map_err(Failure::failed)?)
+        let ledger = || open_ledger(settings).map_err(Failure::failed);
+        let documents = if has_documents { documents::restore(&source.0, settings, ledger()?) } else { Ok(()) };
+        records.map_or(Ok(()), |records| private::restore(&records, settings, ledger()?)).and(documents)
     }
 
     fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {

@@ -24,7 +24,7 @@ use crate::{
     check,
     failure::Failure,
     from_archive::{
-        Source,
+        Source, documents,
         private::{self, NoArchive},
     },
     say,
@@ -100,6 +100,7 @@ impl Verify {
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
         warn_if_short(&Lineage::of(genesis), summary.head.height);
+        documents::verify(&source.0)?;
         key.map_or(Ok(()), |key| private::verify(archive, &source.0, &key))
     }
 

@@ -27,6 +27,7 @@ use thiserror::Error;
 
 use crate::{
     failure::Failure,
+    lines::document,
     say::{self, one_line},
 };
 
@@ -164,6 +165,9 @@ fn receipt(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> 
     let receipt = Receipt::from_text(text).map_err(|error| error.to_string())?;
     let transaction = receipt.verify(genesis).map_err(|error| error.to_string())?;
     let mut said = says(&receipt, &transaction, genesis);
+    for one in transaction.documents().into_iter().flat_map(|content| content.attachments) {
+        said.push_str(&format!("; {}", document(&one.name, one.bytes, &one.sha256)));
+    }
     // Who is shown the receipt of a weight must not take that for the last word.
     if matches!(transaction.effect, Effect::Revise(_)) && !matches!(receipt.result, ExecutionResult::Failed { .. }) {
         said.push_str("; this does not show whether its revisions are still current: minidlt record proof does");
@@ -260,6 +264,9 @@ fn record_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Str
             if show {
                 let (author, time) = (&revision.author, rfc3339(revision.created));
                 more += &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
+            }
+            for one in revision.documents.iter().filter(|_| show) {
+                more += &format!("\n    {}", document(&one.name, one.bytes, &one.sha256));
             }
             let how = if revision.cancelled { ", and cancelled the record" } else { "" };
             format!(

@@ -1,5 +1,6 @@
 //! An archive as the source of `verify` and `restore`.
 
+pub mod documents;
 pub mod private;
 
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! The attachments of private records: taken from their authors, and given to members of this node's organisation.
+//! Attachments: taken from their authors, and given to members of this node's organisation. Those of public records are
+//! documents, and are given to all members.
 //!
 //! An author first submits the record, and learns which attachments are missing. Then he sends these, and submits the
 //! same record again. So a node takes no file that no signed transaction has announced.
@@ -14,10 +15,10 @@ use futures_util::{StreamExt as _, stream};
 use minidlt_protocol::{private::ContentId, types::Hash};
 use minidlt_services::{private_records::Upload, throttle::Throttle};
 use minidlt_storage::vault::{AttachmentError, IncomingAttachment, PIECE_BYTES, StoredFile};
-use minidlt_wire::{OCTETS, ProblemKind};
+use minidlt_wire::{OCTETS, ProblemKind, limits::COMMITTED_WAIT};
 use tokio::time::timeout;
 
-use super::private;
+use super::{documents, private, wait};
 use crate::{
     State, blocking,
     server::{auth::By, parameters::part, problem::Problem, turns::Turn},
@@ -36,7 +37,7 @@ pub async fn put(
     let (id, name) = path.into_inner();
     let record: Hash = part("id", &id)?;
     let _turn = state.transfers.wait(&caller.identity).await?;
-    let unknown = Problem::not_found(format!("no private record {record} with attachment {name:?} waits here"));
+    let unknown = Problem::not_found(format!("no record {record} with attachment {name:?} waits here"));
     match state.private.begin_upload(caller.identity.clone(), record, name).await? {
         Upload::Unknown => return Err(unknown),
         Upload::NoRoom(refusal) => return Err(Problem::refused(&refusal)),
@@ -80,7 +81,7 @@ async fn gather(payload: &mut web::Payload) -> Result<(Vec<u8>, bool), Problem> 
     Ok((gathered, false))
 }
 
-/// Sends an attachment of a committed private record.
+/// Sends an attachment of a committed private record, or a document.
 pub async fn get(
     state: web::Data<State>,
     By(caller): By,
@@ -88,8 +89,12 @@ pub async fn get(
 ) -> Result<HttpResponse, Problem> {
     let (id, name) = path.into_inner();
     let id: Hash = part("id", &id)?;
-    let access = private::access(&state, &caller.identity, id).await?;
+    wait::committed(&state, vec![id], COMMITTED_WAIT).await?;
     let turn = Arc::new(state.transfers.wait(&caller.identity).await?);
+    if let Some(file) = documents::open(&state, id, name.clone()).await? {
+        return Ok(respond(name, file, turn));
+    }
+    let access = state.private.access(&caller.identity)?;
     let (node, wanted) = (state.clone(), name.clone());
     let absent = format!("the private record {id} has no attachment {name:?} here");
     let unknown = move || Problem::not_found(absent);

@@ -7,6 +7,7 @@ mod backup;
 mod blocks;
 mod contracts;
 mod display_names;
+mod documents;
 pub mod events;
 mod explain;
 mod history;

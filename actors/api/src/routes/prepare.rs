@@ -168,8 +168,9 @@ fn records(mut record: Map<String, Value>) -> Result<Operation, Problem> {
         (None, Some(Value::Array(contents))) => contents.iter().map(Content::from_json).collect(),
         _ => return Err(Problem::bad_request(EXPECTED)),
     };
+    let documents = record.remove("documents").map(|list| member("record.documents", &list)).transpose()?;
     no_more(&record)?;
-    Ok(Operation::Record { record_type, contents })
+    Ok(Operation::Record { record_type, contents, documents: documents.unwrap_or_default() })
 }
 
 /// Replaces public keys in PEM by those in hexadecimal. A point in plain hexadecimal does not tell its curve, PEM does.

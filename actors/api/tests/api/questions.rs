@@ -21,7 +21,8 @@ const PATH: &str = "/v1/transactions";
 /// A transaction with these records.
 fn records(node: &Node, author: &str, nonce: u64, of: Option<&str>, contents: &[Value]) -> TransactionBytes {
     let contents = contents.iter().map(Content::from_json).collect();
-    let operation = Operation::Record { record_type: of.map(|name| name.parse().unwrap()), contents };
+    let operation =
+        Operation::Record { record_type: of.map(|name| name.parse().unwrap()), contents, documents: vec![] };
     let body = minidlt_protocol::transaction::Body { operation, ..node.network.body(author, nonce) };
     (&SignedTransaction::sign(&body, &key_of(author))).into()
 }

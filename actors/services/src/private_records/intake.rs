@@ -36,7 +36,8 @@ impl PrivateRecords {
         contents: Vec<Option<PrivateContent>>,
     ) -> Result<Admissions, ServiceError> {
         let mut unendorsed = admissions.iter().flatten().filter_map(Admission::unendorsed);
-        let has_private = unendorsed.any(|one| matches!(one.effect, Effect::Private(_) | Effect::Custody(_)));
+        let has_private =
+            unendorsed.any(|one| one.has_documents() || matches!(one.effect, Effect::Private(_) | Effect::Custody(_)));
         if !has_private && contents.iter().all(Option::is_none) {
             return Ok(admissions);
         }
@@ -58,6 +59,7 @@ impl PrivateRecords {
                 (Effect::Private(_), content) => self.check(caller, transaction, content, &registry)?,
                 (_, Some(_)) => Err(Refusal::Malformed("it holds no private record, and came with a content".into())),
                 (Effect::Custody(change), None) => self.check_custody(transaction, change)?.map(|()| None),
+                (_, None) if transaction.has_documents() => self.check(caller, transaction, None, &registry)?,
                 (_, None) => continue,
             };
             match checked {
@@ -89,7 +91,8 @@ impl PrivateRecords {
                 CustodyChange::Share(share) => (slice::from_ref(&share.with), transaction.content_for(&share.with)),
                 CustodyChange::Purge(_) => return Ok(Ok(())),
             },
-            _ => return Ok(Ok(())),
+            // Any node may fetch documents.
+            _ => (&[][..], transaction.content_for(own)),
         };
         let Some(id) = id else { return Ok(Ok(())) };
         if full.contains(&id) {
@@ -103,7 +106,7 @@ impl PrivateRecords {
         Ok(Ok(()))
     }
 
-    /// Checks a new private record. Returns its content.
+    /// Checks a new private record, or what stands for documents. Returns the content.
     fn check(
         self: &Arc<Self>,
         caller: &Identity,
@@ -114,7 +117,9 @@ impl PrivateRecords {
         let not_here = || Ok(Err(PrivateRefused::Gateway(self.me.clone()).into()));
         let Some(id) = transaction.content_for(&self.me.organisation) else { return not_here() };
         // What is here already is checked, too: it may have come with a share, which says nothing about its type.
-        let found = content.map_or_else(|| self.vault.get(&id), |content| Ok(Some(content)))?;
+        let found = content
+            .or_else(|| transaction.documents())
+            .map_or_else(|| self.vault.get(&id), |content| Ok(Some(content)))?;
         let Some(content) = found else { return not_here() };
         // Refusals tell the caller, who need not be the author, whether a key has a tag, and what the revision before has.
         let is_keyed = matches!(&transaction.effect, Effect::Private(private) if private.keyed.is_some());

@@ -116,7 +116,8 @@ impl Inbox {
             return if proposal.is_for(own) { Ok(()) } else { refused(PrivateRefused::Gateway(self.me.clone())) };
         };
         self.store.now().check_room(proposal, self.now())?;
-        let Some(content) = content.or_else(|| sure(vault.get(&id))) else { return Err(NotKept::NoContent) };
+        let content = transaction.documents().or(content).or_else(|| sure(vault.get(&id)));
+        let Some(content) = content else { return Err(NotKept::NoContent) };
         sure(vault.check(transaction, (&id, &content), &self.ledger.state(), &self.members.registry()))?;
         if !sure(vault.keep_proposed(New::of(transaction, id, content))) {
             return refused(sure(vault.no_room(&id, &transaction.author.organisation)));

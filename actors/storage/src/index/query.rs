@@ -78,7 +78,7 @@ pub type TypedContent<'a> = (Option<&'a Name>, Option<&'a Content>);
 /// The public records of a transaction. An edit stands for its new content, and a cancellation for the last one.
 pub fn contents(body: &Body) -> Vec<TypedContent<'_>> {
     match &body.operation {
-        Operation::Record { record_type, contents } => {
+        Operation::Record { record_type, contents, .. } => {
             contents.iter().map(|content| (record_type.as_ref(), Some(content))).collect()
         }
         Operation::Revise(edits) => {

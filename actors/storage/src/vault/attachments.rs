@@ -133,6 +133,12 @@ impl Vault {
         Ok(None)
     }
 
+    /// Whether an attachment is a document, which all members may have, also before its commit.
+    pub fn is_document(&self, id: &ContentId) -> Result<bool, VaultError> {
+        let Some((of, _)) = self.with_attachments(&id.record)? else { return Ok(false) };
+        Ok(self.get(&of)?.is_some_and(|content| content.is_public(&id.record)) && self.attached(&of)?.contains(id))
+    }
+
     /// Checks that this node can take the attachments of a content.
     pub fn check_attachments(&self, content: &PrivateContent) -> Result<(), PrivateRefused> {
         let all = MAX_WAITING_BYTES.min(self.limits.organisation_bytes) / 2;

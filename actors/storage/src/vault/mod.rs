@@ -9,7 +9,8 @@
 //! *held*, or *lacking* if it is not here. What is damaged or lost becomes lacking again, and is fetched from other
 //! holders. So a lost end of the database's log does no harm, either: the ledger is searched again from there. An
 //! attachment goes the same way as the content that it belongs to, under a [`ContentId`] of its own: its leaf in the
-//! record's tree stands in the place of the root.
+//! record's tree stands in the place of the root. The documents of a public transaction are the attachments of a content
+//! that each node derives from it.
 
 mod access;
 mod attachments;

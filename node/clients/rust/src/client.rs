@@ -1,8 +1,12 @@
 //! The usual way into a network.
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use minidlt_protocol::{
+    private::Attachment,
     state::ExecutionResult,
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
@@ -11,8 +15,12 @@ use minidlt_wire::{FoundTransactions, Record, RecordQuery, TransactionsQuery};
 use serde_json::Value;
 
 use crate::{
-    api::events::{Events, View},
-    changes::{decide, result_of},
+    api::{
+        attachments::AttachmentFile,
+        documents::attach,
+        events::{Events, View},
+    },
+    changes::{decide_with, result_of},
     error::ClientError,
     keyed::Request,
     notices::Notices,
@@ -57,16 +65,23 @@ impl Client {
     /// Signs and submits a record, and waits until it is committed. With a type, it must match that, and
     /// the type has no key.
     pub async fn submit(&self, record: &Value, record_type: Option<Name>) -> Result<Commit, ClientError> {
-        self.commit(Operation::Record { record_type, contents: vec![Content::from_json(record)] }).await
+        self.commit(Operation::Record { record_type, contents: vec![Content::from_json(record)], documents: vec![] })
+            .await
     }
 
     /// The same for any operation, such as a call of a contract. After [`ClientError::Undecided`], look for the
     /// transaction before you repeat this: each call signs a new one.
     pub async fn commit(&self, operation: Operation) -> Result<Commit, ClientError> {
+        self.commit_with(operation, &[]).await
+    }
+
+    /// The same with documents for all members. They belong to the operation's records, or to its only edit.
+    pub async fn commit_with(&self, mut operation: Operation, files: &[AttachmentFile]) -> Result<Commit, ClientError> {
+        attach(&mut operation, files)?;
         let signed = Signer::new(&self.session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
         let signed = signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
         let id = signed.id;
-        let outcome = decide(&self.session.nodes, &id, &signed.bytes).await?;
+        let outcome = decide_with(&self.session.nodes, &id, &signed.bytes, files).await?;
         let (height, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
         Ok(Commit { id, height, result })
     }
@@ -93,6 +108,21 @@ impl Client {
     pub async fn receipt(&self, id: &Hash) -> Result<String, ClientError> {
         let genesis = &self.session.user.genesis;
         receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_PATIENCE).await
+    }
+
+    /// The names, sizes and digests of a transaction's documents, as its author signed them.
+    pub async fn documents(&self, id: &Hash) -> Result<Vec<Attachment>, ClientError> {
+        self.session.documents(id).await
+    }
+
+    /// Writes one of them to a new file in this directory, if it has that size and digest. Returns the file's path.
+    pub async fn save_document(
+        &self,
+        id: &Hash,
+        document: &Attachment,
+        directory: &Path,
+    ) -> Result<PathBuf, ClientError> {
+        self.session.save_document(id, document, directory).await
     }
 
     /// The blocks from a height on, or the new ones: each once and in order, also across broken connections and

@@ -115,7 +115,7 @@ impl Signer {
         contents: Vec<Content>,
         now: Timestamp,
     ) -> Result<Envelope, Refusal> {
-        self.sign_operation(Operation::Record { record_type, contents }, now)
+        self.sign_operation(Operation::Record { record_type, contents, documents: vec![] }, now)
     }
 
     /// Tells it the type of its private records, whose policy may find signers in their contents.

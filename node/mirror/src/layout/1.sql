@@ -36,6 +36,14 @@ create table ledger_records (
 create index ledger_records_by_key on ledger_records (type, key, owner, revision) where type is not null;
 create index ledger_records_amending on ledger_records (type, key, owner, revision) where revision > 1;
 
+-- The files that public records have; not their bytes. `item` is that of the revision that added one, and 0 for records
+-- without a key.
+create table ledger_documents (
+    height bigint not null, position integer not null, item integer not null, name text not null,
+    bytes bigint not null, sha256 text not null,
+    primary key (height, position, item, name)
+);
+
 -- The records that each revision names.
 create table ledger_references (
     height bigint not null, position integer not null, item integer not null, field text not null,

@@ -105,6 +105,7 @@ pub async fn load(site: &Site) -> Result<(), Failure> {
             amend: false,
             insist: false,
             holders: None,
+            documents: &[],
         };
         let survey = rows.survey(&mut ()).await?;
         if survey.objections.count > 0 {

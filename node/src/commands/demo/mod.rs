@@ -336,6 +336,7 @@ async fn commit(site: &Site, (file, records): Input, interrupts: &mut Interrupts
         records_per_transaction: 1,
         record_type: None,
         private: None,
+        documents: vec![],
         file,
     };
     let options = Options { wait: true, blocks: true, keep_ids: IDS_KEPT, attachments: &[] };

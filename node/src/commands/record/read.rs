@@ -8,6 +8,7 @@ use minidlt_client::{
     proofs::records,
     time::rfc3339,
 };
+use minidlt_protocol::keyed::Document;
 use minidlt_wire::{HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordQuery, RevisionsQuery};
 use serde_json::json;
 
@@ -15,6 +16,7 @@ use super::{Privacy, Target, warn_of_other_owners};
 use crate::{
     failure::Failure,
     flags::{connect::ConnectNode, proof::ProofFlags, values::moment},
+    lines::document,
     say::{self, one_line},
 };
 
@@ -84,7 +86,11 @@ impl Show {
         let how = if record.cancelled { "cancelled " } else { "" };
         let (name, time) = (one_line(name), rfc3339(*created));
         let head = format!("{record_type} {name}, revision {revision}, {how}by {author} in block {height} at {time}");
-        Ok(writeln!(say::lines(), "{head}\n{:#}", json!(content))?)
+        writeln!(say::lines(), "{head}\n{:#}", json!(content))?;
+        for Document { name, bytes, sha256, transaction } in &record.documents {
+            writeln!(say::out(), "{}, of transaction {transaction}", document(name, *bytes, sha256))?;
+        }
+        Ok(())
     }
 }
 
@@ -122,6 +128,9 @@ fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord)
         Record { revision: 1, content, .. } => format!("created {}", json!(content)),
         _ => differences(changes),
     };
+    let added = record.documents.iter().filter(|one| one.transaction == *transaction);
+    let added = added.map(|one| format!("attached {}", one_line(&one.name)));
+    let what = [what].into_iter().filter(|what| !what.is_empty()).chain(added).collect::<Vec<_>>().join(", ");
     format!("revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}", rfc3339(*created))
 }
 

@@ -12,7 +12,6 @@ use minidlt_client::{
 use minidlt_import::Records;
 use minidlt_protocol::{
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
-    private::Attachment,
     record_type::{RecordType, Schema},
     registry::EntryKey,
     types::Name,
@@ -57,7 +56,7 @@ impl Submit {
         let looked = look(&opened, &options)?;
         let is_small = self.group() == 1 && self.private_to.is_empty();
         let bytes = if is_small { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
-        let attachments: Vec<Attachment> = attached.iter().map(|one| one.attachment.clone()).collect();
+        let attachments = AttachmentFile::named(attached);
         let openings = (!self.hash.is_empty()).then(|| self.openings());
         // These sign all records anew.
         let signs_anew = self.out.is_some() || self.propose;

@@ -91,8 +91,8 @@ pub struct Submit {
     /// whom
     #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', conflicts_with_all = ["records_per_transaction", "propose"])]
     pub private_to: Vec<Name>,
-    /// Attach this file to the private record; the input must hold one record
-    #[arg(long, value_name = "FILE,…", requires = "private_to", conflicts_with = "out")]
+    /// Attach this file to the record; the input must hold one. Without --private-to, all members get it, for ever
+    #[arg(long, value_name = "FILE,…", conflicts_with = "out")]
     pub attach: Vec<PathBuf>,
     /// Have private records destroyed after this time, such as 90d or 12h
     #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for)]
@@ -171,7 +171,7 @@ impl Submit {
         attached: &[AttachmentFile],
     ) -> Result<Source, ClientError> {
         let (hider, holders) = (self.hider()?, self.holders(author));
-        let attachments = attached.iter().map(|one| one.attachment.clone()).collect();
+        let attachments = AttachmentFile::named(attached);
         let private = Private { holders, keep_for: self.keep_for, attachments };
         Ok(Source {
             records,
@@ -181,6 +181,7 @@ impl Submit {
             signer,
             records_per_transaction: self.group(),
             record_type: self.record_type.clone(),
+            documents: if private.holders.is_empty() { private.attachments.clone() } else { vec![] },
             private: (!private.holders.is_empty()).then_some(private),
             file: self.file.display().to_string(),
         })

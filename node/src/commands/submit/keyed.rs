@@ -90,6 +90,7 @@ impl Submit {
             amend: self.amend,
             insist: self.insist,
             holders,
+            documents: if holders.is_none() { attached } else { &[] },
         };
         let mut progress = Meter::new("records");
         let survey = sheet.survey(&mut progress).await;

@@ -87,7 +87,7 @@ impl Submit {
         }
         if self.propose {
             let (node, _) = session.first_to_sign_for().await?;
-            let source = self.source(records, signer, &author, &mut Checkpoint::default(), &[])?;
+            let source = self.source(records, signer, &author, &mut Checkpoint::default(), &attached)?;
             let (_, draft) = one_transaction(source, &network, "--propose").await?;
             return propose(&session.nodes, &node, &draft).await;
         }

@@ -67,7 +67,9 @@ pub async fn attachment(
     let (turn, node, wanted) = (state.transfers.wait(&caller.identity).await?, state.clone(), name.clone());
     let file = blocking(move || {
         let unknown = || Problem::not_found(format!("proposal {id} has no attachment {wanted:?} here"));
-        let content = viewer.content(&*viewer.find(&id)?, usize::MAX)?.ok_or_else(unknown)?;
+        let proposal = viewer.find(&id)?;
+        let content = proposal.transaction().documents().or(viewer.content(&proposal, usize::MAX)?);
+        let content = content.ok_or_else(unknown)?;
         let attached = content.attached().unwrap_or_default();
         let (leaf, _) = attached.iter().find(|(_, one)| one.name == wanted).ok_or_else(unknown)?;
         node.api.vault.open_attachment(&ContentId { record: id, root: *leaf })?.ok_or_else(unknown)

@@ -173,7 +173,7 @@ impl Model {
                 if made.is_empty() || random.below(6) == 0 {
                     let note = super::answers::content(random);
                     let (record_type, contents) = (Some(name("note")), vec![Content::from_json(&note)]);
-                    block.push(self.signed(by, Operation::Record { record_type, contents }));
+                    block.push(self.signed(by, Operation::Record { record_type, contents, documents: vec![] }));
                     self.transactions.push((place, vec![(name("note"), note)]));
                     continue;
                 }

@@ -66,5 +66,5 @@ _READERS: dict[str, Callable[[Any, str], Any]] = {
 }
 _BYTES: dict[str, Callable[[str], bytes]] = {
     "module": b64decode,
-    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "signature", "tag"), bytes.fromhex),
+    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "sha256", "signature", "tag"), bytes.fromhex),
 }

@@ -1,4 +1,4 @@
-//! Files that belong to private records: read before they are signed for, sent to a node, and fetched from one.
+//! Files that belong to records: read before they are signed for, sent to a node, and fetched from one.
 
 use std::{
     ffi::OsStr,
@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// What is read at once.
-const CHUNK: usize = 256 << 10;
+pub(crate) const CHUNK: usize = 256 << 10;
 
 /// A file that belongs to a record.
 #[derive(Debug, Clone)]
@@ -53,6 +53,11 @@ impl AttachmentFile {
         Ok(attached)
     }
 
+    /// What is signed of these files.
+    pub fn named(files: &[Self]) -> Vec<Attachment> {
+        files.iter().map(|one| one.attachment.clone()).collect()
+    }
+
     /// Reads a whole file, for its size and digest.
     pub fn read(path: &Path) -> Result<Self, ClientError> {
         let unreadable = |reason| ClientError::Unreadable { path: path.into(), reason };
@@ -77,7 +82,7 @@ fn path_of(record: &Hash, name: &str) -> String {
 }
 
 impl NodeClient {
-    /// Sends an attachment of a private record that the node has and that waits for it.
+    /// Sends an attachment of a record that the node has and that waits for it.
     pub async fn send_attachment(&self, record: &Hash, attached: &AttachmentFile) -> Result<(), ClientError> {
         let AttachmentFile { path, attachment } = attached;
         let file = File::open(path).map_err(|reason| ClientError::Unreadable { path: path.clone(), reason })?;

@@ -6,6 +6,7 @@ pub mod blocks;
 mod contracts;
 pub(crate) mod custody;
 mod display_names;
+pub mod documents;
 pub mod entries;
 pub mod events;
 pub(crate) mod ownership;

@@ -29,6 +29,13 @@ pub enum ArchiveError {
     OtherId { path: PathBuf, height: Height, genesis: PathBuf },
     #[error("{}: it is missing; put back a copy, or have minidlt archive --private fetch it again", .0.display())]
     MissingPrivate(PathBuf),
+    #[error("{}: this document is missing; put back a copy, or have minidlt archive fetch it again", .0.display())]
+    MissingDocument(PathBuf),
+    #[error(
+        "the nodes lack document {name:?} of transaction {transaction}; name others with --node or, if it is lost for good, \
+         run this once with --without-lost"
+    )]
+    NoDocument { name: String, transaction: Hash },
     #[error("{}: it certifies other blocks than the chain has, perhaps some that a recovery left out; remove it", .0.display())]
     OtherCertificates(PathBuf),
     #[error("{}: it has version {version} of the format; use a later release of minidlt", path.display())]
@@ -58,7 +65,7 @@ impl ArchiveError {
 
     /// Whether it is a matter of the nodes, which may be over soon.
     pub fn may_pass(&self) -> bool {
-        matches!(self, Self::Follow(error) if error.may_pass())
+        matches!(self, Self::Follow(error) if error.may_pass()) || matches!(self, Self::NoDocument { .. })
     }
 }
 

@@ -51,6 +51,16 @@ impl NewFile {
     }
 }
 
+impl io::Write for NewFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.append(bytes).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 pub fn write_once(path: &Path, bytes: &[u8]) -> Result<(), ArchiveError> {
     let written = NewFile::create(path).and_then(|mut file| file.append(bytes).and_then(|()| file.finish()));
     written.map_err(ArchiveError::io(path))

@@ -3,6 +3,7 @@
 //! Nothing is locked. Each file gets its name when it is whole and on disk, and replaces none. Runs at the same time
 //! write the same segments, and recent blocks may be there twice.
 
+mod documents;
 mod error;
 mod file;
 mod part;

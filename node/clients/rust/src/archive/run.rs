@@ -9,7 +9,7 @@ use minidlt_protocol::{
 };
 use tokio::time::{Instant, sleep_until};
 
-use super::{ArchiveError, Writer, private::PrivateWriter};
+use super::{ArchiveError, Writer, documents::DocumentWriter, private::PrivateWriter};
 use crate::{
     follower::{Follower, Step},
     notices::Progress,
@@ -27,6 +27,7 @@ pub struct Coverage {
 pub struct Run {
     writer: Writer,
     follower: Follower,
+    documents: DocumentWriter,
     private: Option<PrivateWriter>,
     /// The height of the archive when it was opened.
     began: Height,
@@ -43,8 +44,19 @@ impl Run {
     /// Opens an archive of the user's network, or begins one. Must be called within a runtime.
     pub fn open(directory: &Path, session: Session, every: Duration) -> Result<Self, ArchiveError> {
         let writer = Writer::open(directory, &session.user.genesis)?;
+        let documents = DocumentWriter::open(directory, session.clone())?;
         let (began, follower) = (writer.saved(), Follower::new(session, Some(writer.position()))?);
-        Ok(Self { writer, follower, private: None, began, every, due: None, current_at: None, complete_at: None })
+        Ok(Self {
+            writer,
+            follower,
+            documents,
+            private: None,
+            began,
+            every,
+            due: None,
+            current_at: None,
+            complete_at: None,
+        })
     }
 
     /// Also saves the private records of the user's organisation. `without_lost` leaves out those that all its nodes lack.
@@ -56,6 +68,11 @@ impl Run {
     ) -> Result<Self, ArchiveError> {
         let private = PrivateWriter::open(&self.writer.archive.directory, session, recipient, without_lost)?;
         Ok(Self { private: Some(private), ..self })
+    }
+
+    /// Leaves out the documents that all nodes lack.
+    pub fn without_lost_documents(&mut self) {
+        self.documents.without_lost = true;
     }
 
     pub fn saved(&self) -> Coverage {
@@ -73,6 +90,7 @@ impl Run {
             };
             match step {
                 Step::Block(block) => {
+                    self.documents.list(&block)?;
                     self.writer.push(&block.certified, &block.results)?;
                     self.due.get_or_insert_with(|| Instant::now() + self.every);
                     if self.current_at.is_none() {
@@ -92,10 +110,13 @@ impl Run {
             }
         }
         self.save()?;
-        if let Some(private) = self.private.as_mut().filter(|_| self.current_at.is_some()) {
+        if self.current_at.is_some() {
             let (last, unseen) = (self.writer.saved(), &mut ());
             let progress: &mut dyn Progress = if self.complete_at.is_none() { progress } else { unseen };
-            private.save(&mut self.writer.archive, last, progress).await?;
+            if let Some(private) = &mut self.private {
+                private.save(&mut self.writer.archive, last, progress).await?;
+            }
+            self.documents.save(progress).await?;
         }
         self.complete_at = self.current_at;
         Ok(())

@@ -14,7 +14,11 @@ use minidlt_protocol::{
 use minidlt_wire::ProblemKind;
 use tokio::time::sleep;
 
-use crate::{api::transactions::TransactionOutcome, error::ClientError, transport::node::NodeClient};
+use crate::{
+    api::{attachments::AttachmentFile, transactions::TransactionOutcome},
+    error::ClientError,
+    transport::node::NodeClient,
+};
 
 /// Pause before the next try, if the node does not ask for another.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -29,6 +33,30 @@ pub async fn decide(
     bytes: &TransactionBytes,
 ) -> Result<TransactionOutcome, ClientError> {
     decide_within(PATIENCE, nodes, id, bytes).await
+}
+
+/// The same for a transaction that names these files. They are sent to the node that asks for them.
+pub async fn decide_with(
+    nodes: &[NodeClient],
+    id: &Hash,
+    bytes: &TransactionBytes,
+    files: &[AttachmentFile],
+) -> Result<TransactionOutcome, ClientError> {
+    let mut decided = decide(nodes, id, bytes).await;
+    // The error does not say which node has the record and waits for its files.
+    for node in nodes {
+        if !decided.as_ref().is_err_and(|error| error.is(ProblemKind::AttachmentMissing)) {
+            break;
+        }
+        for file in files {
+            match node.send_attachment(id, file).await {
+                Err(error) if !error.is(ProblemKind::NotFound) && !error.may_be_this_nodes() => return Err(error),
+                _ => {}
+            }
+        }
+        decided = decide(nodes, id, bytes).await;
+    }
+    decided
 }
 
 async fn decide_within(

@@ -13,7 +13,7 @@ mod summary;
 
 pub use self::{
     cas::{certificate, check_beside, check_ca},
-    commit::{decide, result_of},
+    commit::{decide, decide_with, result_of},
     draft::{
         bad_draft, check_endorser, check_signed, endorse, is_signed_by, normalise, read_draft, unsign, write_draft,
         write_new_draft,

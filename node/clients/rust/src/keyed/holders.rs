@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use crate::{
-    api::{attachments::AttachmentFile, transactions::TransactionOutcome},
+    api::attachments::AttachmentFile,
     changes::decide,
     error::ClientError,
     signer::{Envelope, Private, Signer},
@@ -92,32 +92,9 @@ impl Holders<'_> {
         if !fields.keyed.is_some_and(is_same) {
             return Err(ClientError::Edit("the node tells of another revision; try again".into()));
         }
-        let attachments = self.attached.iter().map(|one| one.attachment.clone()).collect();
+        let attachments = AttachmentFile::named(self.attached);
         let private = Private { holders: self.names.clone(), keep_for: None, attachments };
         signer.sign_private_with(Some(edit.record_type.clone()), (private, fields), content_of(edit)?, time::now())
-    }
-
-    /// Submits a revision, with its attachments, and waits until it is decided.
-    pub(super) async fn decide(
-        &self,
-        nodes: &[NodeClient],
-        signed: &Envelope,
-    ) -> Result<TransactionOutcome, ClientError> {
-        let mut decided = decide(nodes, &signed.id, &signed.bytes).await;
-        // The error does not say which node has the record and waits for its files.
-        for node in nodes {
-            if !decided.as_ref().is_err_and(|error| error.is(ProblemKind::AttachmentMissing)) {
-                break;
-            }
-            for attached in self.attached {
-                match node.send_attachment(&signed.id, attached).await {
-                    Err(error) if !error.is(ProblemKind::NotFound) && !error.may_be_this_nodes() => return Err(error),
-                    _ => {}
-                }
-            }
-            decided = decide(nodes, &signed.id, &signed.bytes).await;
-        }
-        decided
     }
 }
 

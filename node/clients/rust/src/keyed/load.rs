@@ -25,7 +25,7 @@ use super::{
 };
 use crate::{
     api::transactions::TransactionOutcome,
-    changes::{decide, result_of},
+    changes::{decide_with, result_of},
     error::ClientError,
     notices::Progress,
     signer::Signer,
@@ -225,7 +225,10 @@ impl Sender<'_> {
     ) -> Result<(), LoadError> {
         let commit = async |(at, RowEdit { edit, private, .. }): (usize, RowEdit)| {
             let signed = holders.sign(&mut self.signer.borrow_mut(), &edit, private)?;
-            Ok::<_, ClientError>((at, fate(signed.id, holders.decide(self.nodes, &signed).await)?))
+            Ok::<_, ClientError>((
+                at,
+                fate(signed.id, decide_with(self.nodes, &signed.id, &signed.bytes, holders.attached).await)?,
+            ))
         };
         let (has_failed, mut ended) = (Cell::new(false), Ok(()));
         let sent = stream::iter(edits.take_while(|_| !has_failed.get())).map(commit);
@@ -263,7 +266,7 @@ impl Sender<'_> {
             return Ok(None);
         }
         let signed = self.signer.borrow_mut().sign_edits(edits)?;
-        match decide(self.nodes, &signed.id, &signed.bytes).await {
+        match decide_with(self.nodes, &signed.id, &signed.bytes, self.sheet.documents).await {
             Err(error) if can_be_halved && error.is(ProblemKind::OversizedTransaction) => Ok(None),
             decided => fate(signed.id, decided).map(Some),
         }

@@ -129,5 +129,6 @@ pub(super) fn replacement(current: &Record, content: Option<&Value>) -> Edit {
         replaces: Some(current.revision),
         before: Some(current.content.clone()),
         content: content.map(Content::from_json),
+        documents: vec![],
     }
 }

@@ -15,7 +15,9 @@ use minidlt_wire::{
 use serde_json::{Map, Value};
 
 use super::{holders::Holders, request::replacement};
-use crate::{error::ClientError, submission::input::InputFile, transport::node::NodeClient};
+use crate::{
+    api::attachments::AttachmentFile, error::ClientError, submission::input::InputFile, transport::node::NodeClient,
+};
 
 /// Limit: the JSON of the rows that are compared at once, in bytes. One more row may pass it.
 const PAGE_BYTES: usize = 1 << 20;
@@ -32,6 +34,8 @@ pub struct Sheet<'a> {
     pub insist: bool,
     /// `None` if its records are public.
     pub holders: Option<&'a Holders<'a>>,
+    /// The files that belong to its only record, if that is public.
+    pub documents: &'a [AttachmentFile],
 }
 
 #[derive(Debug, Clone)]
@@ -122,7 +126,7 @@ impl Sheet<'_> {
         };
         Ok(RowEdit {
             place: row.place,
-            edit,
+            edit: Edit { documents: AttachmentFile::named(self.documents), ..edit },
             needs: verdict.needs.clone(),
             private: verdict.private.clone().unwrap_or_default(),
         })

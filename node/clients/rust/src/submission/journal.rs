@@ -397,7 +397,7 @@ pub mod tests {
         let records = contents.len();
         let (created, expires) = (Timestamp::from_millis(1000), Timestamp::from_millis(2000 + nonce));
         let author = "trader@Org01".parse().unwrap();
-        let operation = Operation::Record { record_type: None, contents };
+        let operation = Operation::Record { record_type: None, contents, documents: vec![] };
         let body = Body { network, author, created, expires, nonce, operation };
         let bytes = TransactionBytes::from(&SignedTransaction::sign(&body, &SecretKey::from_bytes(&[5; 32]).unwrap()));
         let id = Transaction::parse(bytes.clone(), &network).unwrap().id;

@@ -6,7 +6,8 @@ use std::{collections::HashMap, io, path::PathBuf, thread};
 use minidlt_import::{Place, Record, RecordError, Records};
 use minidlt_protocol::{
     limits::MAX_BULK_TRANSACTION_BYTES,
-    transaction::Content,
+    private::Attachment,
+    transaction::{Content, Operation},
     types::{Hash, Name},
 };
 use tokio::sync::mpsc;
@@ -41,6 +42,8 @@ pub struct Source {
     pub record_type: Option<Name>,
     /// `None` if all members see the records.
     pub private: Option<Private>,
+    /// The files that belong to a public record.
+    pub documents: Vec<Attachment>,
     /// The name of the input in errors.
     pub file: String,
 }
@@ -174,7 +177,7 @@ impl Run {
     }
 
     fn sign(&mut self, mut group: Vec<Content>) -> Result<Envelope, String> {
-        let Source { signer, record_type, private, .. } = &mut self.source;
+        let Source { signer, record_type, private, documents, .. } = &mut self.source;
         // A private record has a transaction of its own.
         if let Some(private) = private
             && let Some(record) = group.pop()
@@ -182,7 +185,9 @@ impl Run {
             let signed = signer.sign_private(record_type.clone(), private.clone(), record, time::now());
             return signed.map_err(|error| error.to_string());
         }
-        let signed = signer.sign(record_type.clone(), group, time::now());
+        let operation =
+            Operation::Record { record_type: record_type.clone(), contents: group, documents: documents.clone() };
+        let signed = signer.sign_operation(operation, time::now());
         signed.map_err(|refusal| format!("it would not be accepted: {refusal}"))
     }
 

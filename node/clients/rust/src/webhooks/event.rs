@@ -4,7 +4,7 @@
 use minidlt_protocol::{
     contract,
     keyed::Edit,
-    private::{CustodyChange, PrivateRecord, Purge, Share},
+    private::{Attachment, CustodyChange, PrivateRecord, Purge, Share},
     state::ExecutionResult,
     transaction::{Body, Content, Operation},
     types::{Hash, Name, Timestamp},
@@ -26,7 +26,8 @@ pub const KINDS: [&str; 8] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURG
 /// One thing that a transaction did.
 #[derive(Clone, Copy)]
 pub enum Fact<'a> {
-    Record(Option<&'a Name>, &'a Content),
+    /// With the documents of its transaction.
+    Record(Option<&'a Name>, &'a Content, &'a [Attachment]),
     Edit(&'a Edit),
     Private(&'a PrivateRecord),
     Share(&'a Share),
@@ -40,8 +41,8 @@ impl<'a> Fact<'a> {
     pub fn all(Body { operation, .. }: &'a Body, result: &'a ExecutionResult, own: &Name) -> Vec<Self> {
         match (operation, result) {
             (_, ExecutionResult::Failed { .. }) => Vec::new(),
-            (Operation::Record { record_type, contents }, _) => {
-                contents.iter().map(|content| Self::Record(record_type.as_ref(), content)).collect()
+            (Operation::Record { record_type, contents, documents }, _) => {
+                contents.iter().map(|content| Self::Record(record_type.as_ref(), content, documents)).collect()
             }
             (Operation::Revise(edits), _) => edits.iter().map(Self::Edit).collect(),
             (Operation::Private(private), _) if private.holders.contains(own) && !private.is_secret() => {
@@ -75,7 +76,10 @@ impl<'a> Fact<'a> {
     /// What its event says about it. That of an edit needs the type's key, too.
     pub fn data(self) -> Value {
         match self {
-            Self::Record(record_type, content) => json!({ "type": record_type, "content": content }),
+            Self::Record(record_type, content, []) => json!({ "type": record_type, "content": content }),
+            Self::Record(record_type, content, documents) => {
+                json!({ "type": record_type, "content": content, "documents": documents })
+            }
             Self::Edit(edit) => json!({ "type": edit.record_type }),
             Self::Private(PrivateRecord { record_type, holders, until, keyed, .. }) => {
                 json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed })

@@ -124,7 +124,7 @@ impl Subscription {
         let is = |wanted: &Option<Name>, name: &Name| wanted.as_ref().is_none_or(|wanted| wanted == name);
         self.covers(fact.kind())
             && match fact {
-                Fact::Record(record_type, content) => self.filter.passes(record_type, Some(content)),
+                Fact::Record(record_type, content, _) => self.filter.passes(record_type, Some(content)),
                 Fact::Edit(edit) => {
                     self.filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
                         && self.changed.as_deref().is_none_or(|field| changes(edit, field))

@@ -63,6 +63,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   public_key: hex,
   record: hex,
   root: hex,
+  sha256: hex,
   signature: hex,
   tag: hex,
   gateways: listOf(identity),

@@ -53,10 +53,16 @@ pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Res
 
 /// A revision as the API shows it.
 fn shown(id: &RecordId, revision: &Revision) -> Result<Value, String> {
-    let Revision { revision, owner, cancelled, content, links, author, transaction, height, created, .. } = revision;
-    Ok(json!({
+    let Revision {
+        revision, owner, cancelled, content, links, documents, author, transaction, height, created, ..
+    } = revision;
+    let mut shown = json!({
         "type": id.record_type, "key": id.key, "name": id.name(), "owner": owner, "revision": revision,
         "cancelled": cancelled, "content": content.to_json().map_err(text)?, "links": links, "author": author,
         "transaction": transaction, "height": height, "created": created,
-    }))
+    });
+    if !documents.is_empty() {
+        shown["documents"] = json!(documents);
+    }
+    Ok(shown)
 }

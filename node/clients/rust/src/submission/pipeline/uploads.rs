@@ -1,4 +1,4 @@
-//! Sends the attachments of a private record to the node that takes the record.
+//! Sends the attachments of a record to the node that takes the record.
 
 use futures_util::FutureExt as _;
 use minidlt_protocol::types::Hash;

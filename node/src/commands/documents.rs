@@ -1,0 +1,56 @@
+//! `minidlt documents`: lists and saves the files of a transaction's public records.
+
+use std::{fs, io::Write as _, path::PathBuf};
+
+use minidlt_client::{ClientError, block_on};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::types::Hash;
+
+use crate::{
+    failure::{Failure, Interruption},
+    flags::connect::ConnectNode,
+    lines, say,
+};
+
+/// List the documents that a transaction has attached to public records, or save them
+///
+/// Their names, sizes and digests come from the transaction's receipt, and each file is checked against them.
+#[derive(Debug, clap::Args)]
+pub struct Documents {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// Take those of the transaction with this id
+    #[arg(value_name = "ID")]
+    id: Hash,
+    /// Write them to this directory
+    #[arg(long, value_name = "DIR")]
+    save: Option<PathBuf>,
+}
+
+impl Documents {
+    pub fn run(self) -> Result<(), Failure> {
+        block_on(async {
+            let (session, id) = (self.connect.session()?, &self.id);
+            let documents = session.documents(id).await?;
+            if documents.is_empty() {
+                say::note(format_args!(
+                    "transaction {id} has no documents; for a private record: minidlt private show"
+                ));
+            }
+            for one in &documents {
+                writeln!(say::out(), "{}", lines::document(&one.name, one.bytes, &one.sha256))?;
+            }
+            let Some(directory) = &self.save else { return Ok(()) };
+            let failed = |reason| ClientError::File { path: directory.clone(), action: "be made", reason };
+            fs::create_dir_all(directory).map_err(failed)?;
+            let mut interrupts = Interrupts::listen()?;
+            for document in &documents {
+                // A file that is not complete is removed when this is dropped.
+                let saved = interrupts.unless_told(session.save_document(id, document, directory)).await;
+                let path = saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+                say::note(format_args!("saved {}", path.display()));
+            }
+            Ok(())
+        })
+    }
+}

@@ -41,6 +41,11 @@ fn console_lets_admins_agree_by_the_inbox_alone() {
 }
 
 #[test]
+fn console_makes_signs_declines_and_corrects_proposals() {
+    run(&mut tests(&network(), &["inbox"], "trader"));
+}
+
+#[test]
 fn console_names_a_node_that_was_killed() {
     let cluster = network();
     let victim = cluster.pid(3).to_string();

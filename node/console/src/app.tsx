@@ -12,7 +12,7 @@ import { LagNotice } from "./frame/lag.js";
 import { Menu } from "./frame/menu.js";
 import { DisplayNamesProvider } from "./ledger/display-names.js";
 import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
-import { ProposalsContext, useProposalPolling } from "./ledger/proposals.js";
+import { ProposalCountsContext, useProposalPolling } from "./ledger/proposals.js";
 import { type Session, SessionContext, hasRole, openSession } from "./ledger/session.js";
 import { StatusProvider } from "./ledger/status.js";
 import { Contracts } from "./screens/contracts/screen.js";
@@ -45,7 +45,7 @@ const SCREENS: Readonly<Record<string, Screen>> = {
   ledger: { title: "Ledger", screen: LedgerScreen },
   transaction: { title: "Transaction", screen: Transaction, below: "ledger" },
   submit: { title: "Submit", screen: Submit, isFor: (session) => hasRole(session, "submitter") },
-  inbox: { title: "Inbox", screen: Inbox, isFor: ({ me }) => me.roles.length > 0 },
+  inbox: { title: "Inbox", screen: Inbox, isFor: ({ me }) => me.roles.length > 0, isEarly: true },
   users: { title: "Members", screen: Members },
   nodes: { title: "Nodes", screen: Members, below: "users" },
   organisations: { title: "Organisations", screen: Members, below: "users" },
@@ -156,13 +156,13 @@ function Providers(given: {
       () => undefined,
     );
   }, [live.changed]);
-  const proposals = useProposalPolling();
+  const counts = useProposalPolling();
   return (
     <StatusProvider pauseMs={statusPauseMs}>
       <BlockFeedContext.Provider value={live}>
-        <ProposalsContext.Provider value={proposals}>
+        <ProposalCountsContext.Provider value={counts}>
           <DisplayNamesProvider>{children}</DisplayNamesProvider>
-        </ProposalsContext.Provider>
+        </ProposalCountsContext.Provider>
       </BlockFeedContext.Provider>
     </StatusProvider>
   );

@@ -8,9 +8,8 @@ import { after, before, describe, test } from "node:test";
 
 import { Failed, Ledger, edits } from "minidlt";
 
-import { violations } from "./axe.mjs";
 import { keyOf, launch, skip } from "./browser.mjs";
-import { directory, fresh, pagesOf, part, setRecordType, sign } from "./people.mjs";
+import { directory, fresh, look, pagesOf, part, setRecordType, sign } from "./people.mjs";
 
 const [LOT, SHIPMENT] = [fresh("lot"), fresh("shipment")];
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -60,14 +59,6 @@ const sheet = (name, lines) => ({ name, mimeType: "text/csv", buffer: Buffer.fro
 const lots = (count) =>
   Array.from({ length: count }, (_, at) => `L-${String(at + 1).padStart(4, "0")},${439 + at},2/1/2024,Ely,north,x`);
 const HEADING = "Lot no.,Weight,PICKED,farm.town,farm.field,Remark";
-
-/** Checks what is shown by the rules of WCAG. With TEST_SCREENSHOTS, it also saves a picture there. */
-async function look(page, name) {
-  assert.deepEqual(await violations(page), [], name);
-  const { TEST_SCREENSHOTS: place } = process.env;
-  if (place)
-    await page.screenshot({ path: join(place, `${name}.png`), fullPage: !(await page.getByRole("dialog").count()) });
-}
 
 describe("records with a key", { skip }, () => {
   let browser, people, ledger;
@@ -175,7 +166,7 @@ describe("records with a key", { skip }, () => {
     await agree(page, "1 proposed.");
     await others(page);
     const title = `Amend ${SHIPMENT} S-1: status "packed" → "received"`;
-    const inbox = await people.show("admin-Org02", "inbox");
+    const inbox = (await people.read("admin-Org02", title)).page();
     await inbox
       .getByRole("article", { name: title })
       .getByRole("row", { name: /^status .*packed .*received$/ })
@@ -184,7 +175,7 @@ describe("records with a key", { skip }, () => {
     await inbox.getByRole("button", { name: "Read and sign" }).click();
     await inbox.getByRole("dialog", { name: title }).waitFor();
     await sign(inbox, "admin-Org02");
-    await inbox.getByText(`${title}: everybody has signed, and it was committed`).waitFor();
+    await inbox.getByText("Everybody has signed, and it was committed").waitFor();
   });
 
   test("the ledger shows each revision, which are superseded, and what failed", async () => {
@@ -320,8 +311,8 @@ describe("records with a key", { skip }, () => {
       keyed: { ...keyed, cancel: undefined, states: undefined },
     };
     const made = await admin.propose({ change: { set_record_type: looser } });
-    const inbox = await people.show("admin-Org02", "inbox");
     const title = `Change record type ${SHIPMENT}: other signers, other states and other indexes`;
+    const inbox = (await people.read("admin-Org02", title)).page();
     await inbox
       .getByRole("article", { name: title })
       .getByRole("row", { name: /^States .*packed → received.* none$/ })

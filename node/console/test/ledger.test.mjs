@@ -437,7 +437,7 @@ describe("the console", { skip }, () => {
           await dialog.getByRole("button", { name: "Sign", exact: true }).click();
           await dialog.getByText("it is on the ledger already").waitFor();
         };
-        await on("inbox", signLate, { user: holder });
+        await on(`inbox/${proposal}`, signLate, { user: holder });
         // The page does not ask again by itself.
         await page.reload();
         await page.getByText("was destroyed by its holders").waitFor();

@@ -71,14 +71,12 @@ describe("members", { skip }, () => {
 
     const joining = `Let organisation ${organisation} join`;
     const second = await people.signInInbox(joining, "admin-Org02");
-    await part(second, "Waits for others")
+    await second
       .getByRole("article", { name: joining })
       .getByText(/signed: .*admin-Org02@Org02; missing: 1 of/)
       .waitFor();
     const last = await people.signInInbox(joining, "admin-Org03");
-    const decided = part(last, "Decided lately").getByText(joining);
-    await decided.getByText("it was committed").waitFor();
-    await decided.getByRole("link").click();
+    await last.getByText("Everybody has signed, and it was committed").getByRole("link").click();
     assert.match(last.url(), /#\/transaction\/[0-9a-f]{64}$/);
 
     await page.getByRole("link", { name: organisation }).click();
@@ -200,7 +198,7 @@ describe("members", { skip }, () => {
     const proposal = page.getByRole("article", { name: `Change node ${identity}` });
     await proposal.getByRole("button", { name: "Withdraw" }).click();
     await proposal.getByRole("dialog").getByRole("button", { name: "Withdraw" }).click();
-    await proposal.waitFor({ state: "detached" });
+    await proposal.getByText("withdrawn", { exact: true }).waitFor();
 
     await people.show("admin", `nodes/${identity}`);
     await entry.getByRole("button", { name: "Suspend" }).click();
@@ -244,19 +242,18 @@ describe("members", { skip }, () => {
     await former.waitFor({ state: "detached" });
   });
 
-  test("who proposed something withdraws it, and it leaves all inboxes", async () => {
+  test("who proposed something withdraws it, and it ends for all", async () => {
     const page = await people.show("admin", "organisations/Org04");
     await page.getByRole("button", { name: "Remove" }).click();
     await sign(page, "admin");
-    const other = await people.show("admin-Org02", "inbox");
-    const there = other.getByRole("article", { name: "Remove organisation Org04" });
+    const there = await people.read("admin-Org02", "Remove organisation Org04");
     await there.getByText("all revoked, for ever").waitFor();
-    await people.show("admin", "inbox");
-    const mine = part(page, "Proposed by you").getByRole("article", { name: "Remove organisation Org04" });
+    await people.show("admin", "inbox/yours");
+    await part(page, "Proposed by you").getByRole("link", { name: "Remove organisation Org04" }).click();
+    const mine = page.getByRole("article");
     await mine.getByRole("button", { name: "Withdraw" }).click();
     await mine.getByRole("dialog").getByRole("button", { name: "Withdraw" }).click();
-    await mine.waitFor({ state: "detached" });
-    await there.waitFor({ state: "detached" });
+    await there.getByText("withdrawn", { exact: true }).waitFor();
   });
 
   test("the screens are accessible", async () => {

@@ -30,10 +30,22 @@ export async function setRecordType(set) {
 /** A part of a screen that has a title. */
 export const part = (page, title) => page.getByRole("region", { name: title });
 
+/** Checks what is shown by the rules of WCAG. With TEST_SCREENSHOTS, it also saves pictures there, wide and narrow. */
+export async function look(page, name) {
+  assert.deepEqual(await violations(page), [], name);
+  const { TEST_SCREENSHOTS: place } = process.env;
+  if (!place) return;
+  const [size, fullPage] = [page.viewportSize(), !(await page.getByRole("dialog").count())];
+  for (const width of [390, size.width]) {
+    await page.setViewportSize({ ...size, width });
+    await page.screenshot({ path: join(place, `${name}-${width}.png`), fullPage });
+  }
+}
+
 /** Signs what the dialog shows, with the key of this user. */
-export async function sign(page, name) {
+export async function sign(page, name, action = "Sign") {
   const dialog = page.getByRole("dialog");
-  const button = dialog.getByRole("button", { name: "Sign", exact: true });
+  const button = dialog.getByRole("button", { name: action, exact: true });
   await button.waitFor();
   const key = dialog.locator("input[type=file]");
   if ((await key.count()) > 0) await key.setInputFiles(await keyOf(beside(name)));
@@ -62,12 +74,19 @@ export function pagesOf(browser) {
     return page;
   }
 
+  /** Opens the proposal that waits for somebody under this title, and returns it. */
+  async function read(name, title) {
+    const page = await show(name, "inbox");
+    await part(page, "Waits for you").getByRole("link", { name: title }).click();
+    return page.getByRole("article");
+  }
+
   /** Has people sign what waits in their inboxes under this title. Returns the page of the last one. */
   async function signInInbox(title, ...names) {
     let page;
     for (const name of names) {
-      page = await show(name, "inbox");
-      const proposal = part(page, "Waits for your signature").getByRole("article", { name: title });
+      const proposal = await read(name, title);
+      page = proposal.page();
       await proposal.getByRole("button", { name: "Read and sign" }).click();
       await sign(page, name);
     }
@@ -92,5 +111,5 @@ export function pagesOf(browser) {
     for (const [name, page] of left) assert.deepEqual(faultsOf(page), [], name);
   }
 
-  return { show, signInInbox, assertAccessible, leave };
+  return { show, read, signInInbox, assertAccessible, leave };
 }

@@ -6,7 +6,7 @@ import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { Draft, Ledger, readUser } from "minidlt";
+import { Ledger, readUser } from "minidlt";
 
 import { faultsOf, launch, open, shut, skip } from "./browser.mjs";
 import { moduleOf } from "./greeter.mjs";
@@ -62,7 +62,12 @@ async function furnish() {
   const { value: entry } = await admin.entry("policies", "orderers");
   const veto = { all: [majority, { organisation: "Org01", role: "admin" }] };
   const change = { set_policy: { name: "orderers", revision: entry.revision, policy: veto } };
-  await admin.propose(await Draft.sign(await readUser(beside("admin")), { change }));
+  await admin.propose({ change });
+  const confirmation = { name: "confirmation", schema: TRADE, policy: { organisation: "Org02", role: "admin" } };
+  await (await admin.send({ change: { set_record_type: confirmation } }, { endorsers })).committed();
+  for (const { error } of await trader.proposeAll("confirmation", trades.slice(0, 4), { per: "row" })) {
+    assert.ifError(error);
+  }
   await Promise.all([admin.close(), trader.close()]);
   return submission.id;
 }
@@ -102,7 +107,16 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
       await rows.scrollIntoViewIfNeeded();
     },
   );
-  take("inbox", "admin-Org02", () => "inbox");
+  take(
+    "inbox",
+    "admin-Org02",
+    () => "inbox",
+    async (page) => {
+      await page.getByRole("button", { name: "Select all 5" }).click();
+      await page.getByText("5 selected").waitFor();
+      await page.getByRole("checkbox", { name: "Set policy" }).uncheck();
+    },
+  );
   take("members", "admin", () => "users");
   take("policies", "admin", () => "policies");
   take("record-types", "admin", () => "record-types");

@@ -88,8 +88,7 @@ describe("rules", { skip }, () => {
     await form.getByRole("button", { name: "Make" }).click();
     await sign(page, "admin");
     const title = `Make record type ${name}`;
-    const inbox = await people.show("admin-Org02", "inbox");
-    const proposal = part(inbox, "Waits for your signature").getByRole("article", { name: title });
+    const proposal = await people.read("admin-Org02", title);
     await proposal.getByText("at least 0.5").waitFor();
     await people.signInInbox(title, "admin-Org02", "admin-Org03");
 
@@ -121,8 +120,7 @@ describe("rules", { skip }, () => {
     await change.getByRole("button", { name: "Change" }).click();
     await sign(page, "admin");
     const changing = `Change record type ${name}: other fields`;
-    await people.show("admin-Org02", "inbox");
-    const changed = inbox.getByRole("article", { name: changing });
+    const changed = await people.read("admin-Org02", changing);
     await changed.getByRole("row", { name: "lots / each item / price new – number; at most 5" }).waitFor();
     await changed.getByRole("row", { name: "price changed number; at least 0.5 number; at least 2" }).waitFor();
     assert.equal(await changed.getByRole("row", { name: "seller" }).count(), 0);
@@ -224,8 +222,8 @@ describe("rules", { skip }, () => {
     await sign(page, "admin");
 
     const title = `Approve what is proposed for contract ${name}`;
-    const other = await people.show("admin-Org02", "inbox");
-    const proposal = other.getByRole("article", { name: title });
+    const proposal = await people.read("admin-Org02", title);
+    const other = proposal.page();
     await proposal.getByRole("button", { name: "Read and sign" }).click();
     for (const place of [proposal, other.getByRole("dialog")]) {
       await place.getByText(createHash("sha256").update(buffer).digest("hex"), { exact: true }).waitFor();

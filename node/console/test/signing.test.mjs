@@ -91,7 +91,7 @@ describe("signing", { skip }, () => {
 
     await page.keyboard.press("Enter");
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
-    await dialog.getByRole("button", { name: "Sign", exact: true }).click();
+    await dialog.getByRole("button", { name: "Sign and submit" }).click();
     const [, id] = /#\/inbox\/(.*)/.exec(await page.getByText("See who is missing").getAttribute("href"));
     assert.equal((await ledger.proposal(id)).operation.record.type, name);
     await ledger.withdraw(id);
@@ -99,34 +99,32 @@ describe("signing", { skip }, () => {
     await shut(page);
   });
 
-  test("an inbox shows records as tables, and nothing that cannot be signed any more", async () => {
+  test("an inbox shows records as tables, and tells what cannot be signed any more", async () => {
     const user = beside("admin-Org02");
     const type = (await ledger.entries("record-types")).find(({ name }) => name.startsWith("deal-")).name;
     const contents = Array.from({ length: 300 }, (_, lot) => ({ lot }));
     // The page is there before the time of the proposal begins.
     const page = await open(browser, user, "inbox");
-    await page.getByRole("heading", { name: "Waits for your signature" }).waitFor();
-    const signed = await Draft.sign(ledger.user, { record: { type, contents } }, { lifetimeMs: 25_000 });
+    await page.getByText("Nothing waits for your signature").waitFor();
+    const signed = await Draft.sign(ledger.user, { record: { type, contents } }, { lifetimeMs: 20_000 });
     await ledger.propose(signed);
-    const proposal = page.locator(`[data-id="${signed.id}"]`);
+    await page.locator(`[data-id="${signed.id}"]`).getByRole("link").click();
+    const proposal = page.getByRole("article");
     await proposal.getByRole("row", { name: "8 7", exact: true }).waitFor();
     assert.ok((await proposal.boundingBox()).height < 1000);
 
     await proposal.getByRole("button", { name: "Read and sign" }).click();
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(user));
-    await proposal.waitFor({ state: "detached" });
-    assert.ok(Date.now() - signed.expires.getTime() < 10_000);
+    await page.locator("article").getByText("not signed in time").waitFor({ timeout: 60_000 });
     await dialog.getByRole("button", { name: "Sign", exact: true }).click();
     await dialog.getByText("The time in which it could be signed is over").waitFor();
     if (hasNewRules) await dialog.getByRole("link", { name: "Your key" }).click();
     else await page.keyboard.press("Escape");
     await dialog.waitFor({ state: "detached" });
     await page.getByRole("link", { name: "Inbox" }).click();
-    const decided = part(page, "Decided lately").getByText("Submit 300 records");
-    await decided.getByText("not signed in time").waitFor();
-    await page.reload();
-    await decided.getByText("not signed in time").waitFor();
+    await page.getByRole("link", { name: "Ended" }).click();
+    await page.getByRole("row", { name: /Submit 300 records.*expired/ }).waitFor();
     assert.deepEqual(faultsOf(page), []);
     await shut(page);
   });
@@ -260,14 +258,6 @@ describe("signing", { skip }, () => {
     await page
       .locator(".drop input")
       .setInputFiles({ name: "a.json", mimeType: "", buffer: Buffer.from('{"lot": 8}') });
-    // What people must sign, they must see.
-    const type = page.getByRole("combobox", { name: "Record type" });
-    const [deal] = (await type.locator("option").allTextContents()).filter((name) => name.startsWith("deal-"));
-    await type.selectOption(deal);
-    await page.getByText("so they cannot be private").waitFor();
-    assert.ok(await page.getByRole("button", { name: "Sign, and ask the others" }).isDisabled());
-    await type.selectOption("None: any record");
-
     await page.getByRole("button", { name: "Sign and submit" }).click();
     const dialog = page.getByRole("dialog");
     await dialog.getByText("Only Org01, Org03 can read the record. They destroy it after 30 days.").waitFor();

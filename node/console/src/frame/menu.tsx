@@ -2,7 +2,7 @@ import type { Identity } from "minidlt/browser";
 import { useEffect, useRef, useState } from "preact/hooks";
 
 import { href } from "../browser/router.js";
-import { useProposals } from "../ledger/proposals.js";
+import { useProposalCounts } from "../ledger/proposals.js";
 import "./frame.css";
 
 interface MenuProps {
@@ -14,7 +14,7 @@ interface MenuProps {
 
 /** The screens: a list at the side, or behind a button where there is no room for it. */
 export function Menu({ links, title, who }: MenuProps) {
-  const waiting = useProposals()?.filter((proposal) => proposal.asks_you).length ?? 0;
+  const waiting = useProposalCounts()?.asks_you ?? 0;
   const [isOpen, setOpen] = useState(false);
   const place = useRef<HTMLElement>(null);
   const button = useRef<HTMLButtonElement>(null);
@@ -77,7 +77,7 @@ function Waiting({ count }: { readonly count: number }) {
   if (count === 0) return null;
   return (
     <span class="mark warn">
-      {count}
+      {count.toLocaleString()}
       <span class="unseen"> {count === 1 ? "waits" : "wait"} for you</span>
     </span>
   );

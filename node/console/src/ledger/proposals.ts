@@ -1,27 +1,52 @@
-/** What waits for signatures, followed once for all screens. */
+/** How many proposals there are, followed once for all screens. Each screen fetches those that it shows. */
 
 import type { api } from "minidlt/browser";
 import { createContext } from "preact";
-import { useContext, useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { type Inputs, useContext, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
+import { type Resource, useResource } from "../ui/load.js";
 import { get } from "./requests.js";
+import { useNodeStatus } from "./status.js";
+
+/** The version of the rules that brings declines, remarks, private proposals, and lifetimes of more than a day. */
+export const AGREEMENT_RULES = 3;
 
 const PAUSE_MS = 5000;
-/** Timers cannot wait much longer than some days. */
-const LONGEST_MS = 24 * 3_600_000;
+/** While hundreds are signed, there is news all the time. */
+const BETWEEN_NEWS_MS = 300;
 
-/** All proposals, the oldest first, as soon as the node has told them. */
-type Proposals = readonly api.WaitingProposal[] | undefined;
+/** A new object with each answer of the node. */
+export const ProposalCountsContext = createContext<api.FolderCounts | undefined>(undefined);
 
-export const ProposalsContext = createContext<Proposals>(undefined);
-
-export function useProposals(): Proposals {
-  return useContext(ProposalsContext);
+export function useProposalCounts(): api.FolderCounts | undefined {
+  return useContext(ProposalCountsContext);
 }
 
-/** Follows the proposals for as long as the component is there. */
-export function useProposalPolling(): Proposals {
-  const [proposals, setProposals] = useState<Proposals>();
+export function useHasAgreementRules(): boolean {
+  return (useNodeStatus().status?.rules.version ?? 0) >= AGREEMENT_RULES;
+}
+
+/** Like `useResource`, and fetches again when there may be news of proposals. News does not cut a request short. */
+export function useProposalResource<Value>(
+  load: (signal: AbortSignal) => Promise<Value>,
+  inputs: Inputs,
+): [Resource<Value>, () => void] {
+  const news = useProposalCounts();
+  const last = useRef({ news, isDone: false });
+  const [loaded, again] = useResource((signal) => {
+    last.current = { news, isDone: false };
+    const request = last.current;
+    return load(signal).finally(() => (request.isDone = true));
+  }, inputs);
+  useEffect(() => {
+    if (last.current.isDone && last.current.news !== news) again();
+  }, [news, loaded]);
+  return [loaded, again];
+}
+
+/** Follows the counts for as long as the component is there. */
+export function useProposalPolling(): api.FolderCounts | undefined {
+  const [counts, setCounts] = useState<api.FolderCounts>();
   const isSeen = useSeen();
   useEffect(() => {
     // Browsers have six connections to a node for all their windows, and each question holds one until there is news.
@@ -30,20 +55,22 @@ export function useProposalPolling(): Proposals {
     void (async () => {
       let known = "";
       while (!end.signal.aborted) {
+        let pauseMs = BETWEEN_NEWS_MS;
         try {
           // The node answers when there is something new.
-          const { changes, proposals } = await get<api.WaitingProposals>(`/v1/proposals${known}`, end.signal);
-          known = `?changes=${changes}`;
-          setProposals(proposals);
+          const { changes, counts } = await get<api.WaitingProposals>(`/v1/proposals?${known}limit=1`, end.signal);
+          known = `changes=${changes}&`;
+          setCounts(counts);
         } catch {
           // The connection's state is shown elsewhere.
-          await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+          pauseMs = PAUSE_MS;
         }
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }
     })();
     return () => end.abort();
   }, [isSeen]);
-  return useUnexpired(proposals);
+  return counts;
 }
 
 /** Whether the page is in front, and not in a hidden tab or a minimised window. */
@@ -56,15 +83,4 @@ function useSeen(): boolean {
     return () => document.removeEventListener("visibilitychange", look);
   }, []);
   return isSeen;
-}
-
-/** Leaves out proposals as soon as they expire. Nodes remove them only now and then. */
-function useUnexpired(proposals: Proposals): Proposals {
-  const [now, setNow] = useState(Date.now);
-  const next = Math.min(...(proposals ?? []).map(({ expires }) => expires).filter((expires) => expires > now));
-  useEffect(() => {
-    const timer = setTimeout(() => setNow(Date.now()), Math.min(next - Date.now(), LONGEST_MS));
-    return () => clearTimeout(timer);
-  }, [next, now]);
-  return useMemo(() => proposals?.filter(({ expires }) => expires > now), [proposals, now]);
 }

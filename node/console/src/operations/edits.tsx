@@ -72,7 +72,7 @@ function Amendment({ of: { before, content } }: { readonly of: api.Edit }) {
 }
 
 /** Fields, each with its old and its new value. */
-function Changes({ of: changes }: { readonly of: readonly api.FieldChange[] }) {
+export function Changes({ of: changes }: { readonly of: readonly api.FieldChange[] }) {
   const shown = (value: unknown) =>
     value === undefined ? <em class="quiet">no such field</em> : <ExactValue of={value} />;
   return (

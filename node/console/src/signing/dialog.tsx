@@ -2,11 +2,10 @@ import { type Draft, Failed, Unreachable } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../browser/router.js";
-import { useProposals } from "../ledger/proposals.js";
 import { useSession } from "../ledger/session.js";
 import { useTitle } from "../operations/use-title.js";
 import { asError, useResource } from "../ui/load.js";
-import { ResourceView, Mark, Notice } from "../ui/notice.js";
+import { ResourceView, Notice } from "../ui/notice.js";
 import { PlaceholderProvider, usePlaceholders } from "../ui/placeholders.js";
 import {
   type Preparation,
@@ -28,6 +27,8 @@ type State =
   | { readonly at: "failed"; readonly error: Error }
   /** No answer came, so it may be committed. */
   | { readonly at: "lost"; readonly id: string; readonly work: () => Promise<SignResult> };
+
+const WHEN_ALL_HAVE_SIGNED = "It is committed when nobody’s signature is missing any more.";
 
 /** Told what came of it, and what it was. */
 type End = (signed: SignResult, title: string) => void;
@@ -86,11 +87,7 @@ export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; r
               {placeholders.length > 0 && (
                 <JsonConsent isFailed={placeholders.includes("failed")} isAccepted={isByJson} accept={setByJson} />
               )}
-              {isTheirs ? (
-                <MissingSignatures id={draft.id} />
-              ) : (
-                <p class="quiet small">{afterwards(draft.operation)}</p>
-              )}
+              <p class="quiet small">{isTheirs ? WHEN_ALL_HAVE_SIGNED : afterwards(draft.operation)}</p>
             </>
           )}
         </ResourceView>
@@ -117,19 +114,4 @@ function afterwards(operation: Draft["operation"]): string {
   return isAlone
     ? `It is ${committed}.`
     : `If nobody else must sign it, it is ${committed}. Otherwise it waits for the others, who find it in their inbox.`;
-}
-
-/** Whose signatures the proposal of somebody else has, and needs. */
-function MissingSignatures({ id }: { readonly id: string }) {
-  const policies = useProposals()?.find((proposal) => proposal.id === id)?.policies ?? [];
-  return (
-    <div class="stack small">
-      <p class="quiet">It is committed when nobody’s signature is missing any more.</p>
-      {policies.map(({ policy, rule, met }) => (
-        <p key={policy}>
-          <Mark tone={met ? "good" : "warn"}>{met ? "signed" : "waits"}</Mark> {policy}: {rule}
-        </p>
-      ))}
-    </div>
-  );
 }

@@ -51,7 +51,9 @@ export async function prepare({ ledger, genesis }: Session, operation: Operation
       return new Uint8Array(64);
     },
   };
-  const draft = await Draft.sign({ identity: ledger.user.identity, key: nobody, genesis }, operation);
+  // The same bytes are proposed if it turns out that others must sign them.
+  const lifetimeMs = await ledger.proposalLifetimeMs();
+  const draft = await Draft.sign({ identity: ledger.user.identity, key: nobody, genesis }, operation, { lifetimeMs });
   const { body } = JSON.parse(draft.text) as { body: string };
   const sign = async (key: Key) => {
     const signature = toBase64(await key.sign(message));

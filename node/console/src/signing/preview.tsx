@@ -1,17 +1,18 @@
 import type { Draft } from "minidlt/browser";
 
 import { nameOf } from "../formats/words.js";
-import { Comparison } from "../operations/comparison.js";
+import { DraftView } from "../operations/draft-view.js";
 import { More } from "../ui/more.js";
 import { Time } from "../ui/time.js";
 import { Json } from "../ui/values.js";
 
 /** Shows what a transaction does, as the inbox does, and all that is signed. */
-export function Preview({ draft: { operation, author, expires, id } }: { readonly draft: Draft }) {
+export function Preview({ draft }: { readonly draft: Draft }) {
+  const { operation, author, expires, id } = draft;
   return (
     <>
-      <Comparison operation={operation} />
-      <More title="All that is signed" open={(operation.record ?? operation.revise) === undefined}>
+      <DraftView draft={draft} />
+      <More title="All that is signed" open={(operation.record ?? operation.revise ?? operation.private) === undefined}>
         {() => (
           // It is scrolled, also by keyboard.
           <div class="stack whole" tabIndex={0} role="group" aria-label="All that is signed">

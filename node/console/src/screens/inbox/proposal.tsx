@@ -1,84 +1,127 @@
-import type { api } from "minidlt/browser";
+/** One proposal: what it does, who signed it, what was said, and what this person can do. */
+
+import { type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
+import { href } from "../../browser/router.js";
+import { nameOf } from "../../formats/words.js";
+import { useHasAgreementRules, useProposalResource } from "../../ledger/proposals.js";
+import { get } from "../../ledger/requests.js";
 import { type Session, hasRole, useSession } from "../../ledger/session.js";
-import { Comparison } from "../../operations/comparison.js";
+import { DraftView } from "../../operations/draft-view.js";
 import { useTitle } from "../../operations/use-title.js";
 import { SignaturesTree } from "../../registry/policy-tree.js";
+import { WithRegistry } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
-import { asError, useResource } from "../../ui/load.js";
-import { ResourceView, Mark, Notice } from "../../ui/notice.js";
+import { asError } from "../../ui/load.js";
+import { ResourceView, Notice } from "../../ui/notice.js";
 import { Question } from "../../ui/question.js";
 import { Time } from "../../ui/time.js";
-import { Member } from "../../ui/values.js";
-import "./proposal.css";
+import { Member, TransactionLink } from "../../ui/values.js";
+import { Conversation, NoteDialog } from "./conversation.js";
+import { Correction, isCorrectable } from "./correction.js";
+import { Differences } from "./differences.js";
+import { State } from "./state.js";
+import { useDraft } from "./use-draft.js";
 
-/** One proposal: what it changes, who signed it, and what this person can do. */
-export function Proposal({ proposal }: { readonly proposal: api.WaitingProposal }) {
-  const { id, author, expires } = proposal;
-  const { operation, whole, again, want } = useOperation(proposal);
-  const title = useTitle(operation) ?? "A large change";
+export function Proposal({ id }: { readonly id: string }) {
+  const path = `/v1/proposals/${encodeURIComponent(id)}?ended=true`;
+  const [proposal, again] = useProposalResource((signal) => get<api.WholeProposal>(path, signal), [id]);
+  return (
+    <ResourceView of={proposal} again={again}>
+      {(proposal) => <Card proposal={proposal} />}
+    </ResourceView>
+  );
+}
+
+function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
+  const { id, author, created, expires, ended, replaces, policies, notes = [] } = proposal;
+  const [loaded, again] = useDraft(id);
+  const draft = loaded.state === "ready" ? loaded.value : undefined;
+  const title = useTitle(draft?.operation) ?? "Proposal";
+  const [isCorrecting, setCorrecting] = useState(false);
+  if (isCorrecting && draft) return <Correction of={draft} close={() => setCorrecting(false)} />;
+  const canCorrect = draft !== undefined && isCorrectable(draft);
   return (
     <article class="card" aria-label={title} data-id={id}>
       <div class="head">
-        <h3>{title}</h3>
+        <h2>{title}</h2>
         <State of={proposal} />
       </div>
       <p class="quiet">
-        Proposed by <Member of={author} />. It can be signed until <Time ms={expires} />.
+        Proposed by <Member of={author} /> on <Time ms={created} />.{" "}
+        {!ended && (
+          <>
+            It can be signed until <Time ms={expires} />.
+          </>
+        )}
       </p>
-      {operation ? (
-        <div class="proposed">
-          <Comparison operation={operation} isComplete={proposal.complete} />
-        </div>
-      ) : (
-        <ResourceView of={whole} again={again}>
-          {() => null}
-        </ResourceView>
+      <Standing of={proposal} />
+      <ResourceView of={loaded} again={again}>
+        {(draft) => (
+          <div class="proposed">
+            {replaces && <Differences before={replaces} after={draft} />}
+            <DraftView draft={draft} isSettled={proposal.complete || Boolean(ended)} />
+          </div>
+        )}
+      </ResourceView>
+      {policies.length > 0 && (
+        <WithRegistry>
+          <div class="stack">
+            <h3>Signatures that it needs</h3>
+            {policies.map((policy) => (
+              <SignaturesTree key={policy.policy} explained={policy} />
+            ))}
+          </div>
+        </WithRegistry>
       )}
-      {!operation && want && (
-        <div>
-          <button onClick={want}>Show what it does</button>
-        </div>
-      )}
-      <div class="stack">
-        <h4>Signatures that it needs</h4>
-        {proposal.policies.map((policy) => (
-          <SignaturesTree key={policy.policy} explained={policy} />
-        ))}
-      </div>
-      <Actions proposal={proposal} />
+      <Conversation notes={notes} />
+      {draft && <Actions proposal={proposal} title={title} correct={canCorrect && (() => setCorrecting(true))} />}
     </article>
   );
 }
 
-function State({ of: { asks_you, complete, refusal } }: { readonly of: api.WaitingProposal }) {
-  if (refusal) return <Mark tone="bad">refused</Mark>;
-  if (complete) return <Mark tone="good">everybody has signed</Mark>;
-  return asks_you ? <Mark tone="warn">needs your signature</Mark> : <Mark>waits for others</Mark>;
+/** Whom it waits for, or why it waits no more. */
+function Standing({ of: { id, ended, complete, refusal, waits_for, notes } }: { readonly of: api.WaitingProposal }) {
+  if (ended?.outcome === "committed") {
+    return (
+      <Notice tone="good">
+        Everybody has signed, and it was committed by transaction <TransactionLink id={id} />.
+      </Notice>
+    );
+  }
+  if (ended) {
+    const replacement = notes?.find(({ note }) => note.replacement)?.note.replacement;
+    return (
+      <Notice tone="warn">
+        It ended on <Time ms={ended.time} />: <bdi>{visible(ended.reason)}</bdi>.{" "}
+        {replacement && <a href={href("inbox", replacement)}>See the corrected one</a>}
+      </Notice>
+    );
+  }
+  if (refusal) return <Notice tone="bad">It would be refused: {refusal.detail}</Notice>;
+  if (complete) return <Notice>Everybody has signed. The nodes commit it now, by themselves.</Notice>;
+  return <Notice>It waits for {waits_for}.</Notice>;
 }
 
-/** What it does. Lists leave that out of large proposals; then it is fetched, at once for whom is asked to sign it. */
-function useOperation({ id, operation, asks_you }: api.WaitingProposal) {
-  const { ledger } = useSession();
-  const [isWanted, setWanted] = useState(asks_you);
-  const isFetched = operation === null && isWanted;
-  const [whole, again] = useResource(async () => (isFetched ? ledger.proposal(id) : undefined), [id, isFetched]);
-  const fetched = whole.state === "ready" ? whole.value?.operation : undefined;
-  return { operation: operation ?? fetched, whole, again, want: isWanted ? undefined : () => setWanted(true) };
+interface ActionsProps {
+  readonly proposal: api.WaitingProposal;
+  readonly title: string;
+  readonly correct: false | (() => void);
 }
 
-function Actions({ proposal }: { readonly proposal: api.WaitingProposal }) {
+function Actions({ proposal, title, correct }: ActionsProps) {
   const session = useSession();
   const sign = useSigning();
-  const [isAsking, setAsking] = useState(false);
+  const hasNotes = useHasAgreementRules();
+  const [asked, ask] = useState<"decline" | "remark" | "withdraw">();
   const [error, setError] = useState<Error>();
-  const { id, asks_you, complete, refusal } = proposal;
+  const { id, author, asks_you, ended, notes = [] } = proposal;
+  const isOwn = nameOf(author) === nameOf(session.me.identity);
+  const isDone = ended?.outcome === "committed" || notes.some(({ note }) => note.kind === "replace");
   const withdraw = () => session.ledger.withdraw(id).catch((error: unknown) => setError(asError(error)));
   return (
     <>
-      {complete && !refusal && <Notice>Everybody has signed. The nodes commit it now, by themselves.</Notice>}
-      {refusal && <Notice tone="bad">It would be refused: {refusal.detail}</Notice>}
       {error && <Notice tone="bad">{error.message}</Notice>}
       <div class="row">
         {asks_you && (
@@ -86,19 +129,24 @@ function Actions({ proposal }: { readonly proposal: api.WaitingProposal }) {
             Read and sign
           </button>
         )}
-        {mayWithdraw(session, proposal) && <button onClick={() => setAsking(true)}>Withdraw</button>}
+        {hasNotes && asks_you && <button onClick={() => ask("decline")}>Decline</button>}
+        {hasNotes && isOwn && !isDone && correct && <button onClick={correct}>Correct</button>}
+        {hasNotes && <button onClick={() => ask("remark")}>Add a remark</button>}
+        {!ended && mayWithdraw(session, proposal) && <button onClick={() => ask("withdraw")}>Withdraw</button>}
       </div>
-      {isAsking && (
+      {asked === "withdraw" ? (
         <Question
           title="Withdraw this proposal?"
-          text="It leaves all inboxes, and nobody can sign it any more."
+          text="It ends, and nobody can sign it any more."
           button="Withdraw"
           isGrave
           answer={(isYes) => {
-            setAsking(false);
+            ask(undefined);
             if (isYes) void withdraw();
           }}
         />
+      ) : (
+        asked && <NoteDialog kind={asked} id={id} title={title} close={() => ask(undefined)} />
       )}
     </>
   );

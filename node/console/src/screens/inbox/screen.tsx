@@ -1,66 +1,43 @@
-/** What waits for signatures: first what this person is asked to sign, then what this person proposed. */
+/** Proposals: their folders, and each by itself. */
 
-import type { api } from "minidlt/browser";
+import type { Folder } from "minidlt/browser";
+import { useState } from "preact/hooks";
 
-import { nameOf } from "../../formats/words.js";
-import { useProposals } from "../../ledger/proposals.js";
-import { useSession } from "../../ledger/session.js";
-import { WithRegistry } from "../../registry/registry.js";
-import { Decisions } from "./decisions.js";
-import { usePastProposals } from "./past-proposals.js";
+import { type ScreenProps, href } from "../../browser/router.js";
+import { useProposalCounts } from "../../ledger/proposals.js";
+import { FOLDERS, FolderView, type Place } from "./folder.js";
 import { Proposal } from "./proposal.js";
+import "./screen.css";
 
-export function Inbox() {
-  const proposals = useProposals();
+export function Inbox({ path: [name = "asks_you"] }: ScreenProps) {
+  const counts = useProposalCounts();
+  // Both stay while the person reads a proposal.
+  const [selected, select] = useState<ReadonlySet<string>>(new Set());
+  const [places, setPlaces] = useState<Partial<Record<string, readonly Place[]>>>({});
   return (
     <>
       <div class="head">
         <h1>Inbox</h1>
       </div>
-      {proposals ? (
-        <WithRegistry>
-          <Parts proposals={proposals} />
-        </WithRegistry>
+      <nav class="tabs folders" aria-label="Folders">
+        {Object.entries(FOLDERS).map(([folder, { title }]) => (
+          <a key={folder} href={href("inbox", folder)} aria-current={folder === name ? "page" : undefined}>
+            {title} {counts && <span class="mark">{counts[folder as Folder].toLocaleString()}</span>}
+          </a>
+        ))}
+      </nav>
+      {Object.hasOwn(FOLDERS, name) ? (
+        <FolderView
+          key={name}
+          folder={name as Folder}
+          places={places[name] ?? []}
+          turn={(turned) => setPlaces({ ...places, [name]: turned })}
+          selected={selected}
+          select={select}
+        />
       ) : (
-        <p class="quiet loading">Loading …</p>
+        <Proposal key={name} id={name} />
       )}
     </>
-  );
-}
-
-function Parts({ proposals }: { readonly proposals: readonly api.WaitingProposal[] }) {
-  const gone = usePastProposals(proposals);
-  const own = nameOf(useSession().me.identity);
-  const isOwn = ({ author }: api.WaitingProposal) => nameOf(author) === own;
-  const asked = proposals.filter((proposal) => proposal.asks_you);
-  const mine = proposals.filter((proposal) => !proposal.asks_you && isOwn(proposal));
-  const rest = proposals.filter((proposal) => !proposal.asks_you && !isOwn(proposal));
-  return (
-    <>
-      <Decisions gone={gone} />
-      <Part title="Waits for your signature" proposals={asked} none="Nothing waits for your signature." />
-      <Part title="Proposed by you" proposals={mine} />
-      <Part title="Waits for others" proposals={rest} />
-    </>
-  );
-}
-
-interface PartProps {
-  readonly title: string;
-  readonly proposals: readonly api.WaitingProposal[];
-  /** What to say if there are none. Default: the part is left out. */
-  readonly none?: string;
-}
-
-function Part({ title, proposals, none }: PartProps) {
-  if (proposals.length === 0 && none === undefined) return null;
-  return (
-    <section class="stack" aria-label={title}>
-      <h2>{title}</h2>
-      {proposals.length === 0 && <p class="quiet">{none}</p>}
-      {proposals.map((proposal) => (
-        <Proposal key={proposal.id} proposal={proposal} />
-      ))}
-    </section>
   );
 }

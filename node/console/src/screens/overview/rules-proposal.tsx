@@ -1,9 +1,12 @@
 import { href } from "../../browser/router.js";
-import { useProposals } from "../../ledger/proposals.js";
+import { useProposalResource } from "../../ledger/proposals.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { CONSENT, rulesVersion } from "../../registry/policy.js";
 import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
+
+/** Limit: among so many of the oldest proposals it is looked for. Beyond them, the button stays. */
+const SEARCHED = 200;
 
 interface RulesProposalProps {
   readonly version: number;
@@ -15,13 +18,14 @@ interface RulesProposalProps {
 export function RulesProposal({ version, warning }: RulesProposalProps) {
   const session = useSession();
   const sign = useSigning();
-  const isProposed = useProposals()?.some(
+  const [page] = useProposalResource((signal) => session.ledger.proposalPage({ limit: SEARCHED }, signal), []);
+  const proposed = (page.state === "ready" ? page.value.proposals : []).find(
     ({ operation }) => rulesVersion(operation?.change?.set_policy?.name ?? "") === String(version),
   );
-  if (isProposed === true) {
+  if (proposed) {
     return (
       <p>
-        It is proposed, and <a href={href("inbox")}>waits in the inbox</a> for signatures.
+        It is proposed, and <a href={href("inbox", proposed.id)}>waits in the inbox</a> for signatures.
       </p>
     );
   }

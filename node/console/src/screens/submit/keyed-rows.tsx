@@ -15,9 +15,10 @@ import { Action } from "../../ui/action.js";
 import { Mark } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
 import { Load } from "./load.js";
+import { type Plan, PlanChoice, PlanView, USUAL_PROPOSAL_TERMS, usePlan } from "./plan.js";
 import { fieldsOf } from "./row.js";
 import { Rows } from "./rows.js";
-import { type Sheet, type Verdict, asksPeople, editOf } from "./sheet.js";
+import { type Sheet, type Verdict, editOf, setsOf } from "./sheet.js";
 import { useVerdicts } from "./use-verdicts.js";
 
 interface KeyedRowsProps {
@@ -45,23 +46,23 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const having = (status: Verdict["status"]) => all.filter((verdict) => verdict.status === status);
   const [created, changed, refused] = [having("new"), having("changed"), having("refused")];
   const agreed = [...created, ...changed];
+  const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
+  const plan = usePlan(setsOf(agreed), terms, chosen);
   const bad = batch.bad + refused.length;
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
   const isBusy = batch.isReading || waiting > 0;
   const submit = async () => {
     const edits = agreed.map((verdict) => editOf(sheet, verdict));
     const title = editsTitle(edits, keys);
-    const preview = <Preview sheet={sheet} created={created} changed={changed} />;
+    const preview = <Preview sheet={sheet} created={created} changed={changed} plan={plan} />;
     if (!(await consent({ title, action: "Sign and submit", preview }))) return;
-    begin(new Load(ledger, sheet, agreed, all.length - agreed.length));
+    begin(new Load(ledger, sheet, agreed, all.length - agreed.length, plan.options));
   };
   const problem = [
     privateTo &&
       (terms.keepForMs ?? terms.attachments?.[0]) &&
       "Records with a key are kept for no set time, and have no attachments here.",
-    privateTo &&
-      agreed.some(asksPeople) &&
-      "Others must sign these private records. That takes the command minidlt submit.",
+    plan.problem,
     bad > 0 && "Correct the faults, leave these records out, or drop the file again.",
     changed.length > 0 && !amend && "Amend the records that differ, or leave their rows out.",
     agreed.length === 0 && "There is nothing to submit.",
@@ -80,6 +81,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
           <button onClick={again}>Try again</button>
         </div>
       )}
+      <PlanChoice plan={plan} isPrivate={privateTo !== undefined} chosen={chosen} choose={choose} />
       <div class="tally row">
         <span role="status">
           {batch.isReading ? "Reading … " : waiting > 0 && !error && "Comparing with the ledger … "}
@@ -100,7 +102,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
         )}
         {!isBusy && problem && <span class="quiet small">{problem}</span>}
         <Action class="main" disabled={isBusy || problem !== undefined} run={submit}>
-          {agreed.some(asksPeople) ? "Sign, and ask the others" : "Sign and submit"}
+          {plan.sets.length > 0 ? "Sign, and ask the others" : "Sign and submit"}
         </Action>
       </div>
     </>
@@ -111,13 +113,13 @@ interface PreviewProps {
   readonly sheet: Sheet;
   readonly created: readonly Verdict[];
   readonly changed: readonly Verdict[];
+  readonly plan: Plan;
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ sheet, created, changed }: PreviewProps) {
+function Preview({ sheet, created, changed, plan }: PreviewProps) {
   const own = useSession().me.identity.organisation;
   const holders = sheet.privateTo && enumerate([...new Set([own, ...sheet.privateTo])]);
-  const asking = [...created, ...changed].filter(asksPeople).length;
   return (
     <>
       <p>
@@ -125,8 +127,8 @@ function Preview({ sheet, created, changed }: PreviewProps) {
         {holders
           ? `Only ${holders} can read it. With the first record of this type for them, you also make the secret that hides their keys.`
           : "All members can read it."}
-        {asking > 0 && ` Others must sign ${counted(asking, "record")}, too, and find that in their inbox.`}
       </p>
+      <PlanView of={plan} />
       {changed.length > 0 && (
         <>
           <p class="quiet">You amend {counted(changed.length, "record")}:</p>

@@ -31,7 +31,7 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
       {proposed > 0 && (
         <Notice tone="warn">
           What is proposed is not on the ledger until the others have signed.{" "}
-          <a href={href("inbox")}>See who is missing</a>
+          <a href={href("inbox", "yours")}>See who is missing</a>
         </Notice>
       )}
       {error && (

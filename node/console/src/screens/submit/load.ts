@@ -7,6 +7,7 @@ import { BadRows, type Ledger, type LoadReport } from "minidlt/browser";
 
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
+import type { Plan } from "./plan.js";
 import { type Sheet, type Verdict, optionsOf, recordsOf } from "./sheet.js";
 import { UnloadGuard } from "./unload-guard.js";
 
@@ -26,6 +27,7 @@ export class Load extends Observable {
     readonly agreed: readonly Verdict[],
     /** How many others there are. */
     readonly passedOver: number,
+    readonly proposing: Plan["options"],
   ) {
     super();
     void this.#run(ledger);
@@ -52,7 +54,7 @@ export class Load extends Observable {
           this.#reports[at] = report;
           this.tell();
         };
-        const options = { ...optionsOf(this.sheet), amend, propose: !this.sheet.privateTo, onProgress };
+        const options = { ...optionsOf(this.sheet), ...this.proposing, amend, propose: true, onProgress };
         onProgress(await recordsOf(ledger, this.sheet).load(rows, options));
       }
     } catch (error) {

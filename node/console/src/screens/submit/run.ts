@@ -8,6 +8,7 @@ import { type Committed, type KeepOptions, type Ledger, LedgerError, type Submis
 import { without } from "../../journal/lists.js";
 import type { Log } from "../../journal/log.js";
 import type { Terms } from "../../journal/store.js";
+import { inParallel } from "../../ledger/parallel.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import { UnloadGuard } from "./unload-guard.js";
@@ -17,8 +18,6 @@ export interface Refusal {
   readonly reason: string;
 }
 
-/** How many private records are on their way at once. */
-const AT_ONCE = 4;
 const TELL_MS = 100;
 
 export class Run extends Observable {
@@ -128,12 +127,4 @@ export class Run extends Observable {
       this.tell();
     }, TELL_MS);
   }
-}
-
-async function inParallel<Item>(items: readonly Item[], work: (item: Item) => Promise<void>): Promise<void> {
-  const left = items.values();
-  const worker = async () => {
-    for (const item of left) await work(item);
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
 }

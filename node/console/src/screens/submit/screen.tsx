@@ -10,7 +10,7 @@ import type { Log } from "../../journal/log.js";
 import type { Terms } from "../../journal/store.js";
 import { type Session, useSession } from "../../ledger/session.js";
 import { Records } from "../../operations/records.js";
-import { useConsent, useSigning } from "../../signing/provider.js";
+import { useConsent } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView, Mark, Notice } from "../../ui/notice.js";
@@ -21,13 +21,17 @@ import { Interruption, MissingRecords } from "./interruption.js";
 import { KeyedRows } from "./keyed-rows.js";
 import type { Load } from "./load.js";
 import { LoadProgress } from "./load-progress.js";
+import { type Plan, PlanChoice, PlanView, USUAL_PROPOSAL_TERMS, usePlan } from "./plan.js";
 import { Progress } from "./progress.js";
+import { ProposalProgress } from "./proposal-progress.js";
+import { ProposalRun } from "./proposal-run.js";
 import { fieldsOf } from "./row.js";
 import { Rows } from "./rows.js";
 import { Run } from "./run.js";
 import "./screen.css";
 import { DropZone, ReadingNotes } from "./source.js";
 import { type Choice, TermsChoice, chosen } from "./terms.js";
+import { useParties } from "./use-parties.js";
 
 /** The records that are prepared, and then the submission under way. Both are kept while the person looks at other screens. */
 const batch = new Batch();
@@ -45,15 +49,18 @@ interface State {
   readonly run: Run | undefined;
   /** The same for a type with a key. */
   readonly load: Load | undefined;
+  /** The records of the last submission that others must sign. */
+  readonly proposing?: ProposalRun | undefined;
 }
 
 export function Submit() {
   const { ledger, journal } = useSession();
-  const [{ run, load, choice, usual, rest, again }, setState] = useState(current);
+  const [{ run, load, proposing, choice, usual, rest, again }, setState] = useState(current);
   const keep = (change: Partial<State>) => setState((current = { ...current, ...change }));
   useObservable(batch);
   useObservable(run);
   useObservable(load);
+  useObservable(proposing);
   useObservable(journal);
   const { interrupted, unknown } = journal;
   const isEmpty = batch.file === undefined && batch.rows.length === 0;
@@ -72,6 +79,10 @@ export function Submit() {
     const records = sent.map(({ record }) => record);
     keep({ run: new Run(ledger, records, terms, log, sent), usual: lasting(terms) });
   };
+  const prepareAgain = (records: readonly unknown[]) => {
+    keep({ proposing: undefined, choice: {}, again: proposing?.terms });
+    void batch.put(records);
+  };
   return (
     <>
       <div class="head">
@@ -79,6 +90,7 @@ export function Submit() {
       </div>
       {run?.isDone !== false &&
         interrupted.filter((log) => !unknown.includes(log)).map((log) => <MissingRecords key={log.name} log={log} />)}
+      {proposing && <ProposalProgress run={proposing} again={isEmpty && !run ? prepareAgain : undefined} />}
       {load ? (
         <LoadProgress load={load} end={() => keep({ load: undefined })} />
       ) : run ? (
@@ -94,7 +106,7 @@ export function Submit() {
             void batch.put(records);
           }}
         />
-      ) : unknown.length > 0 ? (
+      ) : proposing && !proposing.results ? null : unknown.length > 0 ? (
         unknown.map((log) => <Interruption key={log.name} log={log} resume={() => resume(log)} />)
       ) : (
         <Preparation
@@ -105,11 +117,11 @@ export function Submit() {
             load.follow(() => {
               if (load.isDone && !load.error) batch.clear();
             });
-            keep({ load, usual: lasting(terms) });
+            keep({ load, proposing: undefined, usual: lasting(terms) });
           }}
-          begin={(run) => {
+          begin={(run, proposing) => {
             batch.clear();
-            keep({ run, choice: {}, usual: lasting(run.terms), rest: undefined, again: undefined });
+            keep({ run, proposing, choice: {}, usual: lasting(terms), rest: undefined, again: undefined });
           }}
         />
       )}
@@ -125,7 +137,7 @@ function lasting({ recordType, privateTo, keepForMs }: Terms): Terms {
 interface PreparationProps {
   readonly terms: Terms;
   readonly choose: (choice: Choice) => void;
-  readonly begin: (run: Run) => void;
+  readonly begin: (run: Run | undefined, proposing: ProposalRun | undefined) => void;
   readonly load: (load: Load) => void;
 }
 
@@ -134,7 +146,6 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
   const session = useSession();
   const { journal } = session;
   const consent = useConsent();
-  const sign = useSigning();
   const { recordType, privateTo, attachments } = terms;
   const [type, again] = useResource(() => typeOf(session, recordType), [recordType]);
   /** Whether an interrupted submission has brought all of these onto the ledger. */
@@ -162,42 +173,40 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
     };
   }, [batch.isReading, batch.file]);
 
-  const asksPeople = needsPeople(known?.policy);
+  const [parties, askAgain] = useParties(batch, terms, Boolean(known?.policy) && !isKeyed);
+  const [proposalTerms, chooseProposalTerms] = useState(USUAL_PROPOSAL_TERMS);
+  const plan = usePlan(parties.state === "ready" ? parties.value.sets : [], terms, proposalTerms);
   const submit = async () => {
-    const all = batch.rows.flatMap(({ value, isLeftOut }) => (isLeftOut ? [] : [value]));
+    if (parties.state !== "ready") return;
+    const rows = batch.rows.filter(({ isLeftOut }) => !isLeftOut);
+    const asking = rows.filter((row) => parties.value.asking.has(row));
+    const all = rows.flatMap((row) => (parties.value.asking.has(row) ? [] : [row.value]));
     const { file } = batch;
     const { before, records } = await journal.restOf(file?.name, all);
     // Another window was closed just now, and the screen asks what became of its records.
     if (journal.unknown.length > 0) return;
     const leftOut = all.length - records.length;
     const changed = before ? before.counts.committed - leftOut : 0;
-    setAllThere(records.length === 0);
-    if (records.length === 0) return;
-    const title = `Submit ${counted(records.length, "record")}`;
+    const signed = [...records, ...asking.map(({ value }) => value)];
+    setAllThere(signed.length === 0);
+    if (signed.length === 0) return;
+    const title = `Submit ${counted(signed.length, "record")}`;
     // Another window may have submitted them since they were read here.
-    const warning = warningOf(await journal.duplicates(records), records.length);
-    if (asksPeople && recordType !== undefined) {
-      const what = { record: { type: recordType, contents: records } };
-      const { state } = await sign({ what, ...(warning !== undefined && { warning }) });
-      if (state === "declined" || state === "failed") return;
-      await journal.remember(records);
-      batch.clear();
-    } else if (
-      await consent({
-        title,
-        action: "Sign and submit",
-        preview: <Preview {...{ records, terms, warning, leftOut, changed }} />,
-      })
-    ) {
+    const warning = warningOf(await journal.duplicates(signed), signed.length);
+    const preview = <Preview records={signed} alone={records.length} {...{ plan, terms, warning, leftOut, changed }} />;
+    if (!(await consent({ title, action: "Sign and submit", preview }))) return;
+    let run: Run | undefined;
+    if (records.length > 0) {
       // Another file may have had this name. What is missing of that one is still to be told.
       const prints = await fingerprintsOf(records);
       const isRest = leftOut > 0 || before?.shares(prints) === true;
       const heading = { total: records.length, prints, terms, ...(file && { file: file.name }) };
-      const log = await journal.begin(heading, isRest ? before : undefined);
-      begin(new Run(session.ledger, records, terms, log));
+      run = new Run(session.ledger, records, terms, await journal.begin(heading, isRest ? before : undefined));
     }
+    begin(run, asking.length > 0 ? new ProposalRun(session, asking, terms, plan.options) : undefined);
   };
-  const problem = known ? problemOf(batch, terms, asksPeople) : "The record type is not known yet.";
+  const unsure = parties.state === "ready" ? undefined : "The node has not said yet who must sign.";
+  const problem = known ? (problemOf(batch, terms) ?? unsure ?? plan.problem) : "The record type is not known yet.";
   return (
     <>
       <section class="card" aria-label="What is submitted">
@@ -226,6 +235,16 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
         batch.rows.length > 0 && (
           <>
             <Rows key={batch.file?.name} batch={batch} />
+            <ResourceView of={parties} again={askAgain}>
+              {() => (
+                <PlanChoice
+                  plan={plan}
+                  isPrivate={privateTo !== undefined}
+                  chosen={proposalTerms}
+                  choose={chooseProposalTerms}
+                />
+              )}
+            </ResourceView>
             <div class="tally row">
               <span role="status">
                 {batch.isReading && "Reading … "}
@@ -234,7 +253,7 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
               {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with faults</Mark>}
               {problem !== undefined && <span class="quiet small">{problem}</span>}
               <Action class="main" disabled={problem !== undefined || batch.isReading} run={submit}>
-                {asksPeople ? "Sign, and ask the others" : "Sign and submit"}
+                {plan.sets.length > 0 ? "Sign, and ask the others" : "Sign and submit"}
               </Action>
             </div>
           </>
@@ -247,6 +266,9 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
 
 interface PreviewProps {
   readonly records: readonly unknown[];
+  /** How many of them need nobody else. */
+  readonly alone: number;
+  readonly plan: Plan;
   readonly terms: Terms;
   readonly warning: string | undefined;
   /** How many others were submitted before an interruption. */
@@ -256,19 +278,22 @@ interface PreviewProps {
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ records, terms, warning, leftOut, changed }: PreviewProps) {
+function Preview({ records, alone, plan, terms, warning, leftOut, changed }: PreviewProps) {
   const own = useSession().me.identity.organisation;
   const { recordType, privateTo, attachments = [], keepForMs } = terms;
   const holders = [...new Set([own, ...(privateTo ?? [])])].join(", ");
+  const each =
+    alone < records.length ? "Each record that needs nobody else" : alone === 1 ? "The record" : "Each record";
+  const ofType = recordType === undefined ? "" : ` of the type ${recordType}`;
   return (
     <>
       <p>
-        {records.length === 1 ? "The" : "Each"} record becomes a transaction
-        {recordType !== undefined && ` of the type ${recordType}`}, which stays on the ledger for ever.{" "}
+        {alone > 0 && `${each} becomes a transaction${ofType}, which stays on the ledger for ever. `}
         {privateTo ? `Only ${holders} can read the record.` : "All members can read it."}
         {keepForMs !== undefined && ` They destroy it after ${keepForMs / 86_400_000} days.`}
         {attachments.length > 0 && ` Attached: ${attachments.map(({ name }) => name).join(", ")}.`}
       </p>
+      <PlanView of={plan} />
       {warning !== undefined && <Notice tone="warn">{warning}</Notice>}
       {changed > 0 && (
         <Notice tone="warn">
@@ -299,9 +324,8 @@ function warningOf(duplicates: Duplicates | undefined, all: number): string | un
 }
 
 /** Why the records cannot be submitted yet. */
-function problemOf({ bad, good }: Batch, terms: Terms, asksPeople: boolean): string | undefined {
+function problemOf({ bad, good }: Batch, terms: Terms): string | undefined {
   const { privateTo, attachments = [] } = terms;
-  if (privateTo && asksPeople) return "People must sign records of this type, so they cannot be private.";
   if (bad > 0) return "Correct the faults, leave these records out, or drop the file again.";
   if (good === 0) return "There is no record.";
   if (privateTo && attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
@@ -314,11 +338,4 @@ interface Type extends Partial<api.RecordType> {
 
 async function typeOf({ ledger }: Session, name: string | undefined): Promise<Type> {
   return { name, ...(name !== undefined && (await ledger.entry("record-types", name)).value) };
-}
-
-/** Whether a policy asks for the signature of a person. Nodes sign by themselves. */
-function needsPeople({ role, majority, any, all, of }: api.Policy = {}): boolean {
-  const asked = role ?? majority;
-  if (asked !== undefined) return asked !== "peer";
-  return any ? any.every(needsPeople) : [...(all ?? []), ...(of ?? [])].some(needsPeople);
 }

@@ -2,6 +2,7 @@
 
 import { writeJson } from "minidlt/browser";
 
+import { isObject, ordered, readJson, textOf } from "../../formats/json.js";
 import type { Schema } from "../../formats/schema.js";
 import { type Input, recordOf, typed } from "./input.js";
 
@@ -99,6 +100,24 @@ export function jsonOf(shape: Shape, written: FormValue | undefined, isRequired:
       // Choices are JSON already.
       return typed(shape.is === "choice" ? "json" : shape.is, typeof written === "string" ? written : "");
   }
+}
+
+/** Returns a form that holds this value. It is written as JSON if the fields would lose or change something of it. */
+export function filledIn(shape: Shape, value: unknown): { readonly shape: Shape; readonly written: FormValue } {
+  const written = writtenOf(shape, value);
+  const { json } = jsonOf(shape, written, true);
+  const isSame = json !== undefined && writeJson(ordered(readJson(json))) === writeJson(ordered(value));
+  return isSame && shape.is === "group" ? { shape, written } : { shape: { is: "json" }, written: writeJson(value, 2) };
+}
+
+function writtenOf(shape: Shape, value: unknown): FormValue {
+  if (value === undefined || (value === null && shape.orNull)) return "";
+  if (shape.is === "group") {
+    const members = new Map(isObject(value) ? Object.entries(value) : []);
+    return Object.fromEntries(shape.fields.map(({ name, shape }) => [name, writtenOf(shape, members.get(name))]));
+  }
+  if (shape.is === "list") return Array.isArray(value) ? value.map((item) => writtenOf(shape.each, item)) : "";
+  return shape.is === "text" ? textOf(value) : writeJson(value);
 }
 
 /** The first part that is not as it must be, with its place. */

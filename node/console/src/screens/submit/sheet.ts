@@ -1,8 +1,9 @@
 /** What the ledger says of rows of a type with a key, and what would be signed for them. */
 
-import type { Fields, Ledger, api } from "minidlt/browser";
+import { type Fields, type Ledger, type api, writeJson } from "minidlt/browser";
 
 import { isObject } from "../../formats/json.js";
+import type { PartySet } from "./plan.js";
 import type { Column } from "./reader.js";
 import { type Row, fieldsOf, pathOf } from "./row.js";
 
@@ -77,7 +78,12 @@ export function editOf(sheet: Sheet, { content, current }: Verdict): api.Edit {
   return { type, owner, replaces, before, content: { ...Object.fromEntries(kept), ...content } };
 }
 
-/** Whether people have to sign it. Nodes sign by themselves. */
-export function asksPeople({ needs = [] }: Verdict): boolean {
-  return needs.some(({ role }) => role !== "peer" && role !== "orderer");
+/** Groups the rows that others must sign, as `Load` proposes them: new ones apart from amendments. */
+export function setsOf(verdicts: readonly Verdict[]): readonly PartySet[] {
+  const sets = new Map<string, PartySet>();
+  for (const { current, needs, waits_for: waitsFor } of verdicts) {
+    const key = writeJson([Boolean(current), needs, waitsFor]);
+    if (waitsFor) sets.set(key, { count: (sets.get(key)?.count ?? 0) + 1, waitsFor });
+  }
+  return [...sets.values()];
 }

@@ -1,0 +1,202 @@
+/** The author corrects the records and files of a proposal, and so replaces it. */
+
+import { type Draft, type Ledger, type api, visible } from "minidlt/browser";
+import { useMemo, useState } from "preact/hooks";
+
+import { go } from "../../browser/router.js";
+import { readJson } from "../../formats/json.js";
+import { privateEditOf } from "../../formats/keys.js";
+import { inlined } from "../../formats/schema-references.js";
+import { counted } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
+import { Holders } from "../../operations/draft-view.js";
+import { typesOf } from "../../operations/edit-titles.js";
+import { Records } from "../../operations/records.js";
+import { useConsent } from "../../signing/provider.js";
+import { Action } from "../../ui/action.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView } from "../../ui/notice.js";
+import { Pager } from "../../ui/pager.js";
+import { RemoveButton } from "../../ui/remove-button.js";
+import { Entry, Group } from "../submit/entry.js";
+import { type FormValue, type Shape, filledIn, jsonOf, shapeOf } from "../submit/shape.js";
+import { NoteField } from "./conversation.js";
+
+/** Returns the type and the records of a proposal, if it does nothing but write some of one type. */
+function recordsOf({ operation, record, attachments }: Draft) {
+  const { revise, private: terms } = operation;
+  const [type, ...others] = revise ? typesOf(revise) : [(operation.record ?? terms)?.type];
+  const records = operation.record?.contents ?? revise?.map(({ content }) => content) ?? [record];
+  const isWritten = records.every((one) => one !== undefined && one !== null) && privateEditOf(terms)?.is !== "cancel";
+  const isPlain = others.length === 0 && (records.length === 1 || attachments.length === 0);
+  return type !== undefined && isWritten && isPlain ? { type, records } : undefined;
+}
+
+export function isCorrectable(draft: Draft): boolean {
+  return recordsOf(draft) !== undefined;
+}
+
+interface CorrectionProps {
+  readonly of: Draft;
+  readonly close: () => void;
+}
+
+export function Correction({ of: draft, close }: CorrectionProps) {
+  const { ledger } = useSession();
+  const [loaded, again] = useResource(async () => {
+    const { type = "", records = [] } = recordsOf(draft) ?? {};
+    const { value } = await ledger.entry("record-types", type);
+    const fetch = async ({ name }: api.Attachment) =>
+      new File([(await ledger.proposalAttachment(draft, name)) as BlobPart], name);
+    const files = await Promise.all(draft.attachments.map(fetch));
+    return { type, records, files, shape: shapeOf(inlined(value?.schema ?? true)) };
+  }, [draft]);
+  return (
+    <section class="card form" aria-label="Correct the proposal">
+      <h2>Correct the proposal</h2>
+      <ResourceView of={loaded} again={again}>
+        {(before) => <Editor of={draft} before={before} close={close} />}
+      </ResourceView>
+    </section>
+  );
+}
+
+interface Contents {
+  readonly type: string;
+  /** `undefined` for one that is left out. */
+  readonly records: readonly unknown[];
+  readonly files: readonly File[];
+}
+
+function Editor({ of: draft, before, close }: CorrectionProps & { readonly before: Contents & { shape: Shape } }) {
+  const { ledger } = useSession();
+  const consent = useConsent();
+  const forms = useMemo(() => before.records.map((record) => filledIn(before.shape, record)), [before]);
+  const [at, show] = useState(0);
+  const [edited, setEdited] = useState<Readonly<Record<number, FormValue>>>({});
+  const [leftOut, setLeftOut] = useState<Readonly<Record<number, boolean>>>({});
+  const [files, setFiles] = useState(before.files);
+  const [reason, setReason] = useState("");
+  const replace = async () => {
+    const records = forms.map(({ shape }, at) => {
+      if (leftOut[at]) return undefined;
+      if (edited[at] === undefined) return before.records[at];
+      const { json = "", wrong } = jsonOf(shape, edited[at], true);
+      if (wrong !== undefined) throw new Error(forms.length > 1 ? `Record ${at + 1}: ${wrong}` : wrong);
+      return readJson(json);
+    });
+    const contents = { type: before.type, records, files };
+    const preview = <Preview of={draft} contents={contents} />;
+    if (!(await consent({ title: "Replace the proposal", action: "Sign", preview }))) return;
+    go("inbox", await propose(ledger, draft, contents, reason));
+  };
+  const { shape, written } = forms[at] ?? filledIn(before.shape, {});
+  const inputs = {
+    written: edited[at] ?? written,
+    set: (value: FormValue) => setEdited({ ...edited, [at]: value }),
+    isAsked: true,
+  };
+  return (
+    <>
+      {shape.is === "group" ? (
+        <Group key={at} shape={shape} {...inputs} />
+      ) : (
+        <Entry key={at} field={{ name: "", title: "The record", isRequired: true, shape }} {...inputs} />
+      )}
+      {forms.length > 1 ? (
+        <div class="row">
+          <Pager count={forms.length} size={1} first={at} show={show} />
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={leftOut[at] === true}
+              onChange={() => setLeftOut({ ...leftOut, [at]: !leftOut[at] })}
+            />
+            Leave this record out
+          </label>
+        </div>
+      ) : (
+        <Files of={files} set={setFiles} />
+      )}
+      <NoteField
+        label="What you corrected. Everybody who sees the proposal can read it."
+        text={reason}
+        set={setReason}
+      />
+      <div class="row">
+        <Action class="main" disabled={forms.every((_, at) => leftOut[at])} run={replace}>
+          Replace the proposal
+        </Action>
+        <button onClick={close}>Cancel</button>
+      </div>
+    </>
+  );
+}
+
+function Files({ of: files, set }: { readonly of: readonly File[]; readonly set: (files: readonly File[]) => void }) {
+  const without = (names: readonly string[]) => files.filter(({ name }) => !names.includes(name));
+  return (
+    <ul class="bare" aria-label="Attachments">
+      {files.map(({ name }) => (
+        <li key={name} class="row">
+          <bdi>{visible(name)}</bdi>
+          <RemoveButton label={`Remove ${name}`} remove={() => set(without([name]))} />
+        </li>
+      ))}
+      <li>
+        <label>
+          Attach files. One with the same name takes the other’s place.
+          <input
+            type="file"
+            multiple
+            onChange={({ currentTarget: input }) => {
+              const added = [...(input.files ?? [])];
+              set([...without(added.map(({ name }) => name)), ...added]);
+              input.value = "";
+            }}
+          />
+        </label>
+      </li>
+    </ul>
+  );
+}
+
+function Preview({ of: { operation }, contents }: { readonly of: Draft; readonly contents: Contents }) {
+  const { type, files } = contents;
+  const records = contents.records.filter((record) => record !== undefined);
+  return (
+    <>
+      <p>
+        The proposal ends, and its signatures with it. In its place you propose {counted(records.length, "record")} of
+        type {type}
+        {files.length > 0 && `, with ${visible(files.map(({ name }) => name).join(", "))}`}:
+      </p>
+      {operation.private && <Holders of={operation.private} />}
+      <Records of={records} />
+    </>
+  );
+}
+
+/** Proposes the same with other contents, and returns the new id. An amendment replaces the same revision as before. */
+async function propose(ledger: Ledger, draft: Draft, { type, records, files }: Contents, reason: string) {
+  const { revise, private: terms } = draft.operation;
+  const replacing = { replaces: draft.id, reason };
+  const [only] = records;
+  const privately = terms && { privateTo: terms.holders };
+  const attached = files.length > 0 && { attachments: files };
+  if (records.length > 1) {
+    const edits = revise?.flatMap((edit, at) => (records[at] === undefined ? [] : { ...edit, content: records[at] }));
+    const contents = records.filter((record) => record !== undefined);
+    return (await ledger.propose(edits ? { revise: edits } : { record: { type, contents } }, replacing)).id;
+  }
+  if (revise ?? terms?.keyed) {
+    const { replaces = (privateEditOf(terms)?.revision ?? 1) - 1, owner } = revise?.[0] ?? {};
+    const row = { ...(only as object), _revision: replaces, _owner: owner };
+    const options = { ...replacing, ...attached, amend: replaces > 0, propose: true };
+    const { proposals } = await ledger.records(type, privately).load([row], options);
+    return proposals[0] ?? draft.id;
+  }
+  const kept = terms?.until !== undefined && { keepForMs: terms.until - Date.now() };
+  const corrected = await ledger.draft(only, { recordType: type, ...privately, ...attached, ...kept });
+  return (await ledger.propose(corrected, replacing)).id;
+}

@@ -1,0 +1,115 @@
+/** Which proposals the prepared records become, and for whom. The node has said whom each record needs. */
+
+import type { Per } from "minidlt/browser";
+
+import { counted } from "../../formats/words.js";
+import type { Terms } from "../../journal/store.js";
+import { useHasAgreementRules } from "../../ledger/proposals.js";
+
+const DAY_MS = 86_400_000;
+const USUAL_DAYS = 14;
+/** Limit: most days that a proposal waits, as the rules have it. */
+const MAX_DAYS = 90;
+/** So many records may be too large for one transaction. */
+const MANY = 200;
+
+/** What the person chose for proposals. */
+export interface ProposalTerms {
+  readonly per: Per;
+  readonly days: number;
+}
+
+export const USUAL_PROPOSAL_TERMS: ProposalTerms = { per: "parties", days: USUAL_DAYS };
+
+/** Records that wait for the same people. */
+export interface PartySet {
+  readonly count: number;
+  readonly waitsFor: string;
+}
+
+export interface Plan {
+  readonly sets: readonly PartySet[];
+  /** For the client. */
+  readonly options: { readonly per: Per; readonly lifetimeMs: number };
+  /** Why it cannot be carried out. */
+  readonly problem: string | undefined;
+}
+
+export function usePlan(sets: readonly PartySet[], { privateTo, keepForMs }: Terms, chosen: ProposalTerms): Plan {
+  const hasRules = useHasAgreementRules();
+  const days = hasRules ? chosen.days : 1;
+  // The client leaves a private record half of its time on the ledger.
+  const lifetimeMs = Math.min(days * DAY_MS, (keepForMs ?? Infinity) / 2);
+  const problem = [
+    !(days >= 1 && days <= MAX_DAYS) && `A proposal waits from 1 to ${MAX_DAYS} days.`,
+    privateTo && !hasRules && "Others must sign these private records. That needs version 3 of the rules.",
+  ].find((text): text is string => sets.length > 0 && typeof text === "string");
+  return { sets, options: { per: privateTo ? "row" : chosen.per, lifetimeMs }, problem };
+}
+
+interface PlanChoiceProps {
+  readonly plan: Plan;
+  readonly isPrivate: boolean;
+  readonly chosen: ProposalTerms;
+  readonly choose: (chosen: ProposalTerms) => void;
+}
+
+export function PlanChoice({ plan, isPrivate, chosen, choose }: PlanChoiceProps) {
+  const hasRules = useHasAgreementRules();
+  if (plan.sets.length === 0) return null;
+  return (
+    <section class="card" aria-label="Proposals">
+      <h2>Others must sign</h2>
+      <div class="columns">
+        {!isPrivate && plan.sets.some(({ count }) => count > 1) && (
+          <label>
+            One proposal for
+            <select
+              value={chosen.per}
+              onChange={({ currentTarget: { value } }) => choose({ ...chosen, per: value as Per })}
+            >
+              <option value="parties">each set of parties: they sign all of it, or nothing</option>
+              <option value="row">each record: they can leave single ones out</option>
+            </select>
+          </label>
+        )}
+        {hasRules && (
+          <label>
+            Days to sign, at most {MAX_DAYS}
+            <input
+              type="number"
+              min="1"
+              max={MAX_DAYS}
+              defaultValue={chosen.days}
+              onInput={({ currentTarget: { valueAsNumber: days } }) => choose({ ...chosen, days: Math.trunc(days) })}
+            />
+          </label>
+        )}
+      </div>
+      {plan.problem === undefined && <PlanView of={plan} />}
+    </section>
+  );
+}
+
+export function PlanView({ of: { sets, options } }: { readonly of: Plan }) {
+  if (sets.length === 0) return null;
+  const isEach = options.per === "row";
+  const total = isEach ? sets.reduce((sum, { count }) => sum + count, 0) : sets.length;
+  return (
+    <div>
+      <p>
+        You make {counted(total, "proposal")}, to be signed within {counted(options.lifetimeMs / DAY_MS, "day")}:
+      </p>
+      <ul class="faults">
+        {sets.map(({ count, waitsFor }, at) => (
+          <li key={at}>
+            {isEach ? counted(count, "proposal") : `1 proposal with ${counted(count, "record")}`} for {waitsFor}
+          </li>
+        ))}
+      </ul>
+      {!isEach && sets.some(({ count }) => count > MANY) && (
+        <p class="quiet small">One that is too large for a transaction is cut into several.</p>
+      )}
+    </div>
+  );
+}

@@ -4,6 +4,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `cluster` | [`Cluster`]: a network's directory and its nodes, which can be started, killed and stopped |
+//! | `clock` | [`Clock`]: the time that nodes and commands see, shifted |
 //! | [`commands`] | the program's commands, run as a member |
 //! | `net` | [`Net`]: one network namespace for each node, and [`Links`] between them that can be cut, slow or lossy |
 //! | `api` | requests to the HTTP API of a cluster's nodes |
@@ -31,6 +32,7 @@ mod api;
 mod author;
 pub mod checker;
 mod client;
+mod clock;
 mod cluster;
 pub mod commands;
 pub mod contracts;
@@ -55,6 +57,7 @@ mod samples;
 pub use api::{CBOR, heights_of};
 pub use author::{Author, now, secret_key};
 pub use client::Client;
+pub use clock::Clock;
 pub use cluster::{Cluster, Mode, free_base_port};
 pub use foreground::Foreground;
 pub use http::{Answer, curl};

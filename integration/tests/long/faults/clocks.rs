@@ -2,16 +2,10 @@
 //! Once the clock is right, the node takes part again without a restart. If all clocks are wrong by the same amount,
 //! commits continue. Block times never go backwards.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::{Command, Output},
-    thread::sleep,
-    time::Duration,
-};
+use std::{fs, process::Output, thread::sleep, time::Duration};
 
 use minidlt_integration::{
-    Author, CBOR, Cluster, Fate, Memory, Mode, Plan, binary, checker,
+    Author, CBOR, Clock, Cluster, Fate, Memory, Mode, Plan, checker,
     commands::{done, minidlt},
     counted, figures, not_run, now,
     probe::{ALL, Run},
@@ -28,63 +22,6 @@ const HALF_AN_HOUR_MILLIS: u64 = 1_800_000;
 /// Time within which a node takes part again after its clock was corrected. It is a little more than the longest delay
 /// before a node reconnects.
 const REJOINS: Duration = Duration::from_secs(10);
-
-/// The clock of one node, shifted by the preloaded library of `faketime`. The monotonic clock is not changed, as when
-/// an administrator sets a clock.
-struct Clock {
-    file: PathBuf,
-    words: Vec<String>,
-    /// The process that uses this clock.
-    process: Option<u32>,
-}
-
-impl Clock {
-    /// Creates a clock that is right. Returns the reason if that is not possible here.
-    fn of(cluster: &Cluster, node: usize) -> Result<Self, String> {
-        let found = Command::new("faketime").args(["-m", "-f", "+0", "sh", "-c", r#"echo "$LD_PRELOAD""#]).output();
-        let found = found.map_err(|error| format!("faketime: {error}"))?;
-        let library = String::from_utf8_lossy(&found.stdout).trim().to_owned();
-        if !found.status.success() || library.is_empty() {
-            return Err(String::from_utf8_lossy(&found.stderr).trim().to_owned());
-        }
-        let file = cluster.directory.path().join(format!("clock{node}"));
-        let words = [
-            "env".to_owned(),
-            format!("LD_PRELOAD={library}"),
-            format!("FAKETIME_TIMESTAMP_FILE={}", file.display()),
-            // The library reads the file once a second.
-            "FAKETIME_CACHE_DURATION=1".to_owned(),
-            "FAKETIME_DONT_FAKE_MONOTONIC=1".to_owned(),
-        ];
-        let clock = Self { file, words: words.into(), process: None };
-        clock.set("+0");
-        Ok(clock)
-    }
-
-    /// Sets the difference to the real time, in seconds, such as `-3600`. Renaming is atomic, so the library never
-    /// reads a partly written file.
-    fn set(&self, seconds: &str) {
-        let new = self.file.with_extension("new");
-        fs::write(&new, seconds).and_then(|()| fs::rename(&new, &self.file)).expect("the clock's file is written");
-    }
-
-    fn start(&mut self, cluster: &mut Cluster, node: usize) {
-        let words: Vec<&str> = self.words.iter().map(String::as_str).collect();
-        cluster.start_node_by(node, &words);
-        self.process = Some(cluster.pid(node));
-    }
-}
-
-impl Drop for Clock {
-    /// Removes two small files that the library leaves for each process.
-    fn drop(&mut self) {
-        if let Some(process) = self.process {
-            for name in [format!("faketime_shm_{process}"), format!("sem.faketime_sem_{process}")] {
-                let _none = fs::remove_file(Path::new("/dev/shm").join(name));
-            }
-        }
-    }
-}
 
 #[test]
 fn wrong_clock_stops_only_its_node_until_corrected() {
@@ -146,8 +83,8 @@ fn clock_of_a_user_that_is_ahead_is_reported() {
     let key = cluster.user("trader").join("user.key").display().to_string();
     let enrol = ["user", "enrol", "new@Org01", "--roles", "auditor", "--key", &key];
     for words in [&["submit", &record][..], &enrol] {
-        let mut command = Command::new(&clock.words[0]);
-        command.args(&clock.words[1..]).arg(binary()).args(words).arg("--as").arg(cluster.user("admin"));
+        let mut command = clock.program();
+        command.args(words).arg("--as").arg(cluster.user("admin"));
         let Output { status, stderr, .. } = command.output().expect("it ends by itself");
         let said = String::from_utf8_lossy(&stderr);
         assert_eq!(status.code(), Some(2), "{said}");

@@ -197,18 +197,25 @@ fn loser_of_a_race_is_no_record(market: &Market) {
 
 fn buyer_accepts_in_person(market: &Market) {
     let accept = format!("record set deal {KEY} status=accepted");
-    market.private(SELLER, &accept, 1, "needs the signature of admin of Org03");
+    market.private(SELLER, &accept, 1, "needs the signature of an admin of Org03; with --propose, ");
     market.private(SELLER, &format!("{accept} --out ./accept.json"), 0, "status \"offered\" → \"accepted\"");
+    let said = market.private(SELLER, &format!("{accept} --propose"), 0, "waits for an admin of Org03");
+    let id = said.split_whitespace().last().expect("an id");
+    let shown = || market.attempt(BUYER.0, &format!("proposals show {id}")).1;
+    until("the buyer sees what it changes", || {
+        shown().contains(&format!("amends {KEY}: status \"offered\" → \"accepted\""))
+    });
     market.run(SELLER.0, "send ./accept.json", 1, "admin of Org03");
     market.run(BUYER.0, "endorse ./accept.json", 0, KEY);
     market.run(SELLER.0, "send ./accept.json", 0, "amended in block");
+    until("the proposal is outdated", || shown().contains("failed at "));
     let last = market.history(BUYER).pop().expect("a revision");
     assert_eq!(last["changes"], json!([{"field": "status", "from": "offered", "to": "accepted"}]));
     assert!(last["endorsers"].to_string().contains("admin-Org03"), "{last}");
 
     // A type without a key finds its signers in the content, too.
     market.write("memo.json", json!({"to": "Org03", "about": KEY}));
-    market.private(SELLER, "submit ./memo.json --type memo", 1, "admin of Org03");
+    market.private(SELLER, "submit ./memo.json --type memo", 1, "of an admin of Org03; with --propose");
     market.private(BUYER, "submit ./memo.json --type memo --wait", 0, "1 committed");
 }
 

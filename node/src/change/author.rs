@@ -10,34 +10,31 @@ use std::{
 use minidlt_client::{
     ClientError, NodeClient, Session, block_on,
     changes::{Summary, advice, check_beside, check_ca, write_new_draft},
+    proposals::Proposer,
     signer::{Signer, UNSIGNED},
     time::now,
 };
-use minidlt_config::user::UserSettings;
 use minidlt_protocol::{
     contract::{ContractChange, Invoke},
     draft::Draft,
     governance::{Change, ChangeNode, RemoveOrganisation},
-    limits::MAX_LIFETIME_MILLIS,
     private::CustodyChange,
     registry::{EntryKey, NodeRole},
     transaction::Operation,
-    types::Identity,
+    types::{Hash, Identity},
 };
 use minidlt_wire::PolicyReport;
 
-use super::commit::{propose, submit, warn_if_hopeless};
+use super::{
+    commit::{propose, submit, warn_if_hopeless},
+    lifetime::lifetime_millis,
+};
 use crate::{
     failure::Failure,
     flags::{connect::ConnectNode, values::lifetime},
     output::to_device,
     say,
 };
-
-/// How long a change may wait for its commit, if the user gives no time.
-const LIFETIME: Duration = Duration::from_secs(3_600);
-/// The same for a change that others endorse first: the longest possible time, because people need time.
-const LIFETIME_OF_PEOPLE: Duration = Duration::from_millis(MAX_LIFETIME_MILLIS);
 
 /// Who makes a change, and what to do with it once it is signed. `C` are the flags that name the user and the nodes.
 #[derive(Debug, clap::Args)]
@@ -84,11 +81,11 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
     /// Writes a change to a file without asking a node, for a user whom no node trusts any more.
     pub fn change_unasked(self, change: Change) -> Result<(), Failure> {
         let (connect, how): (ConnectNode, Delivery) = (self.connect.into(), self.how);
-        let user = connect.session()?.user;
+        let session = connect.session()?;
         let operation = change.operation();
         check_beside(&operation, &[]).map_err(Failure::usage)?;
-        let draft = how.sign(&user, operation)?;
-        how.out.as_ref().map_or(Ok(()), |path| block_on(write(&draft, path, &[])))
+        let Some(path) = &how.out else { return Ok(()) };
+        block_on(async { write(&how.sign(&session, operation).await?, path, &[]).await })
     }
 }
 
@@ -100,9 +97,12 @@ pub struct Delivery {
     out: Option<PathBuf>,
     /// Let the transaction wait at the nodes until all who must sign it have signed: see minidlt proposals
     #[arg(long, conflicts_with = "out")]
-    pub propose: bool,
-    /// Let the transaction expire if it is not committed within this time, such as 30m, at most 24h [default: 1h, or
-    /// 24h with --out or --propose]
+    propose: bool,
+    /// End this proposal of yours, and propose this in its place; those who are asked see what changed
+    #[arg(long, value_name = "ID", requires = "propose")]
+    replaces: Option<Hash>,
+    /// Let the transaction expire if it is not committed within this time, such as 30m, at most 90d; before version 3 of
+    /// the rules, 24h [default: 1h, or 14d with --out or --propose]
     #[arg(long, value_name = "TIME", value_parser = lifetime)]
     lifetime: Option<Duration>,
 }
@@ -119,7 +119,7 @@ impl Delivery {
             say::note(advice);
         }
         warn_if_cut_off(&operation, node).await;
-        let draft = self.sign(&session.user, operation)?;
+        let draft = self.sign(&session, operation).await?;
         self.deliver(&session, node, &draft).await
     }
 
@@ -139,20 +139,25 @@ impl Delivery {
                 }
                 write(draft, path, slice::from_ref(node)).await
             }
-            None if self.propose => propose(&session.nodes, node, draft).await,
+            None if self.propose => {
+                propose(&Proposer { session, node, attached: &[], replaces: self.replaces }, draft).await
+            }
             None => submit(&session.nodes, draft).await,
         }
     }
 
-    pub fn signer(&self, user: &UserSettings) -> Result<Signer, ClientError> {
-        let lifetime = self.lifetime.unwrap_or(if self.asks_others() { LIFETIME_OF_PEOPLE } else { LIFETIME });
-        let millis = u64::try_from(lifetime.as_millis()).unwrap_or(MAX_LIFETIME_MILLIS);
+    pub async fn lifetime_millis(&self, session: &Session) -> Result<u64, ClientError> {
+        lifetime_millis(self.lifetime, self.asks_others(), session).await
+    }
+
+    pub async fn signer(&self, session: &Session) -> Result<Signer, ClientError> {
+        let (user, millis) = (&*session.user, self.lifetime_millis(session).await?);
         if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) }
     }
 
-    fn sign(&self, user: &UserSettings, operation: Operation) -> Result<Draft, Failure> {
-        let prepared = self.signer(user)?.sign_operation(operation, now());
-        prepared.and_then(|prepared| Draft::of(prepared.bytes, &user.network)).map_err(Failure::usage)
+    async fn sign(&self, session: &Session, operation: Operation) -> Result<Draft, Failure> {
+        let prepared = self.signer(session).await?.sign_operation(operation, now());
+        prepared.and_then(|prepared| Draft::of(prepared.bytes, &session.user.network)).map_err(Failure::usage)
     }
 }
 

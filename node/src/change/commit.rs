@@ -6,9 +6,13 @@ use std::{
 };
 
 use minidlt_client::{
-    NodeClient,
-    api::{proposals::missing, transactions::TransactionOutcome},
+    ClientError, NodeClient,
+    api::{
+        proposals::{Proposal, is_lack_of_signatures, missing},
+        transactions::TransactionOutcome,
+    },
     changes::{Summary, decide, result_of},
+    proposals::{Proposer, fate},
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::{
@@ -16,9 +20,9 @@ use minidlt_protocol::{
     draft::Draft,
     state::ExecutionResult,
     transaction::Operation,
-    types::{Hash, Height},
+    types::{Hash, Height, RulesVersion},
 };
-use minidlt_wire::{NeededSigner, Objection, ProblemKind, WaitingProposals};
+use minidlt_wire::{Objection, PolicyReport};
 use thiserror::Error;
 
 use crate::{
@@ -26,11 +30,8 @@ use crate::{
     say::{self, one_line},
 };
 
-/// The kinds of a refusal because of missing endorsements.
-const LACKS_ENDORSEMENTS: [ProblemKind; 2] = [ProblemKind::PolicyNotMet, ProblemKind::PrivateNotHeld];
-
 /// How long a command waits until a proposal with all signatures is committed.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Why a submitted change has no effect.
 #[derive(Debug, Error)]
@@ -43,28 +44,23 @@ enum NotDone {
     Interrupted { signal: Signal, id: Hash },
 }
 
-/// The signatures of people that are missing.
+/// The people who must sign, in the node's words.
 #[derive(Debug, Error)]
-pub enum NeedsPeople {
-    #[error("this needs the signature of {0}; with --propose, it waits at the nodes until all have signed")]
-    Public(String),
-    #[error("this needs the signature of {0}; --out FILE writes it to a file, for them to endorse and you to send")]
-    Private(String),
-}
+#[error("this needs the signature of {0}; with --propose, it waits at the nodes until all have signed")]
+pub struct NeedsPeople(pub String);
 
-impl NeedsPeople {
-    pub fn of<'a>(people: impl IntoIterator<Item = &'a NeededSigner>, is_private: bool) -> Self {
-        let each =
-            people.into_iter().map(|NeededSigner { organisation, role, .. }| format!("{role} of {organisation}"));
-        let all = each.collect::<Vec<_>>().join(", ");
-        if is_private { Self::Private(all) } else { Self::Public(all) }
-    }
+/// Refuses what the rules in force do not have yet.
+pub fn needs_third_rules(what: &str, in_force: RulesVersion) -> ClientError {
+    ClientError::Usage(format!(
+        "{what} is possible from version 3 of the rules on, and version {in_force} is in force; the members can agree on \
+         newer ones (minidlt rules adopt 3)"
+    ))
 }
 
 /// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
 /// the reason may be gone by the time it is sent.
 pub fn warn_if_hopeless(Objection { kind, detail }: &Objection) {
-    if LACKS_ENDORSEMENTS.iter().all(|lack| lack.name() != kind) {
+    if !is_lack_of_signatures(kind) {
         say::warn(format_args!("it would be refused now: {detail}"));
     }
 }
@@ -145,40 +141,48 @@ pub enum NotCommitted {
 }
 
 /// Proposes a transaction. If no person has to sign it, it is submitted.
-pub async fn propose(nodes: &[NodeClient], node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    let Some(refusal) = node.explain(draft).await?.refusal else { return submit(nodes, draft).await };
-    warn_if_hopeless(&refusal);
-    let proposal = node.propose(draft).await?;
+pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failure> {
+    let Proposer { session, node, replaces, .. } = *proposer;
+    if replaces.is_some() {
+        let rules = session.rules().await?;
+        if rules < RulesVersion::THIRD {
+            return Err(needs_third_rules("--replaces", rules).into());
+        }
+    } else {
+        let PolicyReport { refusal, waits_for, .. } = node.explain(draft).await?;
+        match refusal {
+            Some(refusal) if !is_lack_of_signatures(&refusal.kind) => warn_if_hopeless(&refusal),
+            // Under earlier rules, the node may be one that does not tell whom it waits for.
+            Some(_) if !waits_for.is_empty() || session.rules().await? < RulesVersion::THIRD => {}
+            _ => return submit(&session.nodes, draft).await,
+        }
+    }
+    let proposal = proposer.propose(draft).await?;
     if proposal.complete {
         // The others had signed what waits there.
         return follow(node, draft).await;
     }
-    let (done, id) = (Summary::from(&draft.body.operation), draft.id);
-    writeln!(
-        say::out(),
-        "{}: proposed to be {}; waits for {}; to sign it: minidlt proposals sign {id}",
-        done.whom,
-        done.what,
-        missing(&proposal)
-    )?;
-    Ok(())
+    let Summary { whom, what } = Summary::from(&draft.body.operation);
+    Ok(writeln!(say::out(), "{whom}: proposed to be {what}; {}", invitation(&proposal))?)
+}
+
+/// Scripts take the id from the end of this.
+pub fn invitation(proposal: &Proposal) -> String {
+    format!("waits for {}; to sign it: minidlt proposals sign {}", missing(proposal), proposal.id)
 }
 
 /// Waits until a proposal that has all signatures is committed, and prints what came of it.
 pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    let (mut known, since) = (None, Instant::now());
-    loop {
-        let WaitingProposals { changes, proposals, .. } = node.proposals(known).await?;
-        if !proposals.iter().any(|one| one.id == draft.id) {
-            return print_fate(&draft.body.operation, node.transaction(&draft.id).await?);
-        }
-        if since.elapsed() > PATIENCE {
-            let refusal = node.explain(draft).await?.refusal;
-            let reason = refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail));
-            return Err(Failure::failed(reason));
-        }
-        known = Some(changes);
+    print_fate(&draft.body.operation, decided(node, &draft.id, Instant::now() + PATIENCE).await?)
+}
+
+/// What becomes of a proposal that has all signatures.
+pub async fn decided(node: &NodeClient, id: &Hash, deadline: Instant) -> Result<TransactionOutcome, Failure> {
+    if let Some(outcome) = fate(node, id, deadline).await? {
+        return Ok(outcome);
     }
+    let refusal = node.proposal_or_ended(id).await?.proposal.refusal;
+    Err(Failure::failed(refusal.map_or(NotCommitted::NotSubmitted, |refusal| NotCommitted::Refused(refusal.detail))))
 }
 
 #[cfg(test)]

@@ -3,4 +3,5 @@
 pub mod author;
 pub mod commit;
 pub mod comparison;
+pub mod lifetime;
 pub mod member;

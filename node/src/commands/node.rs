@@ -2,16 +2,21 @@
 
 use std::time::Duration;
 
-use minidlt_client::time::{now, parse_duration};
+use minidlt_client::{
+    block_on,
+    time::{now, parse_duration},
+};
 use minidlt_protocol::{
     governance::{Change, ChangeNode, EnrolNode, FormerKeyFor},
-    limits::MAX_LIFETIME_MILLIS,
     registry::NodeRole,
     types::Timestamp,
 };
 
 use crate::{
-    change::member::{ChangeStatus, Member},
+    change::{
+        author::Author,
+        member::{ChangeStatus, Member},
+    },
     entries::{EntryAction, Kind},
     failure::Failure,
     flags::{keys::public_key, values::node_role},
@@ -81,7 +86,8 @@ struct RotateKey {
     key: String,
     /// Accept the old key in messages to peers for this time, but not in votes
     ///
-    /// Peers that are behind do not know the new key yet. Give 0s if the old key has become known to others.
+    /// Peers that are behind do not know the new key yet. Give 0s if the old key has become known to others. With
+    /// --out or --propose, the --lifetime is added.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "1h")]
     former_key_for: Duration,
 }
@@ -96,7 +102,9 @@ impl NodeCommand {
             }
             Action::RotateKey(RotateKey { member, key, former_key_for }) => {
                 let public_key = Some(public_key(&key)?);
-                let former_key = former_key(now(), former_key_for, member.author.asks_others());
+                let Author { connect, how } = &member.author;
+                let waits = if how.asks_others() { block_on(how.lifetime_millis(&connect.session()?))? } else { 0 };
+                let former_key = former_key(now(), former_key_for, waits);
                 member.change(|change| ChangeNode { public_key, former_key, ..change })
             }
             Action::Status(status) => status.run::<ChangeNode>(),
@@ -107,10 +115,9 @@ impl NodeCommand {
 
 /// Until when the former key is accepted in messages. While others sign the change, the key is still in use, and its time
 /// begins only with the block.
-fn former_key(now: Timestamp, accepted_for: Duration, waits_for_others: bool) -> Option<FormerKeyFor> {
+fn former_key(now: Timestamp, accepted_for: Duration, waits_millis: u64) -> Option<FormerKeyFor> {
     let millis = u64::try_from(accepted_for.as_millis()).unwrap_or(u64::MAX);
-    let waits = if waits_for_others { MAX_LIFETIME_MILLIS } else { 0 };
-    (millis > 0).then(|| FormerKeyFor { until: now.plus_millis(millis.saturating_add(waits)) })
+    (millis > 0).then(|| FormerKeyFor { until: now.plus_millis(millis.saturating_add(waits_millis)) })
 }
 
 impl Enrol {
@@ -139,8 +146,8 @@ mod tests {
     fn former_key_outlives_the_time_in_which_others_sign() {
         let (now, hour) = (Timestamp::from_millis(5), Duration::from_secs(3_600));
         let until = |waits| former_key(now, hour, waits).map(|former| former.until);
-        assert_eq!(until(false), Some(now.plus_millis(3_600_000)));
-        assert_eq!(until(true), Some(now.plus_millis(MAX_LIFETIME_MILLIS + 3_600_000)));
-        assert_eq!(former_key(now, Duration::ZERO, true), None, "it may be known to others");
+        assert_eq!(until(0), Some(now.plus_millis(3_600_000)));
+        assert_eq!(until(7), Some(now.plus_millis(3_600_007)));
+        assert_eq!(former_key(now, Duration::ZERO, 7), None, "it may be known to others");
     }
 }

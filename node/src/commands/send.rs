@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use minidlt_client::{
     block_on,
     changes::{check_ca, check_signed, normalise, read_draft},
+    proposals::Proposer,
 };
-use minidlt_protocol::transaction::Operation;
+use minidlt_protocol::{transaction::Operation, types::Hash};
 
 use crate::{
     change::commit::{propose, submit},
@@ -22,6 +23,9 @@ pub struct Send {
     /// Let the transaction wait at the nodes until all who must sign it have signed: see minidlt proposals
     #[arg(long)]
     propose: bool,
+    /// End this proposal of yours, and propose this in its place; those who are asked see what changed
+    #[arg(long, value_name = "ID", requires = "propose")]
+    replaces: Option<Hash>,
     /// Submit the transaction in this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -40,7 +44,8 @@ impl Send {
             normalise(&mut draft, &node).await?;
             check_ca(&draft.body.operation, &node).await?;
             if self.propose {
-                propose(&session.nodes, &node, &draft).await
+                propose(&Proposer { session: &session, node: &node, attached: &[], replaces: self.replaces }, &draft)
+                    .await
             } else {
                 submit(&session.nodes, &draft).await
             }

@@ -6,7 +6,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use minidlt_client::{ClientError, files::read_text, keyed::Keys, time::rfc3339};
+use minidlt_client::{
+    ClientError,
+    files::read_text,
+    keyed::Keys,
+    proposals::{ProposalProof, ProvenProposal},
+    time::rfc3339,
+};
 use minidlt_config::load_genesis;
 use minidlt_protocol::{
     codec,
@@ -25,13 +31,14 @@ use openssl::sha::sha256;
 use serde_json::{Value, json};
 use thiserror::Error;
 
+use super::proposals::words::{does, said};
 use crate::{
     failure::Failure,
     lines::document,
     say::{self, one_line},
 };
 
-/// Check receipts, record proofs and state proofs offline, with the genesis file
+/// Check receipts, and proofs of records, of the state and of proposals offline, with the genesis file
 ///
 /// Exits with 1 if any is bad, otherwise with 2 if any cannot be read.
 #[derive(Debug, clap::Args)]
@@ -134,7 +141,9 @@ pub fn verify(file: &Path, genesis: &Genesis, show: bool) -> Result<String, Flaw
         _ => Flaw::Bad(error.to_string()),
     })?;
     // These quotation marks would be escaped in the strings of another proof.
-    let proven = if text.contains("\"minidlt_disclosure\":") {
+    let proven = if ProposalProof::is_one(&text) {
+        proposal(&text, genesis, show)
+    } else if text.contains("\"minidlt_disclosure\":") {
         disclosure(&text, genesis, show)
     } else if text.contains("\"minidlt_record_proof\":") {
         record_proof(&text, genesis, show)
@@ -193,6 +202,21 @@ fn disclosure(text: &str, genesis: &Genesis, show: bool) -> Result<String, Strin
         said.push_str(&format!("; nobody but {alone} checked this"));
     }
     if show { Ok(said + &agreed(&disclosure.receipt, transaction, genesis)?) } else { Ok(said) }
+}
+
+/// Who has signed a proposal, and what was said about it. What became of it is no part of the proof.
+fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
+    let ProvenProposal { draft, signers, notes } = ProposalProof::verify(text, genesis)?;
+    let (signers, of) = (signers.iter().map(ToString::to_string), network(genesis, &draft.body.network));
+    let signers = signers.reduce(|all, one| format!("{all}, {one}")).unwrap_or("no key in this file".into());
+    let mut lines = vec![format!("proposal {} of {of}, signed by {signers}", draft.id)];
+    let body = &draft.body;
+    lines.extend(show.then(|| does(&body.operation, draft.content.as_ref(), &body.author, &Keys::of_genesis(genesis))));
+    for (note, height) in &notes {
+        let key = height.map_or("the genesis".into(), |height| format!("block {height}"));
+        lines.push(format!("at {}, with the key as of {key}, {}", rfc3339(note.created), said(note)));
+    }
+    Ok(lines.join("\n    "))
 }
 
 /// What a transaction does, and who endorsed it.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use minidlt_client::time::{parse_duration, parse_time};
 use minidlt_protocol::{
-    limits::{MAX_LIFETIME_MILLIS, MAX_RECORDS},
+    limits::{MAX_RECORDS, max_lifetime_millis},
     registry::{NodeRole, Role, SignerRole, UnknownRole},
     types::{Height, RulesVersion},
     vote::ConsensusMode,
@@ -25,10 +25,10 @@ pub fn moment(text: &str) -> Result<RecordQuery, String> {
 
 /// Parses the lifetime of a transaction.
 pub fn lifetime(text: &str) -> Result<Duration, String> {
-    let most = Duration::from_millis(MAX_LIFETIME_MILLIS);
+    let most = Duration::from_millis(max_lifetime_millis(RulesVersion::LATEST));
     let lifetime = parse_duration(text)?;
     let fits = !lifetime.is_zero() && lifetime <= most;
-    fits.then_some(lifetime).ok_or_else(|| "expected more than nothing and at most 24h".into())
+    fits.then_some(lifetime).ok_or_else(|| "expected more than nothing and at most 90d".into())
 }
 
 pub fn record_count(text: &str) -> Result<usize, String> {

@@ -99,7 +99,12 @@ impl Draft {
     fn new(transaction: TransactionBytes, content: Option<PrivateContent>, network: &Hash) -> Result<Self, Refusal> {
         let (signed, body) = open(transaction.as_slice())?;
         let id = Transaction::parse(transaction, network)?.id;
-        let draft = Self { signed, body, id, content };
+        Self { signed, body, id, content: None }.with_content(content)
+    }
+
+    /// Adds the content of its private record, if that is what the author signed.
+    pub fn with_content(self, content: Option<PrivateContent>) -> Result<Self, Refusal> {
+        let draft = Self { content, ..self };
         draft.check_content()?;
         Ok(draft)
     }
@@ -110,11 +115,15 @@ impl Draft {
         let Operation::Private(private) = &self.body.operation else {
             return Err(Refusal::Malformed("it holds no private record, and came with a content".into()));
         };
-        // Whoever endorses it would sign files that he does not see.
-        if !content.attachments.is_empty() {
-            return Err(Refusal::Malformed("a private record with attachments cannot be endorsed by people".into()));
-        }
         Ok(private.check_content(&self.body.author, content)?)
+    }
+
+    /// Whoever endorses a text would sign files that he does not see.
+    fn check_no_attachments(&self) -> Result<(), DraftError> {
+        if self.content.as_ref().is_some_and(|content| !content.attachments.is_empty()) {
+            return Err(DraftError::Format("a private record with attachments cannot go by a file; propose it".into()));
+        }
+        Ok(())
     }
 
     /// What is submitted: the transaction, or it and the content of its private record.
@@ -136,6 +145,7 @@ impl Draft {
         }
         let signed = signed(&file.body, &file.signature, &file.endorsements).map_err(DraftError::Format)?;
         let draft = Self::new((&signed).into(), file.content().map_err(DraftError::Format)?, network)?;
+        draft.check_no_attachments()?;
         draft.check_clear(&file)?;
         Ok(draft)
     }
@@ -166,6 +176,7 @@ impl Draft {
 
     /// The text, which is never too large to be read again.
     pub fn to_text(&self) -> Result<String, DraftError> {
+        self.check_no_attachments()?;
         // The operation comes first in the JSON, for people who read it.
         let text = serde_json::to_string_pretty(&self.to_file());
         let text = text.map_err(|error| DraftError::Format(error.to_string()))?;
@@ -308,8 +319,11 @@ mod tests {
         assert_eq!(good.record(), Some(record.clone()));
         assert_eq!(Draft::from_text(&good.to_text().unwrap(), &NETWORK).unwrap(), good);
         let invoice = Attachment { name: "invoice".into(), bytes: 1, sha256: Hash::ZERO };
-        let said = draft(vec![invoice]).unwrap_err().to_string();
-        assert!(said.contains("a private record with attachments cannot be endorsed by people"), "{said}");
+        let attached = draft(vec![invoice]).unwrap();
+        let forged = serde_json::to_string(&attached.to_file()).unwrap();
+        for said in [attached.to_text().unwrap_err(), Draft::from_text(&forged, &NETWORK).unwrap_err()] {
+            assert!(said.to_string().contains("with attachments cannot go by a file"), "{said}");
+        }
     }
 
     #[test]

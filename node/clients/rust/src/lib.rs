@@ -30,6 +30,7 @@ pub mod lock;
 mod mock_node;
 mod notices;
 pub mod proofs;
+pub mod proposals;
 mod runtime;
 mod session;
 pub mod signer;

@@ -4,7 +4,10 @@ use std::{path::Path, rc::Rc, time::Duration};
 
 use futures_util::{FutureExt as _, future::join_all};
 use minidlt_config::user::{self, UserSettings};
-use minidlt_protocol::{limits::CLOCK_WINDOW_MILLIS, types::Name};
+use minidlt_protocol::{
+    limits::CLOCK_WINDOW_MILLIS,
+    types::{Name, RulesVersion},
+};
 use minidlt_wire::Status;
 use tokio::time::sleep;
 
@@ -129,6 +132,14 @@ impl Session {
         let untrusted = distrusted.pop();
         distrusted.iter().for_each(|error| self.notices.warn(error));
         Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
+    }
+
+    /// The version of the rules in force. No node is asked if the network began with the newest.
+    pub async fn rules(&self) -> Result<RulesVersion, ClientError> {
+        match self.user.genesis.rules {
+            RulesVersion::LATEST => Ok(RulesVersion::LATEST),
+            _ => Ok(self.first_answering().await?.1.rules.version),
+        }
     }
 
     /// Checks that a node serves the network of the user's genesis file.

@@ -4,10 +4,7 @@ use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient, Session,
-    api::{
-        proposals::lacking_of,
-        record_types::{existing_type, fields},
-    },
+    api::record_types::{existing_type, fields},
     block_on,
     files::read_text,
     keyed::{Holders, Keys, Request, held_privately},
@@ -17,9 +14,8 @@ use minidlt_protocol::{
     draft::Draft,
     keyed::{Edit, FieldChange, changes},
     limits::MAX_BULK_TRANSACTION_BYTES,
-    registry::SignerRole,
 };
-use minidlt_wire::{OneRecordQuery, ProblemKind, Record};
+use minidlt_wire::{OneRecordQuery, Record};
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -162,9 +158,6 @@ fn revise(
     let (connect, how): (_, Delivery) = (author.connect, author.how);
     block_on(async {
         let mut session = connect.session()?;
-        if how.propose && !privacy.private_to.is_empty() {
-            return Err(ClientError::Usage("a private record cannot be proposed; use --out FILE".into()).into());
-        }
         let holders = privacy.holders(&mut session).await?;
         let (node, _) = session.first_to_sign_for().await?;
         let edits = make(&node, holders.as_ref()).await?;
@@ -175,13 +168,13 @@ fn revise(
             return revise_private(&how, (&session, &node), &holders, edit).await;
         }
         node.check_edits(&edits).await?;
-        let user = &session.user;
         tell(&edits, &session, &node).await?;
-        let draft = Draft::of(how.signer(user)?.sign_edits(edits)?.bytes, &user.network).map_err(Failure::usage)?;
+        let signed = how.signer(&session).await?.sign_edits(edits)?;
+        let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         if !how.asks_others() {
-            let report = node.explain(&draft).await?;
-            if report.refusal.is_some_and(|refusal| refusal.kind == ProblemKind::PolicyNotMet.name()) {
-                return Err(Failure::failed(NeedsPeople::Public(lacking_of(&report.policies))));
+            let people = node.explain(&draft).await?.waits_for;
+            if !people.is_empty() {
+                return Err(Failure::failed(NeedsPeople(people)));
             }
         }
         how.deliver(&session, &node, &draft).await
@@ -194,13 +187,12 @@ async fn revise_private(
     holders: &Holders<'_>,
     edit: &Edit,
 ) -> Result<(), Failure> {
-    let (fields, mut people) = holders.judge(node, edit).await?;
+    let (fields, people) = holders.judge(node, edit).await?;
     tell(std::slice::from_ref(edit), session, node).await?;
-    people.retain(|needed| matches!(needed.role, SignerRole::User(_)));
     if !people.is_empty() && !how.asks_others() {
-        return Err(Failure::failed(NeedsPeople::of(&people, true)));
+        return Err(Failure::failed(NeedsPeople(people)));
     }
-    let signed = holders.sign(&mut how.signer(&session.user)?, edit, fields)?;
+    let signed = holders.sign(&mut how.signer(session).await?, edit, fields)?;
     how.deliver(session, node, &Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?).await
 }
 

@@ -29,13 +29,14 @@ const SHOWN_ORGANISATIONS: usize = 10;
 
 impl Submit {
     /// Checks a file before anything of it is signed. JSON lines from a pipe are not checked, because each is signed as
-    /// it arrives. Returns `None` if only a check was asked for.
+    /// it arrives. Returns `None` if only a check was asked for. `signs_anew`: whether the journal is left aside.
     pub async fn look(
         &self,
         input: Input,
         schema: Option<Schema>,
         session: &Session,
         attached: &[AttachmentFile],
+        signs_anew: bool,
     ) -> Result<Option<(Records, Option<Survey>)>, Failure> {
         let opened = match input {
             Input::File(opened) => opened,
@@ -58,8 +59,6 @@ impl Submit {
         let bytes = if is_small { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         let attachments = AttachmentFile::named(attached);
         let openings = (!self.hash.is_empty()).then(|| self.openings());
-        // These sign all records anew.
-        let signs_anew = self.out.is_some() || self.propose;
         let signed = if signs_anew {
             None
         } else {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use minidlt_client::{
-    ClientError, HidingError,
+    ClientError, HidingError, Session,
     api::attachments::AttachmentFile,
     lineage::networks,
     signer::{Private, Signer},
@@ -16,13 +16,11 @@ use minidlt_client::{
 };
 use minidlt_config::user::UserSettings;
 use minidlt_import::Records;
-use minidlt_protocol::{
-    limits::MAX_LIFETIME_MILLIS,
-    types::{Hash, Identity, Name},
-};
+use minidlt_protocol::types::{Hash, Identity, Name, RulesVersion};
 use openssl::sha::sha256;
 
 use crate::{
+    change::lifetime::lifetime_millis,
     flags::{
         connect::ConnectNode,
         input::InputFlags,
@@ -78,9 +76,18 @@ pub struct Submit {
     /// Write the records, as one transaction, to FILE, to be endorsed and sent, and submit nothing
     #[arg(long, value_name = "FILE", conflicts_with_all = ["wait", "blocks", "receipts"])]
     pub out: Option<PathBuf>,
-    /// Let the records wait at the nodes, as one transaction, until all who must sign them have signed: see minidlt proposals
+    /// Let the records wait at the nodes until all who must sign them have signed: see minidlt proposals
+    ///
+    /// Records that need the same people share a proposal, and those that need nobody are submitted. One that waits in a
+    /// proposal of yours is not proposed again. Before version 3 of the rules, all records must fit one transaction.
     #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"])]
     pub propose: bool,
+    /// Make a proposal for each of these; a private record always has its own [default: parties]
+    #[arg(long, value_name = "WHAT", requires = "propose")]
+    pub per: Option<Per>,
+    /// End this proposal of yours, and propose all records as one in its place; those who are asked see what changed
+    #[arg(long, value_name = "ID", requires = "propose", conflicts_with = "per")]
+    pub replaces: Option<Hash>,
     /// Replace these fields by salted hashes before they leave this machine
     #[arg(long, value_name = "FIELD,…", value_parser = names::exact)]
     pub hash: Vec<names::Names>,
@@ -89,7 +96,7 @@ pub struct Submit {
     pub openings: Option<PathBuf>,
     /// Let only these organisations see the records, and your own; the others see that there is one, by whom and for
     /// whom
-    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', conflicts_with_all = ["records_per_transaction", "propose"])]
+    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', conflicts_with = "records_per_transaction")]
     pub private_to: Vec<Name>,
     /// Attach this file to the record; the input must hold one. Without --private-to, all members get it, for ever
     #[arg(long, value_name = "FILE,…", conflicts_with = "out")]
@@ -97,18 +104,19 @@ pub struct Submit {
     /// Have private records destroyed after this time, such as 90d or 12h
     #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for)]
     pub keep_for: Option<Duration>,
-    /// Let a transaction expire (be dumped) if it is not committed within this time, such as 30s or 1h, at most 24h, which
-    /// --propose has by default
-    #[arg(
-        long,
-        value_name = "TIME",
-        default_value = "1h",
-        default_value_if("propose", "true", "24h"),
-        value_parser = lifetime
-    )]
-    pub lifetime: Duration,
+    /// Let a transaction expire (be dumped) if it is not committed within this time, such as 30s or 1h, at most 90d, and
+    /// by default 14d with --propose or --out; before version 3 of the rules, at most 24h [default: 1h]
+    #[arg(long, value_name = "TIME", value_parser = lifetime)]
+    pub lifetime: Option<Duration>,
     #[command(flatten)]
     pub reading: InputFlags,
+}
+
+/// What has a proposal of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Per {
+    Parties,
+    Row,
 }
 
 /// Without a unit, somebody who means days would lose his records after seconds.
@@ -122,7 +130,7 @@ fn keep_for(text: &str) -> Result<Duration, String> {
 
 impl Submit {
     pub fn waits(&self) -> bool {
-        self.wait || self.blocks || self.receipts.is_some()
+        self.wait || self.blocks || self.receipts.is_some() || self.propose
     }
 
     /// How many records without a key share a transaction.
@@ -155,10 +163,13 @@ impl Submit {
         }
     }
 
-    pub fn signer(&self, user: &UserSettings) -> Result<Signer, ClientError> {
+    /// `proposes`: whether what it signs waits at the nodes.
+    pub async fn signer(&self, session: &Session, proposes: bool) -> Result<Signer, ClientError> {
+        let travels = self.out.is_some() && session.rules().await.is_ok_and(|rules| rules >= RulesVersion::THIRD);
+        let (user, millis) = (&*session.user, lifetime_millis(self.lifetime, proposes || travels, session).await?);
         // A private record that is committed after its term would be of no use.
-        let lifetime = self.keep_for.map_or(self.lifetime, |time| time.min(self.lifetime));
-        let millis = u64::try_from(lifetime.as_millis()).unwrap_or(MAX_LIFETIME_MILLIS);
+        let millis =
+            self.keep_for.and_then(|time| u64::try_from(time.as_millis()).ok()).map_or(millis, |term| term.min(millis));
         if self.out.is_some() { Signer::to_file(user, millis, &say::notices()) } else { Signer::new(user, millis) }
     }
 
@@ -198,7 +209,7 @@ impl Submit {
         self.openings.clone().unwrap_or_else(|| default_openings(&self.file))
     }
 
-    fn hider(&self) -> Result<Option<Hider>, HidingError> {
+    pub fn hider(&self) -> Result<Option<Hider>, HidingError> {
         if self.hash.is_empty() {
             return Ok(None);
         }

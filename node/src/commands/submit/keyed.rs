@@ -1,7 +1,6 @@
 //! `minidlt submit` for a type with a key: passes over what is on the ledger already, and submits the rest.
 
 use std::{
-    collections::BTreeMap,
     io::{self, Write as _},
     path::Path,
 };
@@ -18,7 +17,7 @@ use minidlt_client::{
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, types::Name};
-use minidlt_wire::{NeededSigner, limits::COMPARED_ROWS};
+use minidlt_wire::limits::COMPARED_ROWS;
 use thiserror::Error;
 
 use super::{
@@ -27,10 +26,7 @@ use super::{
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
 };
 use crate::{
-    change::{
-        author::next_step,
-        commit::{NeedsPeople, propose},
-    },
+    change::{author::next_step, commit::NeedsPeople},
     failure::Failure,
     flags::input::{list_faults, look},
     output::to_device,
@@ -113,7 +109,7 @@ impl Submit {
         if self.check || asks_others {
             print_amendments(&survey)?;
         }
-        let people = (!survey.people.is_empty()).then(|| NeedsPeople::of(&survey.people, holders.is_some()));
+        let people = survey.waits_for.clone().map(NeedsPeople);
         if self.check {
             people.iter().for_each(say::note);
             return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
@@ -121,23 +117,26 @@ impl Submit {
         if counts == Counts::default() {
             say::warn(format_args!("{}: there is no record in it", file.name()));
         }
-        let load = Load::new(&sheet, survey);
+        let mut load = Load::new(&sheet, survey);
         if let Some(holders) = holders.filter(|_| load.left() > 0 && (asks_others || people.is_none())) {
             let signer = || Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
             holders.agree_on_secret(name, (&node, &session.nodes), signer).await?;
         }
-        match people {
-            _ if load.left() == 0 => Ok(writeln!(say::out(), "{counts}")?),
-            _ if asks_others => match holders.zip(self.out.as_ref()) {
-                Some((holders, out)) => self.write_private(&load, holders, (out, counts), session).await,
-                None => self.ask_others(&load, counts, session).await,
-            },
-            Some(people) => Err(Failure::failed(people)),
-            None => {
-                let mut targets = record_type.keyed.iter().flat_map(|rules| rules.references.values());
-                self.commit(load, targets.any(|target| target == name), session).await
+        match (people, &self.out, holders) {
+            _ if load.left() == 0 => return Ok(writeln!(say::out(), "{counts}")?),
+            (_, Some(out), Some(holders)) => return self.write_private(&load, holders, (out, counts), session).await,
+            (_, Some(out), None) => return self.write_edits(&load, (out, counts), session).await,
+            (Some(people), ..) if !self.propose => return Err(Failure::failed(people)),
+            (None, ..) if self.replaces.is_none() => {}
+            _ => {
+                self.propose_edits(&mut load, &sheet, attached, session).await?;
+                if load.left() == 0 {
+                    return Ok(());
+                }
             }
         }
+        let mut targets = record_type.keyed.iter().flat_map(|rules| rules.references.values());
+        self.commit(load, targets.any(|target| target == name), session).await
     }
 
     fn check_flags(&self, name: &Name) -> Result<(), ClientError> {
@@ -155,7 +154,8 @@ impl Submit {
         let (first, _) = session.first_to_sign_for().await?;
         let mut nodes = session.nodes.clone();
         nodes.sort_by_key(|node| node.url() != first.url());
-        let (signer, most) = (self.signer(&session.user)?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
+        let (signer, most) =
+            (self.signer(session, false).await?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
         let (mut interrupts, mut progress) = (Interrupts::listen()?, Amendments(Meter::new("records")));
         let ended = interrupts.unless_told(load.run(&nodes, signer, (most, in_order), &mut progress)).await;
         progress.0.finish();
@@ -195,37 +195,27 @@ impl Submit {
                 ClientError::Usage("--out takes one private record at a time; choose it with --rows".into()).into()
             );
         };
-        let signed = holders.sign(&mut self.signer(&session.user)?, &edit, private)?;
+        let signed = holders.sign(&mut self.signer(session, false).await?, &edit, private)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         write_new_draft(&draft, out, &session.nodes, to_device).await?;
         Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
     }
 
-    /// Writes the edits to a file, or proposes them. Each party is then asked only for the rows that need it.
-    async fn ask_others(&self, load: &Load<'_>, counts: Counts, session: &Session) -> Result<(), Failure> {
-        let flag = if self.propose { "--propose" } else { "--out" };
-        let too_many = || ClientError::Usage(format!("{flag} takes what one transaction holds; take fewer --rows"));
-        let mut transactions: BTreeMap<Vec<NeededSigner>, Vec<Edit>> = BTreeMap::new();
-        for RowEdit { edit, needs, .. } in load.edits().await.map_err(Failure::failed)?.ok_or_else(too_many)? {
-            transactions.entry(if self.propose { needs } else { Vec::new() }).or_default().push(edit);
-        }
-        let (node, _) = session.first_to_sign_for().await?;
-        let mut signer = self.signer(&session.user)?;
-        for edits in transactions.into_values() {
-            node.check_edits(&edits).await?;
-            let draft = Draft::of(signer.sign_edits(edits)?.bytes, &session.user.network).map_err(Failure::usage)?;
-            match &self.out {
-                Some(out) => {
-                    write_new_draft(&draft, out, &session.nodes, to_device).await?;
-                    writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?;
-                }
-                None => propose(&session.nodes, &node, &draft).await?,
-            }
-        }
-        if self.propose {
-            writeln!(say::out(), "{counts}, once all have signed")?;
-        }
-        Ok(())
+    /// Writes the edits to a file, for people to sign.
+    async fn write_edits(
+        &self,
+        load: &Load<'_>,
+        (out, counts): (&Path, Counts),
+        session: &Session,
+    ) -> Result<(), Failure> {
+        let too_many = || ClientError::Usage("--out takes what one transaction holds; take fewer --rows".into());
+        let edits = load.edits().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
+        let edits: Vec<Edit> = edits.into_iter().map(|row| row.edit).collect();
+        session.first_to_sign_for().await?.0.check_edits(&edits).await?;
+        let signed = self.signer(session, false).await?.sign_edits(edits)?;
+        let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
+        write_new_draft(&draft, out, &session.nodes, to_device).await?;
+        Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
     }
 }
 

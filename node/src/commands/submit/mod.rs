@@ -4,6 +4,7 @@ mod check;
 pub mod flags;
 mod keyed;
 pub mod outcome;
+mod propose;
 
 use std::{
     collections::BTreeSet,
@@ -19,15 +20,11 @@ use minidlt_client::{
     changes::write_new_draft,
     counted,
     proofs::receipts::ReceiptCounts,
+    proposals::Proposer,
     submission::{Checkpoint, Options, Outcome, Source, check_old_networks, input, settle, submit_all},
 };
 use minidlt_networks::interrupt::Interrupts;
-use minidlt_protocol::{
-    draft::Draft,
-    private::Attachment,
-    registry::{Policy, SignerRole},
-    types::Hash,
-};
+use minidlt_protocol::{draft::Draft, private::Attachment, types::Hash};
 
 use thiserror::Error;
 
@@ -37,7 +34,10 @@ use self::{
     outcome::{IDS_KEPT, Incomplete, conclude, fetch_receipts, print},
 };
 use crate::{
-    change::{author::next_step, commit::propose},
+    change::{
+        author::next_step,
+        commit::{NeedsPeople, propose},
+    },
     failure::Failure,
     output::to_device,
     progress::Meter,
@@ -77,19 +77,27 @@ impl Submit {
             }
         }
         let schema = found.as_ref().map(|found| found.schema.clone());
-        let Some((records, mut seen)) = self.look(input, schema, &session, &attached).await? else { return Ok(()) };
+        let proposes_whole = self.proposes_whole(&session).await?;
+        let looked = self.look(input, schema, &session, &attached, proposes_whole || self.out.is_some()).await?;
+        let Some((mut records, mut seen)) = looked else { return Ok(()) };
+        if self.propose && !proposes_whole {
+            let Some(rest) = self.propose_records(records, found.clone(), &attached, &mut session).await? else {
+                return Ok(());
+            };
+            records = rest;
+        }
         let excused = seen.as_mut().map(|seen| std::mem::take(&mut seen.excused)).unwrap_or_default();
-        let (signer, network, author) =
-            (self.signer(&session.user)?.with_type(found), session.user.network, session.user.identity.clone());
+        let signer = self.signer(&session, proposes_whole).await?.with_type(found);
+        let (network, author) = (session.user.network, session.user.identity.clone());
         if let Some(out) = &self.out {
             let source = self.source(records, signer, &author, &mut Checkpoint::default(), &[])?;
             return write_out(source, &network, out, &session.nodes).await;
         }
-        if self.propose {
+        if proposes_whole {
             let (node, _) = session.first_to_sign_for().await?;
             let source = self.source(records, signer, &author, &mut Checkpoint::default(), &attached)?;
             let (_, draft) = one_transaction(source, &network, "--propose").await?;
-            return propose(&session.nodes, &node, &draft).await;
+            return propose(&Proposer { session: &session, node: &node, attached: &[], replaces: None }, &draft).await;
         }
         self.make_receipts_directory()?;
         if seen.is_some() {
@@ -151,7 +159,7 @@ impl Submit {
         let printed = self.print(&outcome, fetched, &attached);
         if outcome.tally.rejected > 0 {
             session.user.signing_key()?.1.iter().for_each(say::warn);
-            self.name_propose(&alive).await;
+            name_people(&outcome, &network, &alive).await;
         }
         let begins_anew = is_first && outcome.is_all_refused();
         let tally = outcome.tally;
@@ -189,17 +197,13 @@ impl Submit {
         }
         print(outcome)
     }
+}
 
-    /// Says how people sign, if the records' type asks for them. A private record cannot be proposed.
-    async fn name_propose(&self, node: &NodeClient) {
-        let Some(name) = self.record_type.as_ref().filter(|_| self.private_to.is_empty()) else { return };
-        let Ok(Some(found)) = node.listed_type(name).await else { return };
-        if found.policy.as_ref().is_some_and(asks_people) {
-            say::note(format_args!(
-                "people have to sign records of type {name}: with --propose, the records wait at the nodes until all have \
-                 signed"
-            ));
-        }
+/// Says who must sign, if a transaction was refused for that.
+async fn name_people(outcome: &Outcome, network: &Hash, node: &NodeClient) {
+    let Some(Ok(draft)) = outcome.unendorsed.clone().map(|bytes| Draft::of(bytes, network)) else { return };
+    if let Some(report) = node.explain(&draft).await.ok().filter(|report| !report.waits_for.is_empty()) {
+        say::note(NeedsPeople(report.waits_for));
     }
 }
 
@@ -215,28 +219,9 @@ async fn one_transaction(source: Source, network: &Hash, flag: &str) -> Result<(
     Ok((first.records, Draft::of(first.bytes, network).map_err(Failure::usage)?))
 }
 
-fn asks_people(policy: &Policy) -> bool {
-    matches!(policy.role(), Some(SignerRole::User(_))) || policy.parts().iter().any(asks_people)
-}
-
 async fn write_out(source: Source, network: &Hash, out: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
     let (count, draft) = one_transaction(source, network, "--out").await?;
     write_new_draft(&draft, out, nodes, to_device).await?;
     writeln!(say::out(), "{} to be kept; have {} {}", counted(count, "record"), out.display(), next_step(&draft))?;
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn policy_asks_people_unless_only_nodes_sign() {
-        let part = |role: &str| serde_json::json!({"organisation_in": "/buyer", "role": role});
-        let asks = |roles: [&str; 2]| {
-            let all = roles.map(part);
-            asks_people(&serde_json::from_value(serde_json::json!({ "all": all })).unwrap())
-        };
-        assert!(asks(["peer", "submitter"]) && !asks(["peer", "peer"]));
-    }
 }

@@ -77,8 +77,24 @@ impl AttachmentFile {
     }
 }
 
-fn path_of(record: &Hash, name: &str) -> String {
-    format!("/v1/transactions/{record}/attachments/{}", escaped(name))
+/// What a file belongs to.
+#[derive(Debug, Clone, Copy)]
+pub enum FileOwner<'a> {
+    Transaction(&'a Hash),
+    Proposal(&'a Hash),
+}
+
+impl<'a> From<&'a Hash> for FileOwner<'a> {
+    fn from(transaction: &'a Hash) -> Self {
+        Self::Transaction(transaction)
+    }
+}
+
+fn path_of<'a>(owner: impl Into<FileOwner<'a>>, name: &str) -> String {
+    match owner.into() {
+        FileOwner::Transaction(id) => format!("/v1/transactions/{id}/attachments/{}", escaped(name)),
+        FileOwner::Proposal(id) => format!("/v1/proposals/{id}/attachments/{}", escaped(name)),
+    }
 }
 
 impl NodeClient {
@@ -105,9 +121,9 @@ impl NodeClient {
     }
 
     /// Fetches an attachment, checks it, and writes it to a new file in this directory. Returns the file's path.
-    pub async fn fetch_attachment(
+    pub async fn fetch_attachment<'a>(
         &self,
-        record: &Hash,
+        record: impl Into<FileOwner<'a>>,
         attachment: &Attachment,
         directory: &Path,
     ) -> Result<PathBuf, ClientError> {
@@ -129,9 +145,9 @@ impl NodeClient {
     }
 
     /// What was written is checked only at the end.
-    pub(crate) async fn write_attachment(
+    pub(crate) async fn write_attachment<'a>(
         &self,
-        record: &Hash,
+        record: impl Into<FileOwner<'a>>,
         attachment: &Attachment,
         file: &mut impl Write,
     ) -> Result<(), ClientError> {

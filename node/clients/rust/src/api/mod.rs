@@ -13,8 +13,9 @@ pub(crate) mod ownership;
 pub mod proposals;
 pub mod record_types;
 mod records;
+mod retry;
 pub mod simulation;
 pub mod status;
 pub mod transactions;
 
-pub use self::ownership::proven;
+pub use self::{ownership::proven, retry::patiently};

@@ -1,8 +1,12 @@
 //! Transactions that wait at nodes for the endorsements of people.
 
-use minidlt_protocol::{draft::Draft, types::Hash};
-use minidlt_wire::{Explanation, NeededPolicy, ProposalsQuery, WaitingProposal, WaitingProposals, WholeProposal};
-use serde_json::Value;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_protocol::{crypto::Signature, draft::Draft, proposals::Note, types::Hash};
+use minidlt_wire::{
+    CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery, WaitingProposal,
+    WaitingProposals, WholeProposal,
+};
+use serde_json::{Value, json};
 
 use super::transactions::body_of;
 use crate::{
@@ -13,16 +17,28 @@ use crate::{
     },
 };
 
+/// Limit: most pages of a list of proposals. A node that tells of more is not believed.
+const MAX_PAGES: usize = 4_096;
+
 /// A proposal whose operation is left as JSON: it may be one of a later version.
 pub type Proposal = WaitingProposal<Value>;
 
-/// The signatures that a proposal lacks, as the policies say it.
+/// Whom a proposal waits for, in words.
 pub fn missing(proposal: &Proposal) -> String {
-    lacking_of(&proposal.policies)
+    match proposal.waits_for.as_str() {
+        _ if proposal.complete => "nobody any more".into(),
+        "" => lacking_of(&proposal.policies),
+        words => words.into(),
+    }
 }
 
-/// The signatures that these policies still need.
-pub fn lacking_of(policies: &[NeededPolicy]) -> String {
+/// Whether endorsements can mend a refusal of this kind.
+pub fn is_lack_of_signatures(kind: &str) -> bool {
+    [ProblemKind::PolicyNotMet, ProblemKind::PrivateNotHeld].iter().any(|lack| lack.name() == kind)
+}
+
+/// The signatures that these policies still need, for a node before release 0.3, which has no words for that.
+fn lacking_of(policies: &[NeededPolicy]) -> String {
     let mut missing: Vec<String> = Vec::new();
     for needed in policies.iter().filter(|needed| !needed.explanation.met) {
         let lacks = lacking(&needed.explanation);
@@ -53,18 +69,69 @@ fn lacking(part: &Explanation) -> String {
 }
 
 impl NodeClient {
-    /// All proposals. With the number of changes that the caller knows, the node waits some time for another one.
+    /// All proposals that wait. With the number of changes that the caller knows, the node waits some time for another.
     pub async fn proposals(&self, changes: Option<u64>) -> Result<WaitingProposals<Proposal>, ClientError> {
-        self.get(&with_query("/v1/proposals", &ProposalsQuery { changes, ..ProposalsQuery::default() })).await
+        self.proposals_in(None, changes).await
     }
 
+    /// The same for one folder. A node before release 0.3 has no folders, and lists all that wait.
+    pub async fn proposals_in(
+        &self,
+        folder: Option<Folder>,
+        changes: Option<u64>,
+    ) -> Result<WaitingProposals<Proposal>, ClientError> {
+        // The number is that of the first page, so a change meanwhile is heard of.
+        let mut all = self.proposal_page(ProposalsQuery { changes, folder, ..ProposalsQuery::default() }).await?;
+        for _ in 0..MAX_PAGES {
+            let after @ Some(_) = all.next.take() else { return Ok(all) };
+            let page = self.proposal_page(ProposalsQuery { folder, after, ..ProposalsQuery::default() }).await?;
+            all.proposals.extend(page.proposals);
+            all.next = page.next;
+        }
+        Err(self.unexpected("a list of proposals that does not end"))
+    }
+
+    /// How often the proposals have changed. With the number that the caller knows, the node waits some time for another.
+    pub async fn proposal_changes(&self, changes: Option<u64>) -> Result<u64, ClientError> {
+        Ok(self.proposal_page(ProposalsQuery { changes, limit: Some(1), ..ProposalsQuery::default() }).await?.changes)
+    }
+
+    async fn proposal_page(&self, query: ProposalsQuery) -> Result<WaitingProposals<Proposal>, ClientError> {
+        match self.get(&with_query("/v1/proposals", &query)).await {
+            // A node before release 0.3 knows no other parameter.
+            Err(error) if error.is(ProblemKind::BadRequest) && query.after.is_none() => {
+                let query = ProposalsQuery { changes: query.changes, ..ProposalsQuery::default() };
+                self.get(&with_query("/v1/proposals", &query)).await
+            }
+            page => page,
+        }
+    }
+
+    /// A proposal that waits.
     pub async fn proposal(&self, id: &Hash) -> Result<WholeProposal<Value>, ClientError> {
         self.get(&format!("/v1/proposals/{id}")).await
     }
 
-    /// Proposes a signed transaction, or adds its endorsements to the one that is there.
+    /// A proposal that waits, or has ended lately.
+    pub async fn proposal_or_ended(&self, id: &Hash) -> Result<WholeProposal<Value>, ClientError> {
+        match self.get(&with_query(&format!("/v1/proposals/{id}"), &ProposalQuery { ended: Some(true) })).await {
+            // A node before release 0.3 keeps none that have ended.
+            Err(error) if error.is(ProblemKind::BadRequest) => self.proposal(id).await,
+            found => found,
+        }
+    }
+
+    /// Proposes a signed transaction, or adds its endorsements to the one that is there. A private content is sent, too.
     pub async fn propose(&self, draft: &Draft) -> Result<Proposal, ClientError> {
-        self.post("/v1/proposals", JSON, body_of(draft)).await
+        match draft.content {
+            Some(_) => self.post("/v1/proposals", CBOR, draft.to_bytes().as_slice().to_vec()).await,
+            None => self.post("/v1/proposals", JSON, body_of(draft)).await,
+        }
+    }
+
+    pub async fn add_note(&self, id: &Hash, note: Note, signature: &Signature) -> Result<Proposal, ClientError> {
+        let given = json!(GivenNote { note, signature: STANDARD.encode(signature.as_bytes()) });
+        self.post(&format!("/v1/proposals/{id}/notes"), JSON, given.to_string().into_bytes()).await
     }
 
     pub async fn withdraw_proposal(&self, id: &Hash) -> Result<(), ClientError> {
@@ -75,8 +142,6 @@ impl NodeClient {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -1,15 +1,15 @@
 //! Records with a key.
 
-use std::time::Duration;
+use std::mem;
 
 use minidlt_protocol::{keyed::Edit, types::Name};
 use minidlt_wire::{
-    ComparedRows, LinksQuery, OneRecordQuery, Record, RecordHistory, RecordLinks, RecordPage, RecordQuery,
-    RecordsQuery, RevisionsQuery, Rows,
+    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
+    RecordQuery, RecordsQuery, RevisionsQuery, Rows, limits::COMPARED_ROWS,
 };
 use serde_json::json;
-use tokio::time::sleep;
 
+use super::retry::patiently;
 use crate::{
     error::ClientError,
     transport::{
@@ -17,20 +17,6 @@ use crate::{
         url::{record_path, with_query},
     },
 };
-
-/// Limit: how often a node that is busy, or whose index is behind, is asked again about records.
-const TRIES: u32 = 10;
-const TRY_AFTER: Duration = Duration::from_secs(1);
-
-async fn patiently<T>(ask: impl AsyncFn() -> Result<T, ClientError>) -> Result<T, ClientError> {
-    for _ in 0..TRIES {
-        match ask().await {
-            Err(error) if error.is_transient() => sleep(error.retry_after().unwrap_or(TRY_AFTER)).await,
-            answer => return answer,
-        }
-    }
-    ask().await
-}
 
 impl NodeClient {
     /// A page of the records of a type.
@@ -67,6 +53,22 @@ impl NodeClient {
     pub async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, ClientError> {
         let (path, body) = (format!("/v1/record-types/{record_type}/compare"), json!(rows).to_string().into_bytes());
         patiently(async || self.read(async |node| node.post(&path, JSON, body.clone()).await).await).await
+    }
+
+    /// The same for all rows, in as many requests as it takes.
+    pub async fn compare_all(&self, record_type: &Name, mut asked: Rows) -> Result<Vec<ComparedRow>, ClientError> {
+        let rows = mem::take(&mut asked.rows);
+        let (mut verdicts, mut most) = (Vec::new(), rows.len().min(COMPARED_ROWS));
+        while verdicts.len() < rows.len() {
+            asked.rows = rows[verdicts.len()..].iter().take(most).cloned().collect();
+            match self.compare(record_type, &asked).await {
+                Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
+                Ok(_) => return Err(self.unexpected("a comparison of other rows")),
+                Err(error) if error.is(ProblemKind::PayloadTooLarge) && most > 1 => most /= 2,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(verdicts)
     }
 
     /// Has the node check edits, before they are signed.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use minidlt_protocol::{keyed::Edit, private::PrivateEdit, transaction::Content, types::Name};
-use minidlt_wire::{NeededSigner, PrivateFields, ProblemKind, Rows, SheetRow};
+use minidlt_wire::{PrivateFields, ProblemKind, Rows, SheetRow};
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -65,19 +65,15 @@ impl Holders<'_> {
         Err(ClientError::NotCommitted { id: signed.id, reason: "the holders have no secret yet; try again".into() })
     }
 
-    /// Has the node check an amendment or a cancellation. Returns its fields, and who must sign besides the user.
-    pub async fn judge(
-        &self,
-        node: &NodeClient,
-        edit: &Edit,
-    ) -> Result<(PrivateFields, Vec<NeededSigner>), ClientError> {
+    /// Has the node check an amendment or a cancellation. Returns its fields, and the people who must sign, in words.
+    pub async fn judge(&self, node: &NodeClient, edit: &Edit) -> Result<(PrivateFields, String), ClientError> {
         let row = SheetRow { content: content_of(edit)?, revision: edit.replaces, owner: edit.owner.clone() };
         let (cancel, holders) = (edit.content.is_none(), self.names.clone());
         let asked = Rows { rows: vec![row], fields: None, insist: true, cancel, holders };
         let verdict = node.compare(&edit.record_type, &asked).await?.rows.pop();
         let verdict = verdict.ok_or_else(|| node.unexpected("a comparison without its row"))?;
         match (verdict.private, verdict.refusal) {
-            (Some(fields), _) => Ok((fields, verdict.needs)),
+            (Some(fields), _) => Ok((fields, verdict.waits_for)),
             (None, Some(why)) => Err(ClientError::Edit(why.detail)),
             (None, None) => Err(ClientError::Edit("it was cancelled, or has changed meanwhile; look at it".into())),
         }

@@ -41,7 +41,9 @@ const IDLE_ROUNDS: u32 = 3;
 /// Time for the node to get the block that another one has judged by.
 const PAUSE: Duration = Duration::from_millis(300);
 /// The contents in one transaction. The rest is room for the envelope and endorsements.
-const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
+pub const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
+/// Limit: most bytes of the records that one command proposes. They are in memory, to be sorted by their parties.
+const PROPOSED_BYTES: usize = 64 << 20;
 /// Room for what an edit has beside its contents.
 const EDIT_BYTES: usize = 64;
 /// The refusals after which rows are compared again.
@@ -80,6 +82,26 @@ pub struct Load<'a> {
     pub counts: Counts,
     /// The transactions that took effect.
     pub ids: Vec<Hash>,
+}
+
+/// The rows of a file that are to be proposed.
+#[derive(Default)]
+pub struct WaitingRows {
+    pub rows: Vec<RowEdit>,
+    bytes: usize,
+}
+
+impl WaitingRows {
+    pub fn push(&mut self, row: RowEdit) -> Result<(), ClientError> {
+        self.bytes += bytes([&row.edit]);
+        if self.bytes > PROPOSED_BYTES {
+            let what =
+                format!("{}: --propose takes {} MiB of records; take fewer --rows", row.place, PROPOSED_BYTES >> 20);
+            return Err(ClientError::Usage(what));
+        }
+        self.rows.push(row);
+        Ok(())
+    }
 }
 
 /// What became of a page.
@@ -134,6 +156,25 @@ impl<'a> Load<'a> {
             }
         }
         Ok(Some(edits))
+    }
+
+    /// Takes out the rows that people must sign, or `all` rows, so that they can be proposed.
+    pub async fn take_waiting(&mut self, all: bool, progress: &mut dyn Progress) -> Result<Vec<RowEdit>, LoadError> {
+        let (total, mut done, mut waiting) = (self.left(), 0, WaitingRows::default());
+        for page in self.pages(usize::MAX)? {
+            let mut rows = page?;
+            let verdicts = self.sheet.compare(&mut rows).await?;
+            for (row, verdict) in rows.iter().zip(&verdicts) {
+                if let Some(edit) = edit_of(self.sheet, row, verdict)?.filter(|edit| all || !edit.waits_for.is_empty())
+                {
+                    self.open[row.number] = None;
+                    waiting.push(edit)?;
+                }
+            }
+            done += rows.len() as u64;
+            progress.update(done, total, "compared");
+        }
+        Ok(waiting.rows)
     }
 
     /// Submits the rows, at most `most` in a transaction. `progress` gets a note of each amendment that took effect.
@@ -309,7 +350,7 @@ fn edit_of(sheet: &Sheet, row: &Row, verdict: &ComparedRow) -> Result<Option<Row
     Ok(is_open.then(|| sheet.edit(row, verdict)).transpose()?)
 }
 
-fn bytes<'a>(edits: impl IntoIterator<Item = &'a Edit>) -> usize {
+pub fn bytes<'a>(edits: impl IntoIterator<Item = &'a Edit>) -> usize {
     let of_contents = |edit: &Edit| edit.before.iter().chain(&edit.content).map(|one| one.as_bytes().len()).sum();
     edits.into_iter().map(|edit| EDIT_BYTES.saturating_add(of_contents(edit))).sum()
 }

@@ -16,10 +16,11 @@ mod sheet;
 mod survey;
 mod words;
 
+pub(crate) use self::load::{CONTENT_BYTES, bytes};
 pub use self::{
     holders::Holders,
     links::walk,
-    load::{Load, LoadError},
+    load::{Load, LoadError, WaitingRows},
     request::{Request, held_privately},
     sheet::{RowEdit, Sheet},
     survey::{Counts, Objections, Survey},

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     transaction::Content,
     types::Name,
 };
-use minidlt_wire::{ProblemKind, Record, RecordQuery, Rows, SheetRow, limits::COMPARED_ROWS};
+use minidlt_wire::{ProblemKind, Record, RecordQuery, Rows, SheetRow};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -103,18 +103,10 @@ pub async fn held_privately(edits: &[Edit], node: &NodeClient) -> Result<Option<
         let row = edit.content.clone().map(|content| SheetRow { content, revision: None, owner: edit.owner.clone() });
         types.entry(&edit.record_type).or_default().extend(row);
     }
-    for (record_type, mut rows) in types {
-        while !rows.is_empty() {
-            let asked = Rows { rows: rows.iter().take(COMPARED_ROWS).cloned().collect(), ..Rows::default() };
-            let verdicts = node.compare(record_type, &asked).await?.rows;
-            if !(1..=asked.rows.len()).contains(&verdicts.len()) {
-                return Err(node.unexpected("a comparison of other rows"));
-            }
-            rows.drain(..verdicts.len());
-            for verdict in verdicts {
-                if verdict.refusal.is_some_and(|why| why.kind == ProblemKind::HeldPrivately.name()) {
-                    return Ok(Some(format!("{record_type} {}", verdict.name.unwrap_or_default())));
-                }
+    for (record_type, rows) in types {
+        for verdict in node.compare_all(record_type, Rows { rows, ..Rows::default() }).await? {
+            if verdict.refusal.is_some_and(|why| why.kind == ProblemKind::HeldPrivately.name()) {
+                return Ok(Some(format!("{record_type} {}", verdict.name.unwrap_or_default())));
             }
         }
     }

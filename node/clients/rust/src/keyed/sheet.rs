@@ -9,9 +9,7 @@ use minidlt_protocol::{
     transaction::Content,
     types::Name,
 };
-use minidlt_wire::{
-    ComparedRow, NeededSigner, PrivateFields, ProblemKind, RowStatus, Rows, SheetRow, limits::COMPARED_ROWS,
-};
+use minidlt_wire::{ComparedRow, NeededSigner, PrivateFields, RowStatus, Rows, SheetRow, limits::COMPARED_ROWS};
 use serde_json::{Map, Value};
 
 use super::{holders::Holders, request::replacement};
@@ -58,6 +56,8 @@ pub struct RowEdit {
     pub edit: Edit,
     /// The signatures that it needs besides the author's.
     pub needs: Vec<NeededSigner>,
+    /// The people among these, in words. Empty if it needs nobody.
+    pub waits_for: String,
     /// What a private record must have besides.
     pub private: PrivateFields,
 }
@@ -92,26 +92,10 @@ impl Sheet<'_> {
     }
 
     async fn ask(&self, rows: &[&Row]) -> Result<Vec<ComparedRow>, ClientError> {
-        let (mut verdicts, mut most) = (Vec::new(), rows.len());
-        while verdicts.len() < rows.len() {
-            let left = rows[verdicts.len()..].iter().take(most).map(|row| row.to_compare());
-            let holders = self.holders.map(|holders| holders.names.clone()).unwrap_or_default();
-            let asked = Rows {
-                rows: left.collect(),
-                fields: self.layout.fields(),
-                insist: self.insist,
-                cancel: false,
-                holders,
-            };
-            match self.node.compare(self.record_type, &asked).await {
-                Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
-                Ok(_) => return Err(self.node.unexpected("a comparison of other rows")),
-                // Completed rows may be much larger than the file's.
-                Err(error) if error.is(ProblemKind::PayloadTooLarge) && most > 1 => most /= 2,
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(verdicts)
+        let rows = rows.iter().map(|row| row.to_compare()).collect();
+        let holders = self.holders.map(|holders| holders.names.clone()).unwrap_or_default();
+        let asked = Rows { rows, fields: self.layout.fields(), insist: self.insist, cancel: false, holders };
+        self.node.compare_all(self.record_type, asked).await
     }
 
     /// The edit of a row that is new or changed. All that it changes comes from the row, and nothing from the node.
@@ -128,6 +112,7 @@ impl Sheet<'_> {
             place: row.place,
             edit: Edit { documents: AttachmentFile::named(self.documents), ..edit },
             needs: verdict.needs.clone(),
+            waits_for: verdict.waits_for.clone(),
             private: verdict.private.clone().unwrap_or_default(),
         })
     }

@@ -1,14 +1,13 @@
 //! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    collections::{BTreeMap, btree_map::Entry},
     fmt,
 };
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_import::{Faults, Place, RecordError};
-use minidlt_protocol::registry::SignerRole;
-use minidlt_wire::{ComparedRow, NeededSigner, ProblemKind, RowStatus};
+use minidlt_wire::{ComparedRow, ProblemKind, RowStatus};
 use openssl::sha::sha256;
 
 use super::{
@@ -86,8 +85,8 @@ pub struct Survey {
     pub objections: Objections,
     /// The first rows that would amend their records, each with the record and what differs.
     pub amendments: Vec<(Place, String)>,
-    /// The people who must sign some rows. Nodes sign by themselves.
-    pub people: BTreeSet<NeededSigner>,
+    /// The people who must sign the first row that needs any, in words.
+    pub waits_for: Option<String>,
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
     pub(super) open: Vec<Option<u64>>,
 }
@@ -157,7 +156,9 @@ impl Sheet<'_> {
         if verdict.status == RowStatus::Changed && survey.amendments.len() < LISTED_ROWS {
             survey.amendments.push((place, self.described(&verdict)));
         }
-        survey.people.extend(verdict.needs.into_iter().filter(|needed| matches!(needed.role, SignerRole::User(_))));
+        if !verdict.waits_for.is_empty() {
+            survey.waits_for.get_or_insert(verdict.waits_for);
+        }
     }
 
     /// Why a row cannot be loaded.

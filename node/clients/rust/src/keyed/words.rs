@@ -35,19 +35,26 @@ impl Keys {
 
     /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s organisation.
     pub fn tell(&self, edit: &Edit, author: &Name) -> String {
-        let json = |content: &Option<Content>| content.as_ref().and_then(|content| content.to_json().ok());
-        let (before, content) = (json(&edit.before), json(&edit.content));
-        let record = match self.0.get(&edit.record_type).and_then(|rules| edit.id(rules, author).ok()) {
-            Some(id) if id.owner.as_ref() == Some(author) => format!("{} {}", id.record_type, id.key),
-            Some(id) => id.to_string(),
-            None => format!("{} {}", edit.record_type, short(before.as_ref().or(content.as_ref()))),
-        };
+        let (record, before, content) = (self.name(edit, author), json(&edit.before), json(&edit.content));
         match (before, content) {
             (Some(before), Some(content)) => format!("amends {record}: {}", differences(&changes(&before, &content))),
             (Some(_), None) => format!("cancels {record}"),
             (None, _) => format!("creates {record}"),
         }
     }
+
+    /// The record of an edit, such as `lot L-0042`.
+    pub fn name(&self, edit: &Edit, author: &Name) -> String {
+        match self.0.get(&edit.record_type).and_then(|rules| edit.id(rules, author).ok()) {
+            Some(id) if id.owner.as_ref() == Some(author) => format!("{} {}", id.record_type, id.key),
+            Some(id) => id.to_string(),
+            None => format!("{} {}", edit.record_type, short(json(&edit.before).or(json(&edit.content)).as_ref())),
+        }
+    }
+}
+
+fn json(content: &Option<Content>) -> Option<Value> {
+    content.as_ref().and_then(|content| content.to_json().ok())
 }
 
 /// Such as `kg 480 → 510, note nothing → "wet"`.

@@ -27,7 +27,7 @@ mod validation;
 
 pub use self::{
     checkpoint::{Checkpoint, Submission, check_old_networks, warn_if_submitted},
-    hiding::Hider,
+    hiding::{Hider, Openings},
     journal::{Backlog, Header, signed_before},
     pipeline::{Options, Outcome, submit_all},
     recovery::settle,

@@ -23,6 +23,7 @@ use actix_rt::time::{interval, sleep_until};
 use futures_util::{FutureExt as _, StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered};
 use minidlt_protocol::{
     limits::{MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
+    transaction::TransactionBytes,
     types::{Hash, Height, Identity, Timestamp},
 };
 use minidlt_wire::{BlockIds, ItemStatus, ProblemKind, RefusedTransaction, SequenceStatus};
@@ -33,6 +34,7 @@ use crate::{
     api::{
         attachments::AttachmentFile,
         events::{Event, Events, View},
+        proposals::is_lack_of_signatures,
         transactions::TransactionOutcome,
     },
     error::{ClientError, is_for_another_node},
@@ -86,6 +88,8 @@ pub struct Outcome {
     pub is_interrupted: bool,
     /// Whether a node may have taken something without an answer.
     pub is_doubtful: bool,
+    /// The first transaction that was refused for lack of signatures.
+    pub unendorsed: Option<TransactionBytes>,
 }
 
 impl Outcome {
@@ -359,6 +363,9 @@ impl<'a> Pipeline<'a> {
             self.ready.push_back(*id);
             self.pause(Duration::from_secs(1));
         } else {
+            if let Some(slot) = self.waiting.get(id).filter(|_| is_lack_of_signatures(problem.kind())) {
+                self.outcome.unendorsed.get_or_insert_with(|| slot.prepared.bytes.clone());
+            }
             self.rejected(id, &problem);
         }
     }

@@ -1,5 +1,7 @@
 //! Transactions that wait at the nodes for the signatures of people: passed on, merged, and submitted by themselves.
 
+mod many;
+
 use std::{fs, process::Command};
 
 use minidlt_integration::{
@@ -35,6 +37,12 @@ fn propose(cluster: &Cluster, name: &str) -> String {
     id.split_whitespace().next().expect("an id").to_owned()
 }
 
+/// The words of a command. What stands in single quotes is one word.
+fn words(command: &str) -> Vec<&str> {
+    let parts = command.split('\'').enumerate();
+    parts.flat_map(|(at, part)| if at % 2 == 1 { vec![part] } else { part.split_whitespace().collect() }).collect()
+}
+
 /// A command that goes on and lists proposals.
 fn following(cluster: &Cluster, user: &str) -> Command {
     let mut command = program(&[]);
@@ -65,6 +73,7 @@ fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
     until("the last signature is there", || cluster.get(3, "/v1/proposals")["proposals"][0]["complete"] == true);
     cluster.start_node(0);
     last.wait_for("policy one set in block 1", PATIENCE);
+    seen.wait_for(&format!("{id}  admin@Org01  committed at 2"), PATIENCE);
     until_there(&cluster, &[0, 1, 2, 3], &[]);
 }
 
@@ -82,6 +91,24 @@ fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
         "{said}"
     );
     assert_eq!(cluster.get(1, "/v1/proposals")["proposals"][0]["endorsers"], json!([]));
+}
+
+#[test]
+fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
+    let cluster = Cluster::start_with_first_rules(2, Mode::Bft);
+    let id = propose(&cluster, "one");
+    let listed = &cluster.get(0, "/v1/proposals")["proposals"][0];
+    assert_eq!(listed["expires"].as_u64(), listed["created"].as_u64().map(|created| created + 24 * 3_600_000));
+    fs::write(cluster.directory.path().join("record.json"), "{}").expect("written");
+    let policy = format!("policy set two '{POLICY}' --propose");
+    for (user, command) in [
+        ("admin", format!("{policy} --lifetime 25h")),
+        ("admin", format!("{policy} --replaces {id}")),
+        ("trader", "submit record.json --propose --private-to Org02".into()),
+    ] {
+        let (code, said) = minidlt(&cluster, user, &words(&command));
+        assert!(code == 2 && said.contains("is possible from version 3 of the rules on"), "{command}: {said}");
+    }
 }
 
 #[test]

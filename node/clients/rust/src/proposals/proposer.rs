@@ -1,0 +1,56 @@
+//! Gives a signed transaction to a node as a proposal, with its files, perhaps in the place of another one.
+
+use minidlt_protocol::{draft::Draft, proposals::NoteKind, types::Hash};
+use minidlt_wire::ProblemKind;
+
+use super::review::add_note;
+use crate::{
+    api::{
+        attachments::AttachmentFile,
+        proposals::{Proposal, is_lack_of_signatures},
+    },
+    error::ClientError,
+    session::Session,
+    transport::node::NodeClient,
+};
+
+pub struct Proposer<'a> {
+    pub session: &'a Session,
+    /// For a private record, one of a holder: see [`Session::only_of`].
+    pub node: &'a NodeClient,
+    /// The files that belong to a single record.
+    pub attached: &'a [AttachmentFile],
+    /// A proposal of the user that ends in favour of this one.
+    pub replaces: Option<Hash>,
+}
+
+impl Proposer<'_> {
+    pub async fn propose(&self, draft: &Draft) -> Result<Proposal, ClientError> {
+        if let Some(former) = &self.replaces {
+            self.replace(former, draft).await?;
+        }
+        match self.node.propose(draft).await {
+            Err(error) if error.is(ProblemKind::AttachmentMissing) && !self.attached.is_empty() => {
+                for attached in self.attached {
+                    self.node.send_attachment(&draft.id, attached).await?;
+                }
+                self.node.propose(draft).await
+            }
+            proposed => proposed,
+        }
+    }
+
+    /// Ends a proposal only for one that can take its place.
+    async fn replace(&self, former: &Hash, draft: &Draft) -> Result<(), ClientError> {
+        let (report, user) = (self.node.explain(draft).await?, &*self.session.user);
+        let obstacle = match report.refusal {
+            Some(refusal) if !is_lack_of_signatures(&refusal.kind) => format!("would be refused: {}", refusal.detail),
+            _ if report.waits_for.is_empty() => "needs nobody's signature; withdraw that, and submit this".into(),
+            _ => {
+                let note = (NoteKind::Replace, "", Some(draft.id));
+                return add_note(self.node, (user, &user.signing_key()?.0), former, note).await.map(drop);
+            }
+        };
+        Err(ClientError::Usage(format!("proposal {former} is not replaced, because the new one {obstacle}")))
+    }
+}

@@ -1,0 +1,242 @@
+//! `minidlt proposals sign`, `decline`, `remark` and `withdraw`.
+
+use std::{
+    cell::{Cell, RefCell},
+    io::Write as _,
+    path::PathBuf,
+    slice,
+    time::Instant,
+};
+
+use minidlt_client::{
+    ClientError, NodeClient, Session,
+    api::{
+        patiently,
+        proposals::{Proposal, missing},
+    },
+    changes::result_of,
+    keyed::Keys,
+    proposals::{Review, add_note},
+};
+use minidlt_protocol::{
+    proposals::{NoteKind, Outcome},
+    state::ExecutionResult,
+    types::Hash,
+};
+
+use super::{
+    selection::{Choice, choose, each, find, id},
+    show::present,
+    words::{not_asked, review_text},
+};
+use crate::{
+    change::{
+        author::warn_if_cut_off,
+        commit::{PATIENCE, decided, follow},
+    },
+    commands::endorse::unseen,
+    failure::Failure,
+    flags::{connect::ConnectNode, keys::signing_key},
+    say,
+};
+
+/// Show what a proposal does, and sign it; or sign many
+///
+/// It takes whole ids, so that nobody can put another proposal in the place of one. For many, write them to a file with
+/// `proposals list --mine --out FILE`, read that, delete the lines of those that you leave out, and give it as --from.
+///
+/// When nobody's signature is missing any more, the nodes submit a proposal, and this waits until it is committed.
+#[derive(Debug, clap::Args)]
+pub struct Sign {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The proposals' ids
+    #[arg(value_name = "ID", required_unless_present = "from")]
+    ids: Vec<Hash>,
+    /// Take the proposals whose ids begin the lines of this file
+    #[arg(long, value_name = "FILE", conflicts_with = "ids")]
+    from: Option<PathBuf>,
+}
+
+/// Decline to sign proposals, and say why
+///
+/// The reason is signed, and everybody who sees the proposal sees it. You cannot sign that proposal afterwards. It ends
+/// when those who have not declined cannot meet its policy.
+#[derive(Debug, clap::Args)]
+pub struct Decline {
+    #[command(flatten)]
+    several: Several,
+    /// Give this reason
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+}
+
+/// Add a signed remark to a proposal, which only its parties see
+#[derive(Debug, clap::Args)]
+pub struct Remark {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The proposal's id, or its first digits
+    #[arg(value_name = "ID", value_parser = id)]
+    id: String,
+    /// The remark
+    #[arg(value_name = "TEXT")]
+    text: String,
+}
+
+/// Withdraw proposals of your own, or as an admin those of your organisation
+///
+/// Who has a copy of one, signed by all, could still submit it.
+#[derive(Debug, clap::Args)]
+pub struct Withdraw {
+    #[command(flatten)]
+    several: Several,
+}
+
+#[derive(Debug, clap::Args)]
+struct Several {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The proposals' ids, or their first digits
+    #[arg(value_name = "ID", value_parser = id, required_unless_present = "from")]
+    ids: Vec<String>,
+    /// Take the proposals whose ids begin the lines of this file
+    #[arg(long, value_name = "FILE", conflicts_with = "ids")]
+    from: Option<PathBuf>,
+}
+
+impl Several {
+    /// Does something with the chosen proposals. A single one fails with its own error.
+    async fn each(
+        &self,
+        node: &NodeClient,
+        what: &'static str,
+        act: impl AsyncFn(&Choice) -> Result<String, Failure>,
+    ) -> Result<(), Failure> {
+        let choices = choose(&self.ids, self.from.as_deref(), node).await?;
+        if let ([one], None) = (&choices[..], &self.from) {
+            let said = act(one).await?;
+            return Ok(writeln!(say::out(), "proposal {} {said}", one.id)?);
+        }
+        each(&choices, what, async |choice| act(choice).await.map(Some)).await?.conclude()
+    }
+}
+
+fn check_asked(proposal: &Proposal) -> Result<(), Failure> {
+    not_asked(proposal).map_or(Ok(()), |why| Err(Failure::failed(ClientError::Usage(why))))
+}
+
+impl Sign {
+    pub async fn run(self) -> Result<(), Failure> {
+        let session = self.connect.session()?;
+        let (node, _) = session.first_alive().await?;
+        if let [id] = &self.ids[..] {
+            return sign_one(id, &session, &node).await;
+        }
+        let ids: Vec<String> = self.ids.iter().map(Hash::to_string).collect();
+        sign_all(&choose(&ids, self.from.as_deref(), &node).await?, &session, &node).await
+    }
+}
+
+async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(), Failure> {
+    let (review, user) = (Review::fetch(node, id, &session.user.network).await?, &*session.user);
+    present(&review, session, node).await?.map_err(unseen)?;
+    check_asked(&review.proposal)?;
+    warn_if_cut_off(&review.draft.body.operation, node).await;
+    let proposal = review.sign(node, &user.identity, &signing_key(user)?).await?;
+    writeln!(say::out(), "signed by {}; it waits for {}", user.identity, missing(&proposal))?;
+    if proposal.complete { follow(node, &review.draft).await } else { Ok(()) }
+}
+
+async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> Result<(), Failure> {
+    let (user, keys, complete) = (&*session.user, Keys::of_node(node).await, RefCell::new(Vec::new()));
+    let key = signing_key(user)?;
+    let sign = async |choice: &Choice| -> Result<Option<String>, Failure> {
+        let review = choice.fetch(node, &user.network).await?;
+        if review.proposal.endorsers.contains(&user.identity) {
+            return Ok(Some("signed before".into()));
+        }
+        check_asked(&review.proposal)?;
+        choice.check(&review, &keys)?;
+        let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
+        complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));
+        let unread = choice.text.is_none().then(|| format!(": {}", review_text(&review, &keys)));
+        Ok(Some(format!("signed; it waits for {}{}", missing(&proposal), unread.unwrap_or_default())))
+    };
+    let (signed, complete) = (each(choices, "signed", sign).await?, complete.take());
+    if complete.is_empty() {
+        return signed.conclude();
+    }
+    // If the author's nodes are away, that is waited for once, and not for each.
+    let deadline = Cell::new(Instant::now() + PATIENCE);
+    let commit = async |Choice { id, .. }: &Choice| -> Result<Option<String>, Failure> {
+        let outcome = decided(node, id, deadline.get()).await?;
+        deadline.set(Instant::now() + PATIENCE);
+        match result_of(outcome) {
+            Ok((_, ExecutionResult::Failed { reason })) | Err(reason) => Err(ClientError::Usage(reason).into()),
+            Ok(_) => Ok(None),
+        }
+    };
+    let committed = each(&complete, "committed", commit).await?;
+    signed.conclude().map_err(Failure::tell_now).and(committed.conclude())
+}
+
+impl Decline {
+    pub async fn run(self) -> Result<(), Failure> {
+        let session = self.several.connect.session()?;
+        let ((node, _), user) = (session.first_to_sign_for().await?, &*session.user);
+        let (key, keys) = (signing_key(user)?, Keys::of_node(&node).await);
+        let decline = async |choice: &Choice| -> Result<String, Failure> {
+            let review = choice.fetch(&node, &user.network).await?;
+            let mut notes = review.proposal.notes.iter().map(|signed| &signed.note);
+            if notes.any(|note| note.kind == NoteKind::Decline && note.by == user.identity) {
+                return Ok("declined before".into());
+            }
+            check_asked(&review.proposal)?;
+            choice.check(&review, &keys)?;
+            let proposal = add_note(&node, (user, &key), &choice.id, (NoteKind::Decline, &self.reason, None)).await?;
+            Ok(match proposal.ended {
+                Some(_) => "declined; it has ended".into(),
+                None => format!("declined; it still waits for {}, who may sign in your place", missing(&proposal)),
+            })
+        };
+        self.several.each(&node, "declined", decline).await
+    }
+}
+
+impl Remark {
+    pub async fn run(self) -> Result<(), Failure> {
+        let mut session = self.connect.session()?;
+        let own = session.user.identity.organisation.clone();
+        session.only_of(slice::from_ref(&own)).await.map_err(|error| match error {
+            ClientError::Usage(_) => {
+                ClientError::Usage(format!("only the parties may read a remark: name a node of {own} with --node"))
+            }
+            error => error,
+        })?;
+        let ((node, _), user) = (session.first_to_sign_for().await?, &*session.user);
+        let id = find(&self.id, &node).await?;
+        add_note(&node, (user, &signing_key(user)?), &id, (NoteKind::Remark, &self.text, None)).await?;
+        Ok(writeln!(say::out(), "proposal {id} has your remark")?)
+    }
+}
+
+impl Withdraw {
+    pub async fn run(self) -> Result<(), Failure> {
+        let session = self.several.connect.session()?;
+        let (node, _) = session.first_alive().await?;
+        let keys = Keys::of_node(&node).await;
+        let withdraw = async |choice: &Choice| -> Result<String, Failure> {
+            if self.several.from.is_some() {
+                let review = choice.fetch(&node, &session.user.network).await?;
+                if review.proposal.ended.as_ref().is_some_and(|ending| ending.outcome == Outcome::Withdrawn) {
+                    return Ok("withdrawn before".into());
+                }
+                choice.check(&review, &keys)?;
+            }
+            node.withdraw_proposal(&choice.id).await?;
+            Ok("withdrawn".into())
+        };
+        self.several.each(&node, "withdrawn", withdraw).await
+    }
+}

@@ -1,0 +1,220 @@
+//! `minidlt proposals list`.
+
+use std::{
+    collections::BTreeMap,
+    io::Write as _,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use minidlt_client::{
+    ClientError, NodeClient, Progress as _,
+    api::proposals::{Proposal, missing},
+    counted,
+    files::write_private,
+    keyed::Keys,
+    proposals::UNDER_WAY,
+    time::rfc3339,
+};
+use minidlt_protocol::{
+    proposals::NoteKind,
+    transaction::Operation,
+    types::{Hash, Identity, Name},
+};
+use minidlt_wire::{Folder, ProblemKind, WaitingProposals};
+use serde::Deserialize as _;
+use tokio::time::sleep;
+
+use super::{
+    selection::Choice,
+    words::{does, outcome, review_text, said},
+};
+use crate::{
+    change::commit::invitation,
+    failure::Failure,
+    flags::connect::ConnectNode,
+    output::{nobody_reads, to_device},
+    progress::Meter,
+    say::{self, one_line},
+};
+
+/// How much of an operation is printed in a list.
+const LISTED_CHARS: usize = 160;
+/// The least time between two lists that are followed. While thousands are proposed, each would bring one.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// List what waits for signatures, and for whose
+#[derive(Debug, clap::Args)]
+pub struct List {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// List only what waits for your signature
+    #[arg(long)]
+    mine: bool,
+    /// List what has ended in the last 30 days, and how
+    #[arg(long, conflicts_with = "mine")]
+    ended: bool,
+    /// List only what this user proposed
+    #[arg(long, value_name = "NAME@ORGANISATION")]
+    author: Option<Identity>,
+    /// List only proposals with records of this type
+    #[arg(long = "type", value_name = "NAME")]
+    record_type: Option<Name>,
+    /// Go on, and list each proposal that comes, changes or ends
+    #[arg(long)]
+    follow: bool,
+    /// Write a line for each to FILE, with all that it does, for sign, decline or withdraw --from
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["follow", "ended"])]
+    out: Option<PathBuf>,
+}
+
+impl List {
+    pub async fn run(self) -> Result<(), Failure> {
+        let session = self.connect.session()?;
+        let (network, node) = (session.user.network, session.into_node().await?);
+        let folder = if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
+        let (mut known, mut before) = (None, BTreeMap::new());
+        loop {
+            let WaitingProposals { changes, proposals, .. } = tokio::select! {
+                found = node.proposals_in(folder, known) => found?,
+                () = nobody_reads() => return Ok(()),
+            };
+            let (proposals, keys) = (self.chosen(proposals, &node).await?, Keys::of_node(&node).await);
+            if let Some(path) = &self.out {
+                return write_review(&proposals, path, (&node, &network), &keys).await;
+            }
+            let (mut out, mut now) = (say::lines(), BTreeMap::new());
+            for proposal in &proposals {
+                let entry = entry(proposal, &keys);
+                if before.remove(&proposal.id).as_ref() != Some(&entry) {
+                    writeln!(out, "{entry}")?;
+                }
+                now.insert(proposal.id, entry);
+            }
+            for gone in before.keys() {
+                match node.proposal_or_ended(gone).await {
+                    Ok(whole) if whole.proposal.ended.is_some() => writeln!(out, "{}", entry(&whole.proposal, &keys))?,
+                    Err(error) if !error.is(ProblemKind::NotFound) => return Err(error.into()),
+                    _ => {}
+                }
+            }
+            if !self.follow {
+                match (self.ended, self.mine) {
+                    _ if !proposals.is_empty() => {}
+                    (true, _) => say::note("no proposal has ended lately"),
+                    (_, true) => say::note("nothing waits for your signature"),
+                    _ => say::note("nothing waits for signatures"),
+                }
+                return Ok(());
+            }
+            (known, before) = (Some(changes), now);
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Those that the flags ask for. A node before release 0.3 has no folders.
+    async fn chosen(&self, mut proposals: Vec<Proposal>, node: &NodeClient) -> Result<Vec<Proposal>, ClientError> {
+        proposals.retain(|one| (one.asks_you || !self.mine) && one.ended.is_some() == self.ended);
+        proposals.retain(|one| self.author.as_ref().is_none_or(|author| *author == one.author));
+        let Some(name) = &self.record_type else { return Ok(proposals) };
+        for large in proposals.iter_mut().filter(|one| one.operation.is_none()) {
+            large.operation = node.proposal_or_ended(&large.id).await?.proposal.operation;
+        }
+        proposals.retain(|one| match one.operation.as_ref().map(Operation::deserialize) {
+            Some(Ok(Operation::Record { record_type, .. })) => record_type.as_ref() == Some(name),
+            Some(Ok(Operation::Private(private))) => private.record_type.as_ref() == Some(name),
+            Some(Ok(Operation::Revise(edits))) => edits.iter().any(|edit| edit.record_type == *name),
+            _ => false,
+        });
+        Ok(proposals)
+    }
+}
+
+/// A list is a node's word, and leaves much out. What people sign by is read from the signed bytes of each.
+async fn write_review(
+    proposals: &[Proposal],
+    path: &Path,
+    (node, network): (&NodeClient, &Hash),
+    keys: &Keys,
+) -> Result<(), Failure> {
+    let fetch = |proposal: &Proposal| {
+        let choice = Choice::of(proposal.id);
+        async move { choice.fetch(node, network).await }
+    };
+    let (mut reviews, mut progress) = (stream::iter(proposals).map(fetch).buffered(UNDER_WAY), Meter::new("proposals"));
+    let mut lines = Vec::new();
+    while let Some(review) = reviews.try_next().await? {
+        lines.push(format!("{}  {}\n", review.draft.id, review_text(&review, keys)));
+        progress.update(lines.len() as u64, proposals.len() as u64, "read");
+    }
+    progress.finish();
+    write_private(path, lines.concat(), to_device)?;
+    let (count, path) = (counted(lines.len(), "proposal"), path.display());
+    say::note(format_args!("{count} in {path}; delete the lines of those that you leave out, and give it as --from"));
+    Ok(())
+}
+
+/// The lines about one proposal.
+fn entry(proposal: &Proposal, keys: &Keys) -> String {
+    let Proposal { id, author, .. } = proposal;
+    let what = match proposal.operation.as_ref().map(|operation| (Operation::deserialize(operation), operation)) {
+        Some((Ok(operation), _)) => does(&operation, proposal.content.as_ref(), author, keys),
+        // Of what contracts are changed by, a list has only a summary.
+        Some((Err(_), summary)) => one_line(&summary.to_string()),
+        None => "a large operation: show it".into(),
+    };
+    let when = proposal.ended.as_ref().map_or_else(|| format!("until {}", rfc3339(proposal.expires)), outcome);
+    let mut lines = vec![format!("{id}  {author}  {when}")];
+    lines.push(
+        what.char_indices().nth(LISTED_CHARS).map_or_else(|| what.clone(), |(end, _)| format!("{}…", &what[..end])),
+    );
+    lines.extend(proposal.replaces.map(|former| format!("replaces {former}")));
+    let notes = proposal.notes.iter().map(|signed| &signed.note);
+    lines.extend(notes.filter(|note| note.kind != NoteKind::Replace).map(said));
+    let state = match (&proposal.ended, &proposal.refusal) {
+        (Some(ending), _) => ending.reason.clone(),
+        (_, Some(refusal)) => format!("it would be refused: {}", refusal.detail),
+        _ if proposal.complete => "all have signed".into(),
+        _ if proposal.asks_you => invitation(proposal),
+        _ => format!("waits for {}", missing(proposal)),
+    };
+    let signed: String = proposal.endorsers.iter().map(|who| format!("{who} has signed; ")).collect();
+    lines.push(format!("{signed}{}", one_line(&state)));
+    lines.join("\n  ")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn listed_proposal_of_an_earlier_release_says_whom_it_waits_for() {
+        let proposal = |asks_you: bool| {
+            let leaf = |met: bool, rule: &str| json!({"met": met, "rule": rule});
+            let parts = [leaf(true, "admin of Org01"), leaf(false, "admin of Org02"), leaf(false, "admin of Org03")];
+            serde_json::from_value::<Proposal>(json!({
+                "id": "ab".repeat(32), "author": {"name": "admin", "organisation": "Org01"}, "created": 0, "expires": 0,
+                "operation": {"change": {}}, "endorsers": [], "complete": false, "refusal": null, "asks_you": asks_you,
+                "policies": [{"policy": "policies", "met": false, "rule": "all of these 3", "parts": parts}],
+            }))
+            .unwrap()
+        };
+        let line_of = |proposal: &Proposal| entry(proposal, &Keys::default());
+        let line = line_of(&proposal(false));
+        assert_eq!(
+            line,
+            format!(
+                "{}  admin@Org01  until 1970-01-01T00:00:00.000Z\n  {{\"change\":{{}}}}\n  waits for admin of Org02, admin \
+                 of Org03",
+                "ab".repeat(32)
+            )
+        );
+        assert!(line_of(&proposal(true)).ends_with(&format!("to sign it: minidlt proposals sign {}", "ab".repeat(32))));
+        let set = json!({"change": {"set_policy": {"name": "rules.2", "policy": {"majority": "admin"}}}});
+        let rules = line_of(&Proposal { operation: Some(set), ..proposal(true) });
+        assert!(rules.contains("\n  version 2 of the rules, to be agreed on: {\"change\":"), "{rules}");
+    }
+}

@@ -1,0 +1,136 @@
+//! `minidlt proposals show`, and what `sign` shows of a single proposal.
+
+use std::{
+    fs,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{
+    ClientError, NodeClient, Session,
+    api::{attachments::FileOwner, proposals::missing},
+    files::write_private,
+    keyed::{Keys, differences},
+    proposals::{ProposalProof, Review, SigningKeys, files},
+    time::rfc3339,
+};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::{draft::Draft, private::Attachment, transaction::Operation};
+use minidlt_wire::{PrivateFields, Rows, SheetRow};
+
+use super::{
+    replacement::changes,
+    selection::{find, id},
+    words::{outcome, said},
+};
+use crate::{
+    change::{commit::NotCommitted, comparison},
+    commands::{endorse, policy},
+    failure::{Failure, Interruption},
+    flags::connect::ConnectNode,
+    output::to_device,
+    say,
+};
+
+/// Show what a proposal does, whom it waits for or how it ended, and what was said about it
+#[derive(Debug, clap::Args)]
+pub struct Show {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The proposal's id, or its first digits
+    #[arg(value_name = "ID", value_parser = id)]
+    id: String,
+    /// Write its files to this directory
+    #[arg(long, value_name = "DIR")]
+    save: Option<PathBuf>,
+    /// Write it with its private content, its signatures, declines and remarks to FILE, which verify-receipt checks
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+impl Show {
+    pub async fn run(self) -> Result<(), Failure> {
+        let session = self.connect.session()?;
+        let (node, _) = session.first_alive().await?;
+        let review = Review::fetch(&node, &find(&self.id, &node).await?, &session.user.network).await?;
+        if let Some(path) = &self.out {
+            let proof = ProposalProof::fetch(&review, &node, &session.user.genesis).await?;
+            write_private(path, proof.to_text(), to_device)?;
+        }
+        if let Some(directory) = &self.save {
+            // A file that is not complete is removed when this is dropped.
+            let saved = Interrupts::listen()?.unless_told(save(&review.draft, directory, &node)).await;
+            saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+        }
+        present(&review, &session, &node).await??;
+        let (proposal, mut out) = (review.proposal, say::out());
+        proposal.policies.iter().try_for_each(|needed| policy::show(&mut out, needed))?;
+        match (&proposal.ended, &proposal.refusal) {
+            (Some(ending), _) => writeln!(out, "{}: {}", outcome(ending), ending.reason)?,
+            (None, Some(refusal)) if proposal.complete => {
+                return Err(Failure::failed(NotCommitted::Refused(refusal.detail.clone())));
+            }
+            (None, Some(refusal)) => writeln!(out, "it would be refused: {}", refusal.detail)?,
+            (None, None) => writeln!(out, "waits for {}", missing(&proposal))?,
+        }
+        Ok(())
+    }
+}
+
+/// Each file is checked against the size and the digest that are signed.
+async fn save(draft: &Draft, directory: &Path, node: &NodeClient) -> Result<(), ClientError> {
+    let failed = |reason| ClientError::File { path: directory.into(), action: "be made", reason };
+    fs::create_dir_all(directory).map_err(failed)?;
+    for file in files(&draft.body.operation, draft.content.as_ref()) {
+        let path = node.fetch_attachment(FileOwner::Proposal(&draft.id), &file, directory).await?;
+        say::note(format_args!("saved {}", path.display()));
+    }
+    Ok(())
+}
+
+/// Prints what a proposal does, what that changes, and its notes. The inner error is that of printing.
+pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> Result<io::Result<()>, ClientError> {
+    let (Review { proposal, draft }, keys) = (review, Keys::of_node(node).await);
+    let of_file = |Attachment { name, bytes, sha256 }| format!("file     {name}, {bytes} bytes, SHA-256 {sha256}");
+    let mut lines: Vec<String> =
+        files(&draft.body.operation, draft.content.as_ref()).into_iter().map(of_file).collect();
+    lines.extend(review.lacks_content().then(|| "its private content is destroyed, or not for you to see here".into()));
+    lines.extend(amendment(draft, node).await);
+    if let Some(former) = &proposal.replaces {
+        match Review::fetch(node, former, &session.user.network).await {
+            Ok(before) if before.lacks_content() || review.lacks_content() => {
+                lines.push(format!("replaces {former}, whose content cannot be compared any more"));
+            }
+            Ok(before) => {
+                lines.push(format!("replaces {former}:"));
+                lines.extend(changes(&before.draft, draft, &keys).iter().map(|change| format!("  {change}")));
+            }
+            Err(error) => lines.push(format!("replaces {former}, which cannot be compared: {error}")),
+        }
+    }
+    let writers = proposal.notes.iter().map(|signed| &signed.note.by);
+    let signers = SigningKeys::fetch(writers, node, &session.user.genesis).await?;
+    for signed in &proposal.notes {
+        let doubt = if signers.have_signed(signed, draft) { "" } else { "NOT SIGNED with the key on the ledger: " };
+        lines.push(format!("{}  {doubt}{}", rfc3339(signed.note.created), said(&signed.note)));
+    }
+    let mut printed = endorse::show(draft, &keys);
+    if printed.is_ok() && proposal.ended.is_none() {
+        printed = comparison::show(node, &draft.body.operation).await;
+    }
+    Ok(printed.and_then(|()| lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))))
+}
+
+/// What a private amendment changes of its record. The tag does not tell whose record that is, so each holder is tried.
+async fn amendment(draft: &Draft, node: &NodeClient) -> Option<String> {
+    let (Operation::Private(private), Some(content)) = (&draft.body.operation, &draft.content) else { return None };
+    let revision = Some(private.keyed?.replaces()?);
+    let owners = [None].into_iter().chain(private.holders.iter().cloned().map(Some));
+    let rows = owners.map(|owner| SheetRow { content: content.record.clone(), revision, owner }).collect();
+    let asked = Rows { rows, insist: true, holders: private.holders.clone(), ..Rows::default() };
+    let verdicts = node.compare_all(private.record_type.as_ref()?, asked).await.ok()?;
+    let tag = private.keyed.as_ref()?.tag();
+    let is_it = |fields: &PrivateFields| fields.keyed.as_ref().is_some_and(|keyed| keyed.tag() == tag);
+    let verdict = verdicts.into_iter().find(|verdict| verdict.private.as_ref().is_some_and(is_it))?;
+    Some(format!("amends {}: {}", verdict.name?, differences(&verdict.changes)))
+}

@@ -1,0 +1,76 @@
+//! Proposals and their notes in words. Each text is one line, whatever others wrote into it.
+
+use minidlt_client::{
+    api::proposals::{Proposal, missing},
+    changes::Summary,
+    keyed::Keys,
+    proposals::{Review, files},
+    time::rfc3339,
+};
+use minidlt_protocol::{
+    keyed::Edit,
+    private::{Attachment, PrivateContent},
+    proposals::{Ending, Note, NoteKind},
+    transaction::{Operation, readable},
+    types::{Identity, Name},
+};
+use serde_json::json;
+
+use crate::say::one_line;
+
+/// All that an operation does.
+pub fn does(operation: &Operation, content: Option<&PrivateContent>, author: &Identity, keys: &Keys) -> String {
+    let Summary { whom, what } = Summary::from(operation);
+    let kind = |name: &Option<Name>| name.as_ref().map_or("record".into(), Name::to_string);
+    let of_edit = |edit: &Edit| match (keys.tell(edit, &author.organisation), &edit.content) {
+        // These words leave out a new record's fields, and the end of long values.
+        (told, Some(content)) if edit.before.is_none() || told.contains('…') => format!("{told}: {}", json!(content)),
+        (told, _) => told,
+    };
+    let mut parts = match operation {
+        Operation::Revise(edits) => edits.iter().map(of_edit).collect(),
+        Operation::Record { record_type, contents, .. } => {
+            contents.iter().map(|content| format!("{} {}", kind(record_type), json!(content))).collect()
+        }
+        Operation::Private(private) => {
+            let holders = private.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
+            let until = private.until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
+            let record = content.map_or("not shown".into(), |content| json!(content.record).to_string());
+            vec![format!("{} private to {holders}{until}, to be {what}: {record}", kind(&private.record_type))]
+        }
+        _ => vec![format!("{whom}, to be {what}: {}", readable(operation).unwrap_or_default())],
+    };
+    let files = files(operation, content);
+    parts.extend(files.iter().map(|Attachment { name, bytes, .. }| format!("with the file {name:?} of {bytes} bytes")));
+    one_line(&parts.join("; "))
+}
+
+/// What stands after a proposal's id in a file for review. All of it comes from the signed bytes.
+pub fn review_text(Review { draft, .. }: &Review, keys: &Keys) -> String {
+    let body = &draft.body;
+    format!("{}  {}", body.author, does(&body.operation, draft.content.as_ref(), &body.author, keys))
+}
+
+/// Such as `anna@Retailer declined: the price is wrong`.
+pub fn said(Note { by, kind, text, replacement, .. }: &Note) -> String {
+    let did = match kind {
+        NoteKind::Decline => "declined".into(),
+        NoteKind::Remark => "remarked".into(),
+        NoteKind::Replace => format!("replaced it by {}", replacement.unwrap_or_default()),
+    };
+    if text.is_empty() { format!("{by} {did}") } else { format!("{by} {did}: {}", one_line(text)) }
+}
+
+/// Such as `withdrawn at 2026-03-01T12:00:00.250Z`.
+pub fn outcome(Ending { outcome, time, .. }: &Ending) -> String {
+    format!("{} at {}", json!(outcome).as_str().unwrap_or_default(), rfc3339(*time))
+}
+
+/// Why a user cannot sign or decline a proposal. `None` if he can.
+pub fn not_asked(proposal: &Proposal) -> Option<String> {
+    match &proposal.ended {
+        Some(ending) => Some(format!("it has ended: {}", ending.reason)),
+        None if proposal.asks_you => None,
+        None => Some(format!("your signature is not asked for; it waits for {}", missing(proposal))),
+    }
+}

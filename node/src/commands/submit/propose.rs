@@ -1,0 +1,232 @@
+//! `minidlt submit --propose`: proposes the records that people must sign. The others are left to be submitted.
+
+use std::collections::BTreeSet;
+
+use minidlt_client::{
+    ClientError, NodeClient, Progress as _, Session,
+    api::attachments::AttachmentFile,
+    changes::Summary,
+    counted,
+    keyed::{Load, RowEdit, Sheet, WaitingRows},
+    proposals::{Batch, Group, Proposer},
+    signer::{Envelope, Private},
+    submission::Openings,
+    time::now,
+};
+use minidlt_import::{Faults, Record, Records};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::{
+    keyed::Edit,
+    record_type::RecordType,
+    transaction::{Content, Operation},
+    types::{Hash, Name, RulesVersion},
+};
+use minidlt_wire::{Rows, SheetRow, limits::COMPARED_ROWS};
+use serde::Deserialize as _;
+use serde_json::Value;
+use thiserror::Error;
+
+use super::{
+    check::check_holders,
+    flags::{Per, Submit},
+};
+use crate::{
+    change::commit::{invitation, needs_third_rules},
+    failure::Failure,
+    flags::input::list_faults,
+    progress::Meter,
+    say,
+};
+
+#[derive(Debug, Error)]
+#[error("{why}; so far {done} of {total} records wait in proposals; the same command goes on with the others")]
+struct NotProposed {
+    why: String,
+    done: usize,
+    total: usize,
+}
+
+impl Submit {
+    /// Whether all records are proposed as one transaction, as under the rules before version 3.
+    pub async fn proposes_whole(&self, session: &Session) -> Result<bool, ClientError> {
+        if !self.propose {
+            return Ok(false);
+        }
+        let later = [
+            (!self.private_to.is_empty(), "--propose with --private-to"),
+            (!self.attach.is_empty(), "--propose with --attach"),
+            (self.per.is_some(), "--per"),
+            (self.replaces.is_some(), "--replaces"),
+        ];
+        match (session.rules().await?, later.iter().find(|(is_given, _)| *is_given)) {
+            (rules, _) if rules >= RulesVersion::THIRD => Ok(false),
+            (rules, Some((_, what))) => Err(needs_third_rules(what, rules)),
+            (_, None) => Ok(true),
+        }
+    }
+
+    /// Proposes those records without a key that people must sign. Returns the others, if there are any.
+    pub async fn propose_records(
+        &self,
+        records: Records,
+        definition: Option<RecordType>,
+        attached: &[AttachmentFile],
+        session: &mut Session,
+    ) -> Result<Option<Records>, Failure> {
+        let Some(name) = &self.record_type else {
+            let what = "--replaces: nobody signs records without a --type; withdraw the proposal, and submit them";
+            return if self.replaces.is_some() {
+                Err(ClientError::Usage(what.into()).into())
+            } else {
+                Ok(Some(records))
+            };
+        };
+        let holders = self.holders(&session.user.identity);
+        if !holders.is_empty() {
+            session.only_of(&holders).await?;
+        }
+        let (node, _) = session.first_to_sign_for().await?;
+        check_holders(&node, &holders).await?;
+        let rows = self.compared(records, name, &holders, &node).await?;
+        let (waiting, rest): (Vec<_>, Vec<_>) =
+            rows.into_iter().partition(|row| self.replaces.is_some() || !row.waits_for.is_empty());
+        if !waiting.is_empty() {
+            let (mut signer, mut hider) =
+                (self.signer(session, true).await?.with_type(definition), self.hider().map_err(ClientError::from)?);
+            let sign = |rows: &[RowEdit]| {
+                let mut records: Vec<Record> = rows.iter().map(record_of).collect();
+                if let Some(hider) = &mut hider {
+                    records.iter_mut().try_for_each(|record| hider.hide(record))?;
+                    hider.keep()?;
+                }
+                let mut contents: Vec<Content> =
+                    records.iter().map(|record| Content::from_json(&record.value)).collect();
+                let (record_type, files) = (Some(name.clone()), AttachmentFile::named(attached));
+                if let Some(record) = contents.pop_if(|_| !holders.is_empty()) {
+                    let private = Private { holders: holders.clone(), keep_for: self.keep_for, attachments: files };
+                    return signer.sign_private(record_type, private, record, now());
+                }
+                let signed =
+                    signer.sign_operation(Operation::Record { record_type, contents, documents: files }, now());
+                signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
+            };
+            self.propose_rows(waiting, name, self.proposer(session, &node, attached), sign).await?;
+        }
+        Ok((!rest.is_empty()).then(|| Box::new(rest.into_iter().map(|row| Ok(record_of(&row)))) as Records))
+    }
+
+    /// All records, each with the people whom the node says it needs. Nothing is signed if one cannot be.
+    async fn compared(
+        &self,
+        records: Records,
+        name: &Name,
+        holders: &[Name],
+        node: &NodeClient,
+    ) -> Result<Vec<RowEdit>, ClientError> {
+        let (mut all, mut faults, mut progress) = (WaitingRows::default(), Faults::default(), Meter::new("records"));
+        for record in records {
+            let Record { place, value } = record?;
+            let edit = Edit::create(name.clone(), Content::from_json(&value));
+            all.push(RowEdit { place, edit, needs: vec![], waits_for: String::new(), private: Default::default() })?;
+        }
+        let (total, mut done) = (all.rows.len() as u64, 0);
+        for page in all.rows.chunks_mut(COMPARED_ROWS) {
+            let to_compare = |row: &RowEdit| SheetRow { content: self.blanked(row), revision: None, owner: None };
+            let asked =
+                Rows { rows: page.iter().map(to_compare).collect(), holders: holders.to_vec(), ..Rows::default() };
+            for (row, verdict) in page.iter_mut().zip(node.compare_all(name, asked).await?) {
+                verdict.refusal.into_iter().for_each(|refusal| faults.add(row.place, refusal.detail));
+                (row.needs, row.waits_for) = (verdict.needs, verdict.waits_for);
+                done += 1;
+            }
+            progress.update(done, total, "compared");
+        }
+        progress.finish();
+        faults.into_result(&self.file.display().to_string()).map_err(list_faults)?;
+        Ok(all.rows)
+    }
+
+    /// A record without the values of `--hash`, which no node may see.
+    fn blanked(&self, row: &RowEdit) -> Content {
+        let (mut value, hidden) = (record_of(row).value, BTreeSet::from_iter(self.hash.concat()));
+        let fields = value.as_object_mut().into_iter().flatten().filter(|(field, _)| hidden.contains(*field));
+        fields.for_each(|(_, value)| *value = Hash::ZERO.to_string().into());
+        Content::from_json(&value)
+    }
+
+    /// Proposes those records with a key that people must sign, and leaves the others in the load.
+    pub async fn propose_edits(
+        &self,
+        load: &mut Load<'_>,
+        sheet: &Sheet<'_>,
+        attached: &[AttachmentFile],
+        session: &Session,
+    ) -> Result<(), Failure> {
+        let ((node, _), mut progress) = (session.first_to_sign_for().await?, Meter::new("records"));
+        let rows = load.take_waiting(self.replaces.is_some(), &mut progress).await;
+        progress.finish();
+        let mut signer = self.signer(session, true).await?;
+        let sign = |rows: &[RowEdit]| match (sheet.holders, rows) {
+            (Some(holders), [row, ..]) => holders.sign(&mut signer, &row.edit, row.private.clone()),
+            _ => signer.sign_edits(rows.iter().map(|row| row.edit.clone()).collect()),
+        };
+        let proposer = self.proposer(session, &node, attached);
+        self.propose_rows(rows.map_err(Failure::failed)?, sheet.record_type, proposer, sign).await
+    }
+
+    fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
+        Proposer { session, node, attached, replaces: self.replaces }
+    }
+
+    /// Prints a line for each proposal, and nothing else on standard output.
+    async fn propose_rows(
+        &self,
+        rows: Vec<RowEdit>,
+        record_type: &Name,
+        proposer: Proposer<'_>,
+        sign: impl FnMut(&[RowEdit]) -> Result<Envelope, ClientError>,
+    ) -> Result<(), Failure> {
+        let holders = self.holders(&proposer.session.user.identity);
+        let most = if self.per == Some(Per::Row) { 1 } else { self.records_per_transaction.unwrap_or(COMPARED_ROWS) };
+        let openings = Openings::read(&self.openings()).unwrap_or_default();
+        let batch = Batch { proposer, record_type, holders: &holders, most, openings };
+        let (total, mut done, mut proposals, mut progress) = (rows.len(), 0, 0, Meter::new("records"));
+        let tell = |group: Group| {
+            progress.print(&line_of(&group, total));
+            if let Some(refusal) = &group.proposal.refusal {
+                progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
+            }
+            (done, proposals) = (done + group.rows, proposals + 1);
+            progress.update(done as u64, total as u64, "proposed");
+        };
+        let ended = Interrupts::listen()?.unless_told(batch.propose(rows, sign, tell)).await;
+        progress.finish();
+        let left = |why: String| NotProposed { why, done, total };
+        match ended.map_err(|signal| Failure::interrupted(signal, left(format!("interrupted by {signal}"))))? {
+            Err(error) if done == 0 => return Err(error.into()),
+            Err(error) => return Err(Failure::failed(left(error.to_string()))),
+            Ok(()) if total > 1 => {
+                say::note(format_args!("{total} records wait in {}", counted(proposals, "proposal")))
+            }
+            Ok(()) => {}
+        }
+        Ok(())
+    }
+}
+
+fn record_of(row: &RowEdit) -> Record {
+    let value = row.edit.content.as_ref().and_then(|content| content.to_json().ok());
+    Record { place: row.place, value: value.unwrap_or(Value::Null) }
+}
+
+fn line_of(Group { proposal, first, rows, is_new }: &Group, total: usize) -> String {
+    let operation =
+        proposal.operation.as_ref().filter(|_| total == 1).and_then(|does| Operation::deserialize(does).ok());
+    let before = if *is_new { "" } else { " before" };
+    let done = match operation.as_ref().map(Summary::from) {
+        Some(Summary { whom, what }) => format!("{whom}: proposed{before} to be {what}"),
+        None if *rows == 1 => format!("{first}: proposed{before}"),
+        None => format!("{first} and {} more: proposed{before}", rows - 1),
+    };
+    format!("{done}; {}", invitation(proposal))
+}

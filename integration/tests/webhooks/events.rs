@@ -138,4 +138,14 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     propose("admin-Org02", "second");
     let names = each(&receiver.first(2, "inbox"), "/body/data/operation/change/set_policy/name");
     assert_eq!(names, json!(["first", "second"]));
+
+    let id = |at: usize| cluster.get(0, "/v1/proposals")["proposals"][at]["id"].as_str().unwrap().to_owned();
+    let (own, first) = (id(0), id(1));
+    done(&cluster, "admin", &["proposals", "withdraw", &own]);
+    receiver.next();
+    done(&cluster, "admin", &["proposals", "decline", &first, "--reason", "not now"]);
+    let ends = &receiver.first(4, "inbox")[2..];
+    assert_eq!(each(ends, "/body/data/transaction"), json!([own, first]));
+    assert_eq!(each(ends, "/body/data/outcome"), json!(["withdrawn", "declined"]));
+    assert_eq!(ends[1]["body"]["type"], "minidlt.proposal.ended");
 }

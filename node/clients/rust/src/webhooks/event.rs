@@ -21,7 +21,8 @@ const SHARED: &str = "private.shared";
 const PURGED: &str = "private.purged";
 pub const EMITTED: &str = "contract.emitted";
 pub const PROPOSAL: &str = "proposal.waiting";
-pub const KINDS: [&str; 8] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, PROPOSAL];
+pub const ENDED: &str = "proposal.ended";
+pub const KINDS: [&str; 9] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, PROPOSAL, ENDED];
 
 /// One thing that a transaction did.
 #[derive(Clone, Copy)]

@@ -83,7 +83,7 @@ impl Sender {
 
     async fn deliver(&self, receiver: &Receiver) -> DeliveryError {
         let proposals = async {
-            match receiver.settings.events.iter().any(|one| one.covers(event::PROPOSAL)) {
+            match receiver.settings.events.iter().any(|one| one.covers(event::PROPOSAL) || one.covers(event::ENDED)) {
                 true => proposals::announce(receiver, &self.session, &self.positions).await,
                 false => pending().await,
             }

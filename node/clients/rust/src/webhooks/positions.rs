@@ -45,6 +45,9 @@ pub struct Bookmark {
     pub cursor: Cursor,
     /// Those that were announced, and still wait.
     pub proposals: BTreeSet<Hash>,
+    /// The proposals of or for the organisation whose end is still to be told.
+    #[serde(default)]
+    pub watched: BTreeSet<Hash>,
 }
 
 pub struct Positions {

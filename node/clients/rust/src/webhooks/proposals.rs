@@ -1,26 +1,32 @@
-//! Announces the proposals that wait for the user's organisation. They are not on the ledger: who is still asked is a node's
-//! word, and one that comes and goes while the sender is away is missed. What is proposed, and by whom, is verified.
+//! Announces the proposals that wait for the user's organisation, and how these and its own end. They are not on the
+//! ledger: who is still asked and how one ended is a node's word, and one that comes and goes while the sender is away is
+//! missed. What is proposed, and by whom, is verified.
 
-use std::{cell::Cell, convert::Infallible, slice, time::Duration};
+use std::{
+    cell::Cell,
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+    slice,
+    time::Duration,
+};
 
 use minidlt_protocol::{
-    draft::Draft,
     registry::{EntryKey, SignerRole, User},
-    transaction::Readable,
-    types::{Hash, Name},
+    transaction::{Operation, Readable},
+    types::{Hash, Identity, Name},
 };
-use minidlt_wire::Explanation;
+use minidlt_wire::{Explanation, ProblemKind};
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::{
-    event::{Event, PROPOSAL},
-    positions::Positions,
+    event::{ENDED, Event, PROPOSAL},
+    positions::{Bookmark, Positions},
     receiver::Receiver,
     status::Work,
 };
 use crate::{
-    api::proposals::Proposal, error::ClientError, proofs::state, session::Session, time::now,
+    api::proposals::Proposal, error::ClientError, proofs::state, proposals::Review, session::Session, time::now,
     transport::node::NodeClient,
 };
 
@@ -41,25 +47,111 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         };
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;
         changes = Some(listed.changes);
-        let is_listed = |id: &Hash| listed.proposals.iter().any(|one| one.id == *id);
-        positions.change(&receiver.name, |bookmark| bookmark.proposals.retain(is_listed));
-        let announced = positions.of(&receiver.name).proposals;
-        for proposal in listed.proposals.iter().filter(|one| !announced.contains(&one.id) && waits_for(one, own)) {
-            match event(receiver, session, node, &proposal.id).await {
-                // It is tried again in the next round, and holds up no other.
-                Err(error) => receiver.reporter.warn(format!("proposal {} is not announced yet: {error}", proposal.id)),
-                Ok(event) => {
-                    if !receiver.skips(&event.id) {
-                        tokio::select! {
-                            () = receiver.send(slice::from_ref(&event)) => {}
-                            () = ended(node, &proposal.id) => receiver.reporter.mend(Work::Sending),
-                        }
-                    }
-                    positions.change(&receiver.name, |bookmark| bookmark.proposals.extend([proposal.id]));
-                }
+        let mut round = Round { receiver, session, positions, node, authors: BTreeMap::new() };
+        let ids: BTreeSet<Hash> = listed.proposals.iter().map(|one| one.id).collect();
+        let is_watched =
+            |one: &&Proposal| round.wants(ENDED) && (one.author.organisation == *own || waits_for(one, own));
+        positions.change(&receiver.name, |bookmark| {
+            bookmark.proposals.retain(|id| ids.contains(id));
+            bookmark.watched.extend(listed.proposals.iter().filter(is_watched).map(|one| one.id));
+        });
+        let Bookmark { proposals: announced, watched, .. } = positions.of(&receiver.name);
+        // What fails is tried again in the next round, and holds up no other.
+        for id in watched.difference(&ids) {
+            if let Err(error) = round.tell_end(id).await {
+                receiver.reporter.warn(format!("the end of proposal {id} is not announced yet: {error}"));
+            }
+        }
+        for Proposal { id, .. } in
+            listed.proposals.iter().filter(|one| !announced.contains(&one.id) && waits_for(one, own))
+        {
+            if let Err(error) = round.tell_waiting(id).await {
+                receiver.reporter.warn(format!("proposal {id} is not announced yet: {error}"));
             }
         }
         sleep(PAUSE).await;
+    }
+}
+
+/// The work on one list of proposals.
+struct Round<'a> {
+    receiver: &'a Receiver,
+    session: &'a Session,
+    positions: &'a Positions,
+    node: &'a NodeClient,
+    /// As the ledger proves them. Thousands of proposals have few authors.
+    authors: BTreeMap<Identity, User>,
+}
+
+impl Round<'_> {
+    fn wants(&self, kind: &str) -> bool {
+        self.receiver.settings.events.iter().any(|one| one.covers(kind))
+    }
+
+    async fn fetch(&self, id: &Hash) -> Result<Review, ClientError> {
+        self.node.within(ANSWER_TIME, Review::fetch(self.node, id, &self.session.user.network)).await
+    }
+
+    async fn tell_waiting(&mut self, id: &Hash) -> Result<(), ClientError> {
+        if !self.wants(PROPOSAL) {
+            return Ok(());
+        }
+        let draft = self.fetch(id).await?.draft;
+        let (receiver, node, body) = (self.receiver, self.node, &draft.body);
+        if !self.authors.contains_key(&body.author) {
+            let author = state::entry_from_any(self.session, &EntryKey::User(body.author.clone())).await?;
+            self.authors.insert(body.author.clone(), author);
+        }
+        let author = &self.authors[&body.author];
+        if author.public_key.verify(&draft.statement(), &draft.signed.signature).is_err() {
+            return Err(node.unexpected("a proposal that its author's key has not signed"));
+        }
+        if body.expires < now() || !author.standing.is_active() {
+            return Err(node.unexpected("a proposal that has expired, or whose author is not active"));
+        }
+        // Of a private record, the operation has only the root.
+        let operation = Readable(&body.operation);
+        let data = json!({ "transaction": id, "author": body.author, "expires": body.expires, "operation": operation });
+        let event = Event::new(receiver.ledger, format!("{id}_proposal"), PROPOSAL, body.created, None, data);
+        if !receiver.skips(&event.id) {
+            tokio::select! {
+                () = receiver.send(slice::from_ref(&event)) => {}
+                () = ended(node, id) => {
+                    receiver.reporter.mend(Work::Sending);
+                    // It has not heard of it, and would not take its end either.
+                    self.forget(id);
+                }
+            }
+        }
+        self.positions.change(&receiver.name, |bookmark| bookmark.proposals.extend([*id]));
+        Ok(())
+    }
+
+    async fn tell_end(&self, id: &Hash) -> Result<(), ClientError> {
+        let found = match self.fetch(id).await {
+            Err(error) if error.is(ProblemKind::NotFound) => None,
+            found => Some(found?),
+        };
+        if let Some(Review { proposal, draft }) = found.filter(|_| self.wants(ENDED)) {
+            let Some(ending) = proposal.ended else { return Ok(()) };
+            let mut data = json!({ "transaction": id, "author": draft.body.author, "outcome": ending.outcome });
+            // It may tell of the content.
+            if !matches!(draft.body.operation, Operation::Private(_)) {
+                data["reason"] = ending.reason.into();
+            }
+            let event = Event::new(self.receiver.ledger, format!("{id}_ended"), ENDED, ending.time, None, data);
+            if !self.receiver.skips(&event.id) {
+                self.receiver.send(slice::from_ref(&event)).await;
+            }
+        }
+        self.forget(id);
+        Ok(())
+    }
+
+    fn forget(&self, id: &Hash) {
+        self.positions.change(&self.receiver.name, |bookmark| {
+            bookmark.watched.remove(id);
+        });
     }
 }
 
@@ -67,8 +159,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
 async fn ended(node: &NodeClient, id: &Hash) {
     loop {
         sleep(LOOK_AGAIN).await;
-        let listed = node.within(ANSWER_TIME, node.proposals(None)).await;
-        if listed.is_ok_and(|listed| listed.proposals.iter().all(|one| one.id != *id)) {
+        if node.within(ANSWER_TIME, node.proposal(id)).await.is_err_and(|error| error.is(ProblemKind::NotFound)) {
             return;
         }
     }
@@ -84,20 +175,4 @@ fn asks(part: &Explanation, own: &Name) -> bool {
     let names_it = is_person(part.role) && part.organisation.as_ref() == Some(own);
     let lacks_its_vote = is_person(part.majority) && part.by.iter().all(|signer| signer.organisation != *own);
     !part.met && (names_it || lacks_its_vote || part.parts.iter().any(|part| asks(part, own)))
-}
-
-async fn event(receiver: &Receiver, session: &Session, node: &NodeClient, id: &Hash) -> Result<Event, ClientError> {
-    let signed = json!(node.within(ANSWER_TIME, node.proposal(id)).await?.transaction);
-    let draft = Draft::from_json(signed, &session.user.network).map_err(|error| node.unexpected(&error.to_string()))?;
-    let Draft { body, signed, .. } = &draft;
-    let author: User = state::entry_from_any(session, &EntryKey::User(body.author.clone())).await?;
-    if draft.id != *id || author.public_key.verify(&draft.statement(), &signed.signature).is_err() {
-        return Err(node.unexpected("a proposal that its author's key has not signed"));
-    }
-    if body.expires < now() || !author.standing.is_active() {
-        return Err(node.unexpected("a proposal that has expired, or whose author is not active"));
-    }
-    let operation = Readable(&body.operation);
-    let data = json!({ "transaction": id, "author": body.author, "expires": body.expires, "operation": operation });
-    Ok(Event::new(receiver.ledger, format!("{id}_proposal"), PROPOSAL, body.created, None, data))
 }

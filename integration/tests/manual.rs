@@ -51,6 +51,10 @@ const RESTORE: &str = "<!-- run by integration/tests/manual.rs: restore -->";
 const FOOD: &str = "<!-- run by integration/tests/manual.rs: food -->";
 /// Marks the blocks that query it in SQL.
 const SQL: &str = "<!-- run by integration/tests/manual.rs: sql -->";
+/// Marks the block that says who must agree to an order.
+const ORDER_TYPE: &str = "<!-- run by integration/tests/manual.rs: order type -->";
+/// Marks the blocks in which they do.
+const ORDER: &str = "<!-- run by integration/tests/manual.rs: order -->";
 
 /// Most words of a page that is not generated.
 const PAGE_WORDS: usize = 1_500;
@@ -294,6 +298,40 @@ fn manual_private_record_is_shown_disclosed_shared_and_purged() {
         r#", result ok, "price": 27.18, "date": "2026-12-21""#,
         " shared in block ",
         " purged in block ",
+    ];
+    let mut rest = printed.as_str();
+    for part in expected {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
+    }
+}
+
+/// A script is faster than people: their nodes may not have a proposal yet. So they try again.
+const PATIENTLY: &str = r#"minidlt() { for _ in $(seq 100); do command minidlt "$@" && return; sleep 0.2; done; false; }
+"#;
+
+/// Enrols two treasurers of Org01, and sets the type `order`, as the manual does.
+pub fn set_order_type(cluster: &Cluster) {
+    type_in(cluster, &[PATIENTLY, &marked("node/docs/use/agreement.md", ORDER_TYPE, &[])].concat());
+    let has_it = |node| cluster.get(node, "/v1/record-types").to_string().contains("treasurer");
+    until("all nodes have the type", || (0..cluster.size()).all(has_it));
+}
+
+#[test]
+fn manual_order_is_declined_replaced_and_signed() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    set_order_type(&cluster);
+    let printed = type_in(&cluster, &[PATIENTLY, &marked("node/docs/use/agreement.md", ORDER, &[])].concat());
+    let expected = [
+        "waits for an admin of Org02 and two treasurers of Org01",
+        "declined; it has ended",
+        "ok: proposal ",
+        "admin-Org02@Org02 declined: We agreed on 52000",
+        "  order: amount 48000 → 52000\n",
+        "trader@Org01 remarked: Sorry, that was last year's price",
+        "it waits for an admin of Org02 and one more treasurer of Org01",
+        "\n{\"amount\":52000,",
+        "line 4: proposed; waits for two treasurers of Org01 and an admin of Org03",
+        "  signed; it waits for one more treasurer of Org01 and an admin of Org03",
     ];
     let mut rest = printed.as_str();
     for part in expected {

@@ -1,6 +1,7 @@
 //! Transactions that wait at the nodes for the signatures of people: passed on, merged, and submitted by themselves.
 
 mod many;
+mod order;
 
 use std::{fs, process::Command};
 

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from wasmtime import wat2wasm
 
-from minidlt import BadProof, Ledger, Refused, Rejected, User, verify
+from minidlt import BadProof, Ledger, Refused, Rejected, User, edits, verify
 
 
 def submit(user, count):
@@ -67,6 +67,24 @@ def private(user, holder):
         assert proven.details["fields"] == {"price": 27.18}, proven
         other.purge(done.id, endorsers=[User.read(Path(user).parent / "admin")])
         print(done.id)
+
+
+def documents(user, other):
+    """Attach a file to a plain record and to one with a key, and have another member read it."""
+    file = Path("report 1.txt")
+    file.write_text("No residues")
+    with Ledger.open(user) as ledger, Ledger.open(other) as reader:
+        kept = ledger.submit({"passed": True}, attachments=[file]).kept
+        assert file.name in kept, kept
+        plain = ledger.resume(kept).committed().id
+        lots = ledger.records("lot")
+        [created] = lots.load([{"number": "L-1"}], attachments=[file]).transactions
+        done = ledger.revise([edits.set(lots.get("L-1"), {})], attachments=[file])
+        assert [one["transaction"] for one in lots.get("L-1")["documents"]] == [created, done.id]
+        next(reader.blocks(start=done.height))
+        for transaction in plain, created, done.id:
+            assert reader.document(transaction, file.name) == b"No residues"
+        print(reader.documents(plain))
 
 
 def call(admin, user, module):
@@ -166,6 +184,8 @@ elif sys.argv[1] == "submit":
     submit(sys.argv[2], int(sys.argv[3]))
 elif sys.argv[1] == "private":
     private(sys.argv[2], sys.argv[3])
+elif sys.argv[1] == "documents":
+    documents(sys.argv[2], sys.argv[3])
 elif sys.argv[1] == "call":
     call(*sys.argv[2:])
 elif sys.argv[1] == "follow":

@@ -121,6 +121,16 @@ fn python_client_sends_a_private_record_with_a_file() {
 }
 
 #[test]
+fn python_client_attaches_files_for_all_members() {
+    let mut cluster = Cluster::init(4, Mode::Bft);
+    let types = json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.start_all();
+    let said = run(in_python(&cluster).arg("documents").arg(cluster.user("trader")).arg(cluster.user("admin-Org03")));
+    assert!(said.contains("'name': 'report 1.txt'") && said.contains("'bytes': 11"), "{said}");
+}
+
+#[test]
 fn python_client_loads_amends_and_proves_records_with_a_key() {
     let cluster = Cluster::start(4, Mode::Bft);
     run(python_client(&cluster).arg(root().join("integration/clients/keyed.py")).arg(cluster.network().join("users")));

@@ -36,6 +36,11 @@ fn console_finds_shows_and_proves_transactions() {
 }
 
 #[test]
+fn console_attaches_files_for_all_members() {
+    run(&mut tests(&network(), &["documents"], "trader"));
+}
+
+#[test]
 fn console_lets_admins_agree_by_the_inbox_alone() {
     run(&mut tests(&network(), &["members", "rules"], "trader"));
 }

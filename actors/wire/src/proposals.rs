@@ -4,7 +4,7 @@ use minidlt_protocol::{
     contract::Invoke,
     governance::Change,
     keyed::Edit,
-    private::{CustodyChange, PrivateContent, PrivateRecord},
+    private::{Attachment, CustodyChange, PrivateContent, PrivateRecord},
     proposals::{Ending, Note, SignedNote},
     transaction::Content,
     types::{Hash, Identity, Name, Timestamp},
@@ -205,6 +205,9 @@ pub struct Records {
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub record_type: Option<Name>,
     pub contents: Vec<Content>,
+    /// The files that belong to them, which all members get.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub documents: Vec<Attachment>,
 }
 
 tag!(WithdrawnTag = "withdrawn");

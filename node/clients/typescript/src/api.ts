@@ -1125,7 +1125,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A file of its private record */
+        /**
+         * A file of its private record, or a document
+         * @description Every member may read a document, at any node. Check it against the digest in the signed body.
+         */
         get: operations["getAttachment"];
         /**
          * Send a file that a record waits for
@@ -1330,7 +1333,7 @@ export interface components {
             /** @description The transaction that proposed it. So an approval is valid only for what its signers have seen, not for a later proposal. */
             proposal: components["schemas"]["Hash"];
         };
-        /** @description A file that belongs to a private record. */
+        /** @description A file that belongs to a record. */
         Attachment: {
             /** @description Its size. */
             bytes: number;
@@ -1691,6 +1694,15 @@ export interface components {
         DisplayNames: {
             display_names: components["schemas"]["NamedUser"][];
         };
+        /** @description A file that belongs to a public record with a key. */
+        Document: {
+            /** @description Its size. */
+            bytes: number;
+            name: string;
+            sha256: components["schemas"]["Hash"];
+            /** @description The transaction that added it, by which it is fetched. */
+            transaction: components["schemas"]["Hash"];
+        };
         /** @description It expired before a block held it, and never will be in one. */
         Dumped: {
             /** @description Only if it had not expired by this node's clock. */
@@ -1718,6 +1730,8 @@ export interface components {
             before?: unknown;
             /** @description The whole new content. */
             content?: unknown;
+            /** @description Files that it adds to the record, which all members get. */
+            documents?: components["schemas"]["Attachment"][];
             /** @description The organisation that created the record. The author's if left out. */
             owner?: components["schemas"]["Name"];
             /** @description The current revision. The first is 1. */
@@ -1996,6 +2010,8 @@ export interface components {
             content: unknown;
             /** @description The time of its block. */
             created: components["schemas"]["Time"];
+            /** @description The files that this revision and earlier ones have added, the oldest first: the last 64. */
+            documents?: components["schemas"]["Document"][];
             /** @description Who signed it besides its author. Null if its block is from before a recovery. */
             endorsers: components["schemas"]["Identity"][] | null;
             height: number;
@@ -2104,6 +2120,8 @@ export interface components {
             content: unknown;
             /** @description The time of its block. */
             created: components["schemas"]["Time"];
+            /** @description The files that this revision and earlier ones have added, the oldest first: the last 64. */
+            documents?: components["schemas"]["Document"][];
             height: number;
             key: string;
             /** @description The records that its references name. */
@@ -2135,6 +2153,8 @@ export interface components {
         };
         ManyRecords: {
             contents: unknown[];
+            /** @description Files for all members. Send them as the attachments of a private record are sent. */
+            documents?: components["schemas"]["Attachment"][];
             /** @description The type of all of them. */
             type?: components["schemas"]["Name"];
         };
@@ -2247,6 +2267,8 @@ export interface components {
         OneRecord: {
             /** @description Any JSON. */
             content: unknown;
+            /** @description Files for all members. Send them as the attachments of a private record are sent. */
+            documents?: components["schemas"]["Attachment"][];
             type?: components["schemas"]["Name"];
         };
         /** @description What a transaction is to do, and for how many seconds it may wait. */
@@ -2507,6 +2529,8 @@ export interface components {
             changes: components["schemas"]["FieldChange"][];
             /** @description Any JSON. */
             content: unknown;
+            /** @description The files that this revision added. */
+            documents?: components["schemas"]["Attachment"][];
             key: string;
             /** @description `KEY@OWNER`, or the key if the type's keys are common. */
             name: string;
@@ -2643,6 +2667,8 @@ export interface components {
         /** @description One or more records. */
         Records: {
             contents: unknown[];
+            /** @description The files that belong to them, which all members get. */
+            documents?: components["schemas"]["Attachment"][];
             /** @description The type of all of them. */
             type?: components["schemas"]["Name"];
         };
@@ -3277,6 +3303,7 @@ export type DisableContract = components['schemas']['DisableContract'];
 export type Disk = components['schemas']['Disk'];
 export type DisplayName = components['schemas']['DisplayName'];
 export type DisplayNames = components['schemas']['DisplayNames'];
+export type Document = components['schemas']['Document'];
 export type Dumped = components['schemas']['Dumped'];
 export type Edit = components['schemas']['Edit'];
 export type EnableContract = components['schemas']['EnableContract'];

@@ -5,6 +5,7 @@ import { platform } from "#platform";
 import type * as api from "./api.js";
 import { fromHex, toHex } from "./encoding/bytes.js";
 import { compareNames, encode } from "./encoding/cbor.js";
+import { checked, documentsIn } from "./encoding/documents.js";
 import { askedJson, memberAsWritten, parseJson, writeJson } from "./encoding/json.js";
 import type { Operation } from "./encoding/operation.js";
 import { type Attachment, contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
@@ -144,12 +145,28 @@ export class Ledger {
   }
 
   async #signRecord(record: unknown, options: SubmitOptions, lifetimeMs: Lifetime): Promise<Submission> {
-    const { recordType, privateTo, attachments, keepForMs, endorsers } = options;
+    const { recordType, privateTo, keepForMs } = options;
     if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
-    if (attachments !== undefined || keepForMs !== undefined) {
-      throw new TypeError("only private records have attachments and a term: give privateTo");
-    }
-    return this.#sign(recordOf(record, recordType), record, endorsers, lifetimeMs);
+    if (keepForMs !== undefined) throw new TypeError("only private records have a term: give privateTo");
+    return this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs);
+  }
+
+  /** Signs an operation, with its attachments as documents. */
+  async #signPublic(
+    operation: Operation,
+    record: unknown,
+    { attachments = [], endorsers }: Pick<SubmitOptions, "attachments" | "endorsers">,
+    lifetimeMs: Lifetime = this.#lifetimeMs,
+  ): Promise<Submission> {
+    if (attachments.length === 0) return this.#sign(operation, record, endorsers, lifetimeMs);
+    const files = new Map<string, Attachable>();
+    const documents = async () => {
+      const attached = await attachedOf(attachments);
+      for (const [{ name }, file] of attached) files.set(name, file);
+      return attached.map(([document]) => document);
+    };
+    const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers, documents);
+    return new Submission(signed, this.#connection, this.#receipts, record, { files });
   }
 
   /**
@@ -182,7 +199,8 @@ export class Ledger {
     if (operation instanceof Draft) {
       const { signed, operation: what, files = new Map() } = await operation.endorse(...(endorsers ?? []));
       // Only they may see a private record, which comes with the draft.
-      const custody: Custody | undefined = what.private && { holders: what.private.holders, files };
+      const custody: Custody | undefined =
+        what.private || files.size > 0 ? { holders: what.private?.holders, files } : undefined;
       return new Submission(signed, this.#connection, this.#receipts, what, custody).start(options);
     }
     return (await this.#sign(operation, operation, endorsers)).start(options);
@@ -415,6 +433,7 @@ export class Ledger {
       connection: this.#connection,
       proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
+      signPublic: (operation, options) => this.#signPublic(operation, operation, options, options.lifetimeMs),
       signPrivate: async (terms, record, options) =>
         this.#signPrivate(terms, record, { ...options, attached: await attachedOf(options.attachments) }),
       frames: (query, options) => this.#frames(query, options),
@@ -427,8 +446,35 @@ export class Ledger {
    *
    * A conflict, such as a record that has changed since it was read, throws a refusal such as `StaleRevision`, or `Failed`.
    */
-  async revise(edits: readonly api.Edit[], options: EndorseOptions = {}): Promise<Committed> {
-    return (await this.send({ revise: edits }, options)).committed();
+  async revise(
+    edits: readonly api.Edit[],
+    options: EndorseOptions & Pick<SubmitOptions, "attachments"> = {},
+  ): Promise<Committed> {
+    const operation = { revise: edits };
+    const signed = await this.#signPublic(
+      operation,
+      operation,
+      known(options, { ...ENDORSE_OPTIONS, attachments: true }),
+    );
+    return (await signed.start(options)).committed();
+  }
+
+  // Documents
+
+  /** Returns the name, size and SHA-256 of each document of a committed transaction, as its receipt proves them. */
+  async documents(transaction: string): Promise<readonly api.Attachment[]> {
+    const proven = await (await this.receipt(transaction)).verify();
+    return proven.kind === "receipt" && proven.result.status !== "failed"
+      ? documentsIn(proven.transaction.operation)
+      : [];
+  }
+
+  /** Returns one of them. A node that gives other bytes than were signed is passed over. */
+  async document(transaction: string, name: string): Promise<Uint8Array> {
+    const signed = (await this.documents(transaction)).find((one) => one.name === name);
+    if (!signed) throw new TypeError(`transaction ${transaction} has no document of this name: see its documents`);
+    const path = route`/v1/transactions/${transaction}/attachments/${name}`;
+    return this.#connection.ask("GET", path, {}, ({ body }) => checked(body, signed));
   }
 
   // Private records

@@ -25,7 +25,7 @@ export interface SubmitOptions extends EndorseOptions {
    * Web pages cannot see the certificates of nodes. They believe a node to which organisation it belongs.
    */
   readonly privateTo?: readonly string[];
-  /** Files that belong to a private record: in Node.js also their paths. */
+  /** Files that belong to the record: in Node.js also their paths. Without `privateTo`, all members get them, for ever. */
   readonly attachments?: readonly Attachable[];
   /** After this time, all holders destroy a private record. */
   readonly keepForMs?: number;

@@ -117,7 +117,7 @@ export class TooManySubscribers extends Refused {
   static override readonly kind = "too-many-subscribers";
 }
 
-/** A holder is still getting the attachments of a private record. Submit the same transaction again. */
+/** A holder is still getting the attachments of a record. Submit the same transaction again. */
 export class AttachmentsOnTheirWay extends Refused {
   static override readonly kind = "attachments-on-their-way";
 }
@@ -482,7 +482,7 @@ export class BadCustody extends Refused {
   static override readonly kind = "bad-custody";
 }
 
-/** The private records of the author's organisation take all the room that they may, or the disk is nearly full. Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk. */
+/** The private records and documents of the author's organisation take all the room that they may, or the disk is nearly full. Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk. */
 export class PrivateShareFull extends Refused {
   static override readonly kind = "private-share-full";
 }

@@ -19,6 +19,21 @@ export const trader = {
     }
   },
 
+  async "attaches a document for all members, and gets it back"(ledger) {
+    if ((await ledger.status()).rules.version < 3) return "the network has no documents yet";
+    const record = { lot: "L-1", large: 2n ** 63n };
+    const submitting = ledger.submit(record, { attachments: [new File(["No residues"], "report 1.txt")] });
+    record.lot = "changed afterwards";
+    const { id } = await (await submitting).committed();
+    assert.deepEqual((await ledger.transaction(id)).records, [{ lot: "L-1", large: 2n ** 63n }]);
+    assert.deepEqual(
+      (await ledger.documents(id)).map(({ name, bytes }) => [name, bytes]),
+      [["report 1.txt", 11]],
+    );
+    assert.equal(new TextDecoder().decode(await ledger.document(id, "report 1.txt")), "No residues");
+    await assert.rejects(ledger.document(id, "other"), TypeError);
+  },
+
   async "gives proofs and blocks that JSON.stringify takes"(ledger) {
     const committed = await (await ledger.submit({ price: 27 })).committed();
     const proven = await (await committed.receipt()).verify();

@@ -158,12 +158,6 @@ NoteKind: TypeAlias = Literal["decline", "remark", "replace"]
 """`decline`: Who is asked will not sign. Everybody who sees the proposal sees this. `remark`: A word to the other parties. No other organisation gets it. `replace`: The author ends the proposal, in favour of a corrected one."""
 
 
-class OneRecord(TypedDict):
-    content: Any
-    """Any JSON."""
-    type: NotRequired[Name]
-
-
 class Origin(TypedDict):
     """The last block of the network before, as it is kept in the state."""
 
@@ -238,14 +232,6 @@ class RecordProofPath(TypedDict):
     """The two hashes in another record's leaf, if the way ends there."""
     owner: NotRequired[Name]
     """Left out if the type's keys are common."""
-
-
-class Records(TypedDict):
-    """One or more records."""
-
-    contents: list[Any]
-    type: NotRequired[Name]
-    """The type of all of them."""
 
 
 class Refusal(TypedDict):
@@ -446,7 +432,7 @@ class ApproveContract(TypedDict):
 
 
 class Attachment(TypedDict):
-    """A file that belongs to a private record."""
+    """A file that belongs to a record."""
 
     bytes: int
     """Its size."""
@@ -516,6 +502,17 @@ class DisableContract(TypedDict):
     name: Name
 
 
+class Document(TypedDict):
+    """A file that belongs to a public record with a key."""
+
+    bytes: int
+    """Its size."""
+    name: str
+    sha256: Hash
+    transaction: Hash
+    """The transaction that added it, by which it is fetched."""
+
+
 class Edit(TypedDict):
     """Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and `before`)."""
 
@@ -523,6 +520,8 @@ class Edit(TypedDict):
     """The content of that revision."""
     content: NotRequired[Any]
     """The whole new content."""
+    documents: NotRequired[list[Attachment]]
+    """Files that it adds to the record, which all members get."""
     owner: NotRequired[Name]
     """The organisation that created the record. The author's if left out."""
     replaces: NotRequired[int]
@@ -595,6 +594,8 @@ class KeyedRecord(TypedDict):
     """Any JSON."""
     created: Time
     """The time of its block."""
+    documents: NotRequired[list[Document]]
+    """The files that this revision and earlier ones have added, the oldest first: the last 64."""
     height: int
     key: str
     links: list[RecordId]
@@ -613,6 +614,8 @@ class KeyedRecord(TypedDict):
 
 class ManyRecords(TypedDict):
     contents: list[Any]
+    documents: NotRequired[list[Attachment]]
+    """Files for all members. Send them as the attachments of a private record are sent."""
     type: NotRequired[Name]
     """The type of all of them."""
 
@@ -681,6 +684,14 @@ class Note(TypedDict):
     """For `replace`: the id of the corrected proposal."""
     text: str
     """The remark or the reason. Only `replace` may have none."""
+
+
+class OneRecord(TypedDict):
+    content: Any
+    """Any JSON."""
+    documents: NotRequired[list[Attachment]]
+    """Files for all members. Send them as the attachments of a private record are sent."""
+    type: NotRequired[Name]
 
 
 class Organisation(TypedDict):
@@ -851,6 +862,8 @@ class RecordEvent(TypedDict):
     """What an amendment changed."""
     content: Any
     """Any JSON."""
+    documents: NotRequired[list[Attachment]]
+    """The files that this revision added."""
     key: str
     name: str
     """`KEY@OWNER`, or the key if the type's keys are common."""
@@ -919,6 +932,16 @@ class RecordedEvidence(TypedDict):
     transaction: Hash
     """The transaction that contains the evidence."""
     voter: Identity
+
+
+class Records(TypedDict):
+    """One or more records."""
+
+    contents: list[Any]
+    documents: NotRequired[list[Attachment]]
+    """The files that belong to them, which all members get."""
+    type: NotRequired[Name]
+    """The type of all of them."""
 
 
 class Recovery(TypedDict):
@@ -1490,6 +1513,8 @@ class HistoricRecord(TypedDict):
     """Any JSON."""
     created: Time
     """The time of its block."""
+    documents: NotRequired[list[Document]]
+    """The files that this revision and earlier ones have added, the oldest first: the last 64."""
     endorsers: list[Identity] | None
     """Who signed it besides its author. Null if its block is from before a recovery."""
     height: int

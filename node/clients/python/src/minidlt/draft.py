@@ -15,6 +15,7 @@ from typing import Any
 import cbor2
 
 from . import api
+from .documents import documents_in
 from .encoding import Attachment, Json, PrivateContent, Signed, message_of, parts_of, sign
 from .errors import BadDraft
 from .model import moment
@@ -150,7 +151,9 @@ class Draft:
         endorsers = tuple(Identity.of(one) for one in found["endorsers"])
         author, record = Identity.of(found["author"]), found["record"]
         draft = cls(found["text"], network, author, found["operation"], endorsers, signed, record)
-        return draft if record is None else draft._with(parts_of(signed.item)[1])
+        if record is None:
+            return replace(draft, attachments=documents_in(draft.operation))
+        return draft._with(parts_of(signed.item)[1])
 
 
 def read_draft(path: str | Path, genesis: str) -> Draft:

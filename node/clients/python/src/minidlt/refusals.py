@@ -168,7 +168,7 @@ class TooManySubscribers(Refused, kind="too-many-subscribers"):
 
 
 class AttachmentsOnTheirWay(Refused, kind="attachments-on-their-way"):
-    """A holder is still getting the attachments of a private record.
+    """A holder is still getting the attachments of a record.
 
     Submit the same transaction again.
     """
@@ -679,7 +679,8 @@ class BadCustody(Refused, kind="bad-custody"):
 
 
 class PrivateShareFull(Refused, kind="private-share-full"):
-    """The private records of the author's organisation take all the room that they may, or the disk is nearly full.
+    """The private records and documents of the author's organisation take all the room that they may, or the disk is
+    nearly full.
 
     Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk.
     """

@@ -5,9 +5,11 @@ import { decode } from "cbor2/decoder";
 
 import { concat, toHex, uint64 } from "./bytes.js";
 import { encode } from "./cbor.js";
+import { withDocuments } from "./documents.js";
 import type { Identity } from "./identity.js";
 import type { Key } from "./keys.js";
 import { type Operation, structure } from "./operation.js";
+import type { Attachment } from "./private-content.js";
 import { partsOf } from "./private-content.js";
 
 const DOMAIN = new TextEncoder().encode("minidlt/transaction/v1\0");
@@ -39,9 +41,11 @@ export async function sign(
   operation: Operation,
   lifetimeMs: number | Promise<number>,
   endorsers: readonly Member[] = [],
+  documents?: () => Promise<readonly Attachment[]>,
 ): Promise<Signed> {
   // Read before anything is waited for: the caller may change the record afterwards.
-  const written = structure(operation);
+  const read = structure(operation);
+  const written = documents ? withDocuments(read, await documents()) : read;
   const { identity, key, network } = await signer;
   const lifetime = Math.trunc(await lifetimeMs);
   const created = Date.now();

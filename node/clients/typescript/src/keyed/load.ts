@@ -39,7 +39,7 @@ export interface LoadOptions extends CompareOptions, ProposeOptions {
   readonly propose?: boolean;
   /** What one proposal holds. Default: `parties`. A private record always has its own. */
   readonly per?: Per;
-  /** Files that belong to a private record, which must be the only row: in Node.js also their paths. */
+  /** Files for the only row, if it is new or differs: in Node.js also their paths. Of a public one, all members get them. */
   readonly attachments?: readonly Attachable[];
   /** Users who sign what other people must sign. */
   readonly endorsers?: readonly Member[];
@@ -94,8 +94,8 @@ export class Load {
 
   async run(rows: readonly Row[]): Promise<LoadReport> {
     const { fields, insist, amend = false, propose = false, endorsers = [], attachments } = this.options;
-    if (attachments && !(this.table.holders && rows.length === 1)) {
-      throw new TypeError("attachments belong to a single private record: give privateTo, and one row");
+    if (attachments && rows.length !== 1) {
+      throw new TypeError("attachments belong to a single record: give one row");
     }
     const seen = new Map<number, number | undefined>();
     for (let left = rows, idle = 0; left.length > 0; left = this.#again) {

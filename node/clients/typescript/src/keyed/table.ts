@@ -25,7 +25,8 @@ export interface Session {
   readonly user: User;
   readonly connection: Connection;
   send(operation: Operation, options: EndorseOptions): Promise<Submission>;
-  /** Signs, and sends nothing. */
+  /** These two sign, and send nothing. */
+  signPublic(operation: Operation, options: SignOptions): Promise<Submission>;
   signPrivate(terms: Terms, record: object, options: SignOptions): Promise<Submission>;
   readonly proposals: Proposals;
   frames<Frame extends { readonly height: number }>(query: Query, options: FollowOptions): AsyncIterable<Frame>;
@@ -68,24 +69,17 @@ export class Table {
     changes: readonly Change[],
     options: EndorseOptions & Pick<SubmitOptions, "attachments">,
   ): Promise<Submission> {
-    if (!this.holders) return this.session.send({ revise: changes.map(({ edit }) => edit) }, options);
-    return (await this.#signPrivate(this.holders, changes, options)).start(options);
+    return (await this.#sign(changes, options)).start(options);
   }
 
   /** Signs the same transaction, for a proposal. */
   async draft(changes: readonly Change[], options: SignOptions & { readonly lifetimeMs: number }): Promise<Draft> {
-    const { user } = this.session;
-    if (this.holders) return Draft.ofKept((await this.#signPrivate(this.holders, changes, options)).kept, user.genesis);
-    const draft = await Draft.sign(
-      user,
-      { revise: changes.map(({ edit }) => edit) },
-      { lifetimeMs: options.lifetimeMs },
-    );
-    return draft.endorse(...(options.endorsers ?? []));
+    return Draft.ofKept((await this.#sign(changes, options)).kept, this.session.user.genesis);
   }
 
-  #signPrivate(holders: string[], changes: readonly Change[], options: SignOptions): Promise<Submission> {
-    const { session, type } = this;
+  #sign(changes: readonly Change[], options: SignOptions): Promise<Submission> {
+    const { session, type, holders } = this;
+    if (!holders) return session.signPublic({ revise: changes.map(({ edit }) => edit) }, options);
     const [{ edit, verdict }] = changes as [Change];
     // Only nodes know the secret, and so the tag that stands for the key. What is done with the record is not theirs.
     const { keyed, needs } = verdict.private ?? {};

@@ -6,7 +6,8 @@ import type { Attachable } from "../platform.js";
 
 /** Where a transaction may be sent, and the files that belong to it. */
 export interface Custody {
-  readonly holders: readonly string[];
+  /** Only of a private record. */
+  readonly holders?: readonly string[] | undefined;
   /** By their names. */
   readonly files: ReadonlyMap<string, Attachable>;
 }
@@ -16,7 +17,7 @@ export interface Custody {
  * attachments are paths.
  */
 export interface Kept extends Signed {
-  /** Only for private records. */
+  /** Only for private records, and for documents. */
   readonly custody?: Custody;
 }
 

@@ -5,6 +5,7 @@ import { decode } from "cbor2/decoder";
 import type * as api from "../api.js";
 import { fromBase64, fromHex, toBase64, toHex } from "../encoding/bytes.js";
 import { encode } from "../encoding/cbor.js";
+import { documentsIn } from "../encoding/documents.js";
 import type { Identity } from "../encoding/identity.js";
 import { parseWithFloats } from "../encoding/json.js";
 import type { Operation } from "../encoding/operation.js";
@@ -87,7 +88,7 @@ export class Draft {
     const [bytes, apart] = [fromBase64(transaction), extras.content];
     const { content = apart } = operation.private ? partsOf(bytes) : {};
     this.record = apart ? decode(apart.record) : record;
-    this.attachments = content ? attachmentsIn(content) : [];
+    this.attachments = content ? attachmentsIn(content) : documentsIn(operation);
     this.signed = { id, expires, item: apart ? encode({ transaction: bytes, content: apart }) : bytes };
     this.#extras = extras;
   }

@@ -18,6 +18,7 @@ from typing import Any
 import cbor2
 
 from .. import api
+from ..documents import documents_in, with_documents
 from ..draft import Draft
 from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import Unanswered
@@ -115,7 +116,8 @@ class AsyncLedger:
         """Sign a record and submit it.
 
         With `private_to`, only these organisations and the user's own get the record and its `attachments`, and destroy
-        them after `keep_for`. Everybody sees that there is one. `endorsers` sign, too, if its type asks for that.
+        them after `keep_for`. Everybody sees that there is one. Without it, all members get the attachments, for ever:
+        see `documents`. `endorsers` sign, too, if its type asks for that.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
@@ -142,10 +144,24 @@ class AsyncLedger:
             return await self._sign_private(
                 record, record_type, private_to, attachments, keep_for, endorsers=endorsers, lifetime=lifetime
             )
-        if attachments or keep_for is not None:
-            raise ValueError("only private records have attachments and a term: give private_to")
-        signed = sign(self.user, await self._network_id(), _record(record, record_type), lifetime, endorsers)
-        return AsyncSubmission(self, signed, record)
+        if keep_for is not None:
+            raise ValueError("only private records have a term: give private_to")
+        files = [Path(path) for path in attachments]
+        return await self._sign_public(_record(record, record_type), record, lifetime, files=files, endorsers=endorsers)
+
+    async def _sign_public(
+        self,
+        operation: Mapping[str, Any],
+        record: Json,
+        lifetime: float | None = None,
+        *,
+        files: Sequence[Path] = (),
+        endorsers: Sequence[User] = (),
+    ) -> AsyncSubmission:
+        """Sign an operation that has its signed form, with these files as documents."""
+        operation = with_documents(operation, [_attachment(path) for path in files])
+        signed = sign(self.user, await self._network_id(), operation, lifetime or self._lifetime, endorsers)
+        return AsyncSubmission(self, signed, record, files=files)
 
     def submit_all(
         self,
@@ -445,13 +461,38 @@ class AsyncLedger:
         holders = None if private_to is None else self._holders(private_to)
         return AsyncTable(self, text(record_type, "record_type"), holders)
 
-    async def revise(self, edits: Sequence[api.Edit], *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
+    async def revise(
+        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), endorsers: Sequence[User] = ()
+    ) -> AsyncCommitted:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.
 
         A conflict, such as a record that has changed since it was read, raises a refusal such as `StaleRevision`, or
-        `Failed`.
+        `Failed`. A single edit can have `attachments`, which all members get.
         """
-        return await (await self.send({"revise": edits}, endorsers=endorsers)).committed()
+        what, files = {"revise": edits}, [Path(path) for path in attachments]
+        submission = await self._sign_public(signed_form(what), what, files=files, endorsers=endorsers)
+        return await (await self._submitted(submission, None)).committed()
+
+    # Documents
+
+    async def documents(self, transaction: str) -> list[api.Attachment]:
+        """Return the name, size and SHA-256 of each document of a committed transaction, as its receipt proves them."""
+        proven = (await aside((await self.receipt(transaction)).verify)).details
+        return [] if proven["result"]["status"] == "failed" else documents_in(proven["transaction"]["operation"])
+
+    async def document(self, transaction: str, name: str) -> bytes:
+        """Return one of them. A node that gives other bytes than were signed is passed over."""
+        digests = {one["name"]: one["sha256"] for one in await self.documents(transaction)}
+        if name not in digests:
+            raise ValueError(f"transaction {transaction} has no document of this name: see its documents")
+
+        async def download(node: AsyncNode) -> bytes:
+            file = (await node.ask("GET", route("transactions", transaction, "attachments", name))).content
+            if sha256(file).hexdigest() != digests[name]:
+                raise Unanswered("it gives another file than the one that was signed")
+            return file
+
+        return await self.connection.first(download)
 
     # Private records
 

@@ -55,8 +55,8 @@ class AsyncLoad:
 
     async def run(self, rows: list[Row]) -> LoadReport:
         """Load the rows."""
-        if self.files and not (self.table.holders and len(rows) == 1):
-            raise ValueError("attachments belong to a single private record: give private_to, and one row")
+        if self.files and len(rows) != 1:
+            raise ValueError("attachments belong to a single record: give one row")
         idle = 0
         seen: dict[int, int] = {}
         while rows:

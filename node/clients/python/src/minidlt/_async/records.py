@@ -74,7 +74,7 @@ class AsyncKeyedRecords:
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is a fault. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`.
 
-        `attachments` belong to a private record, which must be the only row.
+        `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
         """
         proposing = per, [Path(path) for path in attachments], lifetime, replaces, reason
         load = AsyncLoad(self._table, _names(fields), insist, amend, propose, endorsers, on_progress, *proposing)

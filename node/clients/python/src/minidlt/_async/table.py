@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import AsyncIterator, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, cast
 
 from .. import api
 from ..draft import Draft
 from ..errors import Failed, LedgerError, Refused
+from ..operations import signed_form
 from ..sheet import Change, Comparison, Row, parts_of
 from ..user import User
 from ..values import Json
@@ -34,6 +34,16 @@ class AsyncSender(AsyncSession, Protocol):
     async def draft(self, record: Json, *, lifetime: float | None = None) -> Draft: ...
 
     async def propose(self, draft: Draft, *, replaces: str | None = None, reason: str = "") -> api.WholeProposal: ...
+
+    async def _sign_public(
+        self,
+        operation: Mapping[str, Any],
+        record: Json,
+        lifetime: float | None = None,
+        *,
+        files: Sequence[Path] = (),
+        endorsers: Sequence[User] = (),
+    ) -> AsyncSubmission: ...
 
     async def _sign_held(
         self,
@@ -95,9 +105,7 @@ class AsyncTable:
         self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path] = ()
     ) -> AsyncSubmission:
         """Submit changes in one transaction. That of a private record holds only one."""
-        if not self.holders:
-            return await self.ledger.send({"revise": [change.edit for change in changes]}, endorsers=endorsers)
-        submission = await self._sign_private(changes, endorsers, files)
+        submission = await self._sign(changes, endorsers, files)
         await submission.submit()
         return submission
 
@@ -105,18 +113,17 @@ class AsyncTable:
         self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float
     ) -> Draft:
         """Sign the same transaction, for a proposal."""
-        user = self.ledger.user
-        if self.holders:
-            submission = await self._sign_private(changes, endorsers, files, lifetime)
-            return await aside(Draft._of_signed, submission.signed.item, user.genesis, files)
-        draft = await aside(
-            partial(Draft.sign, lifetime=lifetime), user, {"revise": [change.edit for change in changes]}
-        )
-        return await aside(draft.endorse, *endorsers)
+        submission = await self._sign(changes, endorsers, files, lifetime)
+        return await aside(Draft._of_signed, submission.signed.item, self.ledger.user.genesis, files)
 
-    async def _sign_private(
+    async def _sign(
         self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float | None = None
     ) -> AsyncSubmission:
+        if not self.holders:
+            revise = {"revise": [change.edit for change in changes]}
+            return await self.ledger._sign_public(
+                signed_form(revise), revise, lifetime, files=files, endorsers=endorsers
+            )
         [(_, verdict, edit)] = changes
         # Only nodes know the secret, and so the tag that stands for the key. They do not say what is to be done.
         told: Any = verdict.get("private") or {}

@@ -97,7 +97,9 @@ class Submission:
         item = b64encode(self.signed.item).decode()
         kept: dict[str, Any] = {"id": self.id, "expires": self.signed.expires, "item": item}
         if self._holders is not None:
-            kept |= {"holders": list(self._holders), "files": [str(path.absolute()) for path in self._files]}
+            kept["holders"] = list(self._holders)
+        if self._files:
+            kept["files"] = [str(path.absolute()) for path in self._files]
         return json.dumps(kept)
 
     @classmethod

@@ -5,13 +5,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, cast
 
 from .. import api
 from ..draft import Draft
 from ..errors import Failed, LedgerError, Refused
+from ..operations import signed_form
 from ..sheet import Change, Comparison, Row, parts_of
 from ..user import User
 from ..values import Json
@@ -35,6 +35,16 @@ class Sender(Session, Protocol):
     def draft(self, record: Json, *, lifetime: float | None = None) -> Draft: ...
 
     def propose(self, draft: Draft, *, replaces: str | None = None, reason: str = "") -> api.WholeProposal: ...
+
+    def _sign_public(
+        self,
+        operation: Mapping[str, Any],
+        record: Json,
+        lifetime: float | None = None,
+        *,
+        files: Sequence[Path] = (),
+        endorsers: Sequence[User] = (),
+    ) -> Submission: ...
 
     def _sign_held(
         self,
@@ -96,9 +106,7 @@ class Table:
         self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path] = ()
     ) -> Submission:
         """Submit changes in one transaction. That of a private record holds only one."""
-        if not self.holders:
-            return self.ledger.send({"revise": [change.edit for change in changes]}, endorsers=endorsers)
-        submission = self._sign_private(changes, endorsers, files)
+        submission = self._sign(changes, endorsers, files)
         submission.submit()
         return submission
 
@@ -106,18 +114,17 @@ class Table:
         self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float
     ) -> Draft:
         """Sign the same transaction, for a proposal."""
-        user = self.ledger.user
-        if self.holders:
-            submission = self._sign_private(changes, endorsers, files, lifetime)
-            return aside(Draft._of_signed, submission.signed.item, user.genesis, files)
-        draft = aside(
-            partial(Draft.sign, lifetime=lifetime), user, {"revise": [change.edit for change in changes]}
-        )
-        return aside(draft.endorse, *endorsers)
+        submission = self._sign(changes, endorsers, files, lifetime)
+        return aside(Draft._of_signed, submission.signed.item, self.ledger.user.genesis, files)
 
-    def _sign_private(
+    def _sign(
         self, changes: Sequence[Change], endorsers: Sequence[User], files: Sequence[Path], lifetime: float | None = None
     ) -> Submission:
+        if not self.holders:
+            revise = {"revise": [change.edit for change in changes]}
+            return self.ledger._sign_public(
+                signed_form(revise), revise, lifetime, files=files, endorsers=endorsers
+            )
         [(_, verdict, edit)] = changes
         # Only nodes know the secret, and so the tag that stands for the key. They do not say what is to be done.
         told: Any = verdict.get("private") or {}

@@ -19,6 +19,7 @@ import { type Plan, PlanChoice, PlanView, USUAL_PROPOSAL_TERMS, usePlan } from "
 import { fieldsOf } from "./row.js";
 import { Rows } from "./rows.js";
 import { type Sheet, type Verdict, editOf, setsOf } from "./sheet.js";
+import { attachedInWords } from "./terms.js";
 import { useVerdicts } from "./use-verdicts.js";
 
 interface KeyedRowsProps {
@@ -54,14 +55,13 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const submit = async () => {
     const edits = agreed.map((verdict) => editOf(sheet, verdict));
     const title = editsTitle(edits, keys);
-    const preview = <Preview sheet={sheet} created={created} changed={changed} plan={plan} />;
+    const preview = <Preview sheet={sheet} created={created} changed={changed} plan={plan} terms={terms} />;
     if (!(await consent({ title, action: "Sign and submit", preview }))) return;
-    begin(new Load(ledger, sheet, agreed, all.length - agreed.length, plan.options));
+    begin(new Load(ledger, sheet, agreed, all.length - agreed.length, plan.options, terms.attachments));
   };
   const problem = [
-    privateTo &&
-      (terms.keepForMs ?? terms.attachments?.[0]) &&
-      "Records with a key are kept for no set time, and have no attachments here.",
+    terms.keepForMs !== undefined && "Records with a key are kept for no set time.",
+    terms.attachments?.[0] && all.length > 1 && "Attachments belong to a single record.",
     plan.problem,
     bad > 0 && "Correct the faults, leave these records out, or drop the file again.",
     changed.length > 0 && !amend && "Amend the records that differ, or leave their rows out.",
@@ -114,10 +114,11 @@ interface PreviewProps {
   readonly created: readonly Verdict[];
   readonly changed: readonly Verdict[];
   readonly plan: Plan;
+  readonly terms: Terms;
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ sheet, created, changed, plan }: PreviewProps) {
+function Preview({ sheet, created, changed, plan, terms }: PreviewProps) {
   const own = useSession().me.identity.organisation;
   const holders = sheet.privateTo && enumerate([...new Set([own, ...sheet.privateTo])]);
   return (
@@ -127,6 +128,7 @@ function Preview({ sheet, created, changed, plan }: PreviewProps) {
         {holders
           ? `Only ${holders} can read it. With the first record of this type for them, you also make the secret that hides their keys.`
           : "All members can read it."}
+        {attachedInWords(terms)}
       </p>
       <PlanView of={plan} />
       {changed.length > 0 && (

@@ -28,6 +28,8 @@ export class Load extends Observable {
     /** How many others there are. */
     readonly passedOver: number,
     readonly proposing: Plan["options"],
+    /** Those of the only row. */
+    readonly attachments: readonly File[] = [],
   ) {
     super();
     void this.#run(ledger);
@@ -54,7 +56,8 @@ export class Load extends Observable {
           this.#reports[at] = report;
           this.tell();
         };
-        const options = { ...optionsOf(this.sheet), ...this.proposing, amend, propose: true, onProgress };
+        const attached = rows.length > 0 && this.attachments.length > 0 && { attachments: this.attachments };
+        const options = { ...optionsOf(this.sheet), ...this.proposing, ...attached, amend, propose: true, onProgress };
         onProgress(await recordsOf(ledger, this.sheet).load(rows, options));
       }
     } catch (error) {

@@ -43,7 +43,7 @@ export class Run extends Observable {
   ) {
     super();
     this.lost.push(...resumed);
-    const submit = () => (terms.privateTo ? this.#submitPrivate() : this.#submitAll());
+    const submit = () => (terms.privateTo || terms.attachments?.[0] ? this.#submitEach() : this.#submitAll());
     void this.#work(resumed.length > 0 ? () => Promise.resolve() : submit);
   }
 
@@ -84,7 +84,7 @@ export class Run extends Observable {
     }
   }
 
-  async #submitPrivate(): Promise<void> {
+  async #submitEach(): Promise<void> {
     const options = { ...this.terms, ...this.#keeping };
     await inParallel(this.records, (record) =>
       this.#settle(record, async () => (await this.ledger.submit(record, options)).committed()),

@@ -30,7 +30,7 @@ import { Rows } from "./rows.js";
 import { Run } from "./run.js";
 import "./screen.css";
 import { DropZone, ReadingNotes } from "./source.js";
-import { type Choice, TermsChoice, chosen } from "./terms.js";
+import { type Choice, TermsChoice, attachedInWords, chosen } from "./terms.js";
 import { useParties } from "./use-parties.js";
 
 /** The records that are prepared, and then the submission under way. Both are kept while the person looks at other screens. */
@@ -115,7 +115,10 @@ export function Submit() {
           load={(load) => {
             // After an error the rows stay, to be compared again.
             load.follow(() => {
-              if (load.isDone && !load.error) batch.clear();
+              if (!load.isDone || load.error) return;
+              batch.clear();
+              // Attachments belong to one record.
+              keep({ choice: { ...current.choice, attachments: undefined } });
             });
             keep({ load, proposing: undefined, usual: lasting(terms) });
           }}
@@ -280,7 +283,7 @@ interface PreviewProps {
 /** What is signed, and what will happen then. */
 function Preview({ records, alone, plan, terms, warning, leftOut, changed }: PreviewProps) {
   const own = useSession().me.identity.organisation;
-  const { recordType, privateTo, attachments = [], keepForMs } = terms;
+  const { recordType, privateTo, keepForMs } = terms;
   const holders = [...new Set([own, ...(privateTo ?? [])])].join(", ");
   const each =
     alone < records.length ? "Each record that needs nobody else" : alone === 1 ? "The record" : "Each record";
@@ -291,7 +294,7 @@ function Preview({ records, alone, plan, terms, warning, leftOut, changed }: Pre
         {alone > 0 && `${each} becomes a transaction${ofType}, which stays on the ledger for ever. `}
         {privateTo ? `Only ${holders} can read the record.` : "All members can read it."}
         {keepForMs !== undefined && ` They destroy it after ${keepForMs / 86_400_000} days.`}
-        {attachments.length > 0 && ` Attached: ${attachments.map(({ name }) => name).join(", ")}.`}
+        {attachedInWords(terms)}
       </p>
       <PlanView of={plan} />
       {warning !== undefined && <Notice tone="warn">{warning}</Notice>}
@@ -325,10 +328,10 @@ function warningOf(duplicates: Duplicates | undefined, all: number): string | un
 
 /** Why the records cannot be submitted yet. */
 function problemOf({ bad, good }: Batch, terms: Terms): string | undefined {
-  const { privateTo, attachments = [] } = terms;
+  const { attachments = [] } = terms;
   if (bad > 0) return "Correct the faults, leave these records out, or drop the file again.";
   if (good === 0) return "There is no record.";
-  if (privateTo && attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
+  if (attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
   return undefined;
 }
 

@@ -1,7 +1,8 @@
 /** What belongs to all records: their type, who gets them, and for how long. */
 
-import type { api } from "minidlt/browser";
+import { type api, visible } from "minidlt/browser";
 
+import { sizeInWords } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
@@ -12,6 +13,7 @@ import { ResourceView } from "../../ui/notice.js";
 const DAY_MS = 86_400_000;
 /** The version of the rules that allows private records. */
 const PRIVATE_RULES = 2;
+const DOCUMENT_RULES = 3;
 
 /** What a person chose: with `undefined`, they chose that there is no such term. */
 export type Choice = { readonly [Name in keyof Terms]: Terms[Name] | undefined };
@@ -29,11 +31,16 @@ export function TermsChoice({ terms, choose }: TermsProps) {
       ledger.entries("organisations"),
       get<api.Status>("/v1/status", signal),
     ]);
-    return { types, organisations, canBePrivate: rules.version >= PRIVATE_RULES };
+    return {
+      types,
+      organisations,
+      canBePrivate: rules.version >= PRIVATE_RULES,
+      hasDocuments: rules.version >= DOCUMENT_RULES,
+    };
   }, []);
   return (
     <ResourceView of={known} again={again}>
-      {({ types, organisations, canBePrivate }) => (
+      {({ types, organisations, canBePrivate, hasDocuments }) => (
         <>
           <div class="columns">
             <label>
@@ -64,6 +71,7 @@ export function TermsChoice({ terms, choose }: TermsProps) {
               {!canBePrivate && "Private records need version 2 of the rules."}
             </label>
           </div>
+          {!terms.privateTo && hasDocuments && <AttachmentChoice terms={terms} choose={choose} />}
           {terms.privateTo && (
             <PrivateTerms terms={terms} choose={choose} organisations={organisations.filter(isActive)} />
           )}
@@ -79,7 +87,7 @@ function PrivateTerms({
   organisations,
 }: TermsProps & { readonly organisations: readonly api.Organisation[] }) {
   const own = useSession().me.identity.organisation;
-  const { privateTo = [], attachments = [], keepForMs } = terms;
+  const { privateTo = [], keepForMs } = terms;
   return (
     <>
       <fieldset>
@@ -114,27 +122,38 @@ function PrivateTerms({
             }
           />
         </label>
-        {attachments.length > 0 ? (
-          <fieldset>
-            <legend>Attachments, for a single record</legend>
-            <div class="row">
-              {attachments.map(({ name }) => name).join(", ")}
-              <button onClick={() => choose({ attachments: undefined })}>Choose others</button>
-            </div>
-          </fieldset>
-        ) : (
-          <label>
-            Attachments, for a single record
-            <input
-              type="file"
-              multiple
-              onChange={({ currentTarget: { files } }) => choose({ attachments: [...(files ?? [])] })}
-            />
-          </label>
-        )}
+        <AttachmentChoice terms={terms} choose={choose} />
       </div>
     </>
   );
+}
+
+function AttachmentChoice({ terms: { privateTo, attachments = [] }, choose }: TermsProps) {
+  const title = privateTo ? "Attachments, for a single record" : "Documents for all members, for a single record";
+  return attachments.length > 0 ? (
+    <fieldset>
+      <legend>{title}</legend>
+      <div class="row">
+        {attachments.map(({ name }) => name).join(", ")}
+        <button onClick={() => choose({ attachments: undefined })}>Choose others</button>
+      </div>
+    </fieldset>
+  ) : (
+    <label>
+      {title}
+      <input
+        type="file"
+        multiple
+        onChange={({ currentTarget: { files } }) => choose({ attachments: [...(files ?? [])] })}
+      />
+    </label>
+  );
+}
+
+/** Says which files are signed with a record. Empty if there are none. */
+export function attachedInWords({ privateTo, attachments = [] }: Terms): string {
+  const files = attachments.map(({ name, size }) => `${visible(name)} (${sizeInWords(size)})`).join(", ");
+  return files && ` Attached${privateTo ? "" : ", for all members and for ever"}: ${files}.`;
 }
 
 /** The terms with what a person chose instead. */

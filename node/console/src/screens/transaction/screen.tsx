@@ -14,6 +14,7 @@ import { More } from "../../ui/more.js";
 import { ResourceView, Mark, Notice } from "../../ui/notice.js";
 import { Json } from "../../ui/values.js";
 import { Contents } from "./contents.js";
+import { Documents } from "./documents.js";
 import { Facts } from "./facts.js";
 import { PrivateRecord } from "./private-record.js";
 import { Receipt } from "./receipt.js";
@@ -92,6 +93,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
       ) : (
         <Contents transaction={transaction} />
       )}
+      <Documents transaction={transaction} />
       {height === undefined ? (
         <Notice>There is a receipt as soon as the transaction is in a block. This page waits for it.</Notice>
       ) : (

@@ -125,6 +125,36 @@ describe("proposals", { skip }, () => {
     await look(page, "ended");
   });
 
+  test("the author corrects one of many records and leaves another out, also with a key", async () => {
+    const keyed = { ...handover, name: fresh("lot"), keyed: { key: ["lot"] } };
+    await setRecordType(keyed);
+    const contents = [1, 2, 3].map((lot) => ({ lot, to: "Org02" }));
+    const [all, one] = await Promise.all([
+      ledger.propose({ record: { type: HANDOVER, contents } }),
+      ledger.propose({ revise: [{ type: keyed.name, content: contents[0] }] }),
+    ]);
+    const correct = async ({ id }, prepare) => {
+      const page = await people.show("trader", `inbox/${id}`);
+      await button(page, "Correct").click();
+      await prepare?.(page);
+      await page.getByLabel("lot", { exact: true }).fill("9");
+      await button(page, "Replace the proposal").click();
+      await sign(page, "trader");
+      await part(page, "What is corrected").waitFor();
+      const { operation, id: corrected } = await ledger.proposal(
+        await page.getByRole("article").getAttribute("data-id"),
+      );
+      await ledger.withdraw(corrected);
+      return operation;
+    };
+    const { record } = await correct(all, async (page) => {
+      await page.getByLabel("Leave this record out").check();
+      await button(page, "Next").click();
+    });
+    assert.deepEqual(record.contents, [{ lot: 9, to: "Org02" }, contents[2]]);
+    assert.deepEqual((await correct(one)).revise, [{ type: keyed.name, content: { lot: 9, to: "Org02" } }]);
+  });
+
   test("a private proposal with a file is declined, corrected and signed", async () => {
     const page = await drop(["Org02"], ["Org02"]);
     await page
@@ -170,6 +200,7 @@ describe("proposals", { skip }, () => {
     assert.equal(await page.getByLabel("to", { exact: true }).inputValue(), "Org02");
     await page.getByLabel("lot", { exact: true }).fill("7");
     await page.getByLabel("Attach files").setInputFiles(file("order.pdf", "%PDF 90 kg"));
+    await page.getByLabel("What you corrected").fill("The right lot.");
     await look(page, "correction");
     await button(page, "Replace the proposal").click();
     await sign(page, "trader");
@@ -181,6 +212,7 @@ describe("proposals", { skip }, () => {
     const changes = part(inbox, "What is corrected");
     await changes.getByRole("row", { name: /^lot .*0 .*7$/ }).waitFor();
     await changes.getByRole("row", { name: /order.pdf .*11 bytes.* 10 bytes/ }).waitFor();
+    await changes.getByText("The right lot.").waitFor();
     assert.equal(await changes.getByText("terms.pdf").count(), 0);
     await look(inbox, "corrected");
     await button(inbox, "Read and sign").click();

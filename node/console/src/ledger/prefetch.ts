@@ -3,8 +3,14 @@
 /** Whoever comes later wants a newer answer. */
 const KEPT_MS = 4000;
 
+/** Limit: how many proposals the inbox fetches and draws at once. */
+export const INBOX_PAGE = 50;
+
+const paths = ["/v1/me", "/v1/status", "/v1/nodes"];
+if (globalThis.location?.hash === "#/inbox") paths.push(`/v1/proposals?folder=asks_you&limit=${INBOX_PAGE}`);
+
 const signal = AbortSignal.timeout(KEPT_MS);
-const asked = new Map(["/v1/me", "/v1/status", "/v1/nodes"].map((path) => [path, fetch(path, { signal })]));
+const asked = new Map(paths.map((path) => [path, fetch(path, { signal })]));
 // Whoever takes an answer hears of a failure.
 for (const answer of asked.values()) answer.catch(() => undefined);
 signal.addEventListener("abort", () => asked.clear());

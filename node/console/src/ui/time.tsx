@@ -7,7 +7,8 @@ const LATEST_MS = 8.64e15;
 
 /** Writes a time in the reader's zone, without the day if that is today. `ms` are milliseconds since 1970. */
 export function clock(ms: number): string {
-  return (DAY.format(ms) === DAY.format(Date.now()) ? TIME : BOTH).format(ms);
+  const time = Math.min(ms, LATEST_MS);
+  return (DAY.format(time) === DAY.format(Date.now()) ? TIME : BOTH).format(time);
 }
 
 /** A time in the reader's zone, with UTC beside it. A short one has UTC only as its title, and no day if that is today. */

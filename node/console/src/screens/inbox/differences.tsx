@@ -7,29 +7,48 @@ import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Changes } from "../../operations/edits.js";
 import { useResource } from "../../ui/load.js";
+import { clock } from "../../ui/time.js";
+import { Conversation } from "./conversation.js";
+
+const MINUTE_MS = 60_000;
 
 export function Differences({ before, after }: { readonly before: string; readonly after: Draft }) {
   const { ledger } = useSession();
-  const load = async () => changesOf(await ledger.proposal(before, { ended: true }), after);
-  const [changes] = useResource(load, [before, after]);
+  const [loaded] = useResource(async () => {
+    const { proposal, draft } = await ledger.wholeProposal(before, { ended: true });
+    const notes = proposal.notes?.filter(({ note }) => note.replacement === after.id && note.text !== "");
+    return { notes, changes: changesOf(draft, after).filter(isNoticeable) };
+  }, [before, after]);
+  const { notes = [], changes = [] } = loaded.state === "ready" ? loaded.value : {};
   const { record, revise } = after.operation;
   const isOne = (record?.contents ?? revise ?? []).length < 2;
   return (
     <section class="notice stack" aria-label="What is corrected">
       <p>
         It corrects <a href={href("inbox", before)}>an earlier proposal</a>
-        {changes.state === "ready" && (changes.value.length > 0 ? ":" : ", and does the same.")}
-        {changes.state === "failed" && `, and cannot be compared with it: ${changes.error.message}.`}
+        {loaded.state === "ready" && (changes.length > 0 ? ":" : ", and does the same.")}
+        {loaded.state === "failed" && `, and cannot be compared with it: ${loaded.error.message}.`}
       </p>
-      {changes.state === "loading" && <p class="quiet loading">Loading …</p>}
-      {changes.state === "ready" && changes.value.length > 0 && (
-        <Changes of={changes.value.map((change) => inWords(change, isOne))} />
-      )}
+      {loaded.state === "loading" && <p class="quiet loading">Loading …</p>}
+      {changes.length > 0 && <Changes of={changes.map((change) => inWords(change, isOne))} />}
+      <Conversation notes={notes} />
     </section>
   );
 }
 
-function inWords({ part, row, field, from, to }: DraftChange, isOne: boolean) {
+function isUntil({ part, field }: DraftChange): boolean {
+  return part === "operation" && field === "private.until";
+}
+
+/** Clients count a private record's time from the moment of signing, so the same end comes out a little later. */
+function isNoticeable(change: DraftChange): boolean {
+  return !(isUntil(change) && Math.abs(Number(change.to) - Number(change.from)) < MINUTE_MS);
+}
+
+function inWords(change: DraftChange, isOne: boolean) {
+  const { part, row, field, from, to } = change;
+  const time = (ms: unknown) => (typeof ms === "number" ? clock(ms) : "never");
+  if (isUntil(change)) return { field: "when it is destroyed", from: time(from), to: time(to) };
   if (part === "attachment") return { field: `the file ${field}`, from: fileInWords(from), to: fileInWords(to) };
   const place = row === undefined || (isOne && row === 0) ? "" : `record ${row + 1}: `;
   return { field: `${place}${part === "operation" ? `the term ${field}` : field}`, from, to };

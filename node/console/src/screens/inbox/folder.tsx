@@ -1,14 +1,16 @@
 /** The proposals of a folder, a page at a time. Of those that ask the person, many can be signed or declined at once. */
 
-import type { Folder } from "minidlt/browser";
+import type { Folder, api } from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
 
+import { INBOX_PAGE } from "../../ledger/prefetch.js";
 import { useHasAgreementRules, useProposalResource } from "../../ledger/proposals.js";
+import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
 import { ResourceView } from "../../ui/notice.js";
-import { ProposalTable, type Selection } from "./table.js";
 import { type Report, ReportNotice, Review } from "./review.js";
+import { ProposalTable, type Selection } from "./table.js";
 
 export const FOLDERS: Readonly<Record<Folder, { readonly title: string; readonly none: string }>> = {
   asks_you: { title: "Waits for you", none: "Nothing waits for your signature." },
@@ -17,8 +19,6 @@ export const FOLDERS: Readonly<Record<Folder, { readonly title: string; readonly
   ended: { title: "Ended", none: "Nothing has ended lately." },
 };
 
-/** Limit: how many are fetched and drawn at once. */
-const PAGE = 50;
 /** Limit: most proposals that “Select all” takes: the oldest. */
 const MAX_SELECTED = 1000;
 
@@ -37,12 +37,12 @@ interface FolderProps extends Selection {
 }
 
 export function FolderView({ folder, places, turn, selected, select }: FolderProps) {
-  const { ledger } = useSession();
   const place = places.at(-1);
   const [page, again] = useProposalResource(
     async (signal) => {
-      const query = { folder, limit: PAGE, ...(place && { after: place.after }) };
-      return { ...(await ledger.proposalPage(query, signal)), of: place };
+      const after = place ? `&after=${encodeURIComponent(place.after)}` : "";
+      const path = `/v1/proposals?folder=${folder}&limit=${INBOX_PAGE}${after}`;
+      return { ...(await get<api.WaitingProposals>(path, signal)), of: place };
     },
     [place],
   );

@@ -35,7 +35,8 @@ export function Proposal({ id }: { readonly id: string }) {
 }
 
 function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
-  const { id, author, created, expires, ended, replaces, policies, notes = [] } = proposal;
+  const { id, author, created, expires, ended, replaces, notes = [] } = proposal;
+  const policies = proposal.policies.filter((policy) => !isOfPeers(policy));
   const [loaded, again] = useDraft(id);
   const draft = loaded.state === "ready" ? loaded.value : undefined;
   const title = useTitle(draft?.operation) ?? "Proposal";
@@ -79,6 +80,11 @@ function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
       {draft && <Actions proposal={proposal} title={title} correct={canCorrect && (() => setCorrecting(true))} />}
     </article>
   );
+}
+
+/** Peers sign by themselves, after the people. Until then they would look as if they were missing. */
+function isOfPeers({ role, majority, parts = [] }: api.Explanation): boolean {
+  return parts.length > 0 ? parts.every(isOfPeers) : (role ?? majority) === "peer";
 }
 
 /** Whom it waits for, or why it waits no more. */

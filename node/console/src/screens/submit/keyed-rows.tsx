@@ -74,6 +74,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const summary = counts.flatMap(([count, what]) => (count > 0 ? [`${count.toLocaleString()} ${what}`] : []));
   return (
     <>
+      <PlanChoice plan={plan} isPrivate={privateTo !== undefined} chosen={chosen} choose={choose} />
       <Rows batch={batch} verdicts={verdicts} />
       {error && (
         <div class="notice bad row" role="alert">
@@ -81,7 +82,6 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
           <button onClick={again}>Try again</button>
         </div>
       )}
-      <PlanChoice plan={plan} isPrivate={privateTo !== undefined} chosen={chosen} choose={choose} />
       <div class="tally row">
         <span role="status">
           {batch.isReading ? "Reading … " : waiting > 0 && !error && "Comparing with the ledger … "}

@@ -237,7 +237,6 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
       ) : (
         batch.rows.length > 0 && (
           <>
-            <Rows key={batch.file?.name} batch={batch} />
             <ResourceView of={parties} again={askAgain}>
               {() => (
                 <PlanChoice
@@ -248,6 +247,7 @@ function Preparation({ terms, choose, begin, load }: PreparationProps) {
                 />
               )}
             </ResourceView>
+            <Rows key={batch.file?.name} batch={batch} />
             <div class="tally row">
               <span role="status">
                 {batch.isReading && "Reading … "}

@@ -1,11 +1,9 @@
 import { type Transaction, type api, refusals, toHex } from "minidlt/browser";
 
-import { save } from "../../browser/download.js";
 import { href } from "../../browser/router.js";
 import { privateEditOf } from "../../formats/keys.js";
-import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
-import { Action } from "../../ui/action.js";
+import { Attachments } from "../../ui/attachments.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
@@ -51,7 +49,7 @@ function Held({ transaction, secret, again }: PrivateProps) {
           {content.state === "ready" && (
             <>
               <Fields of={content.value.record} />
-              {content.value.attachments.length > 0 && <Attachments id={id} of={content.value.attachments} />}
+              {content.value.attachments.length > 0 && <Files id={id} of={content.value.attachments} />}
             </>
           )}
         </section>
@@ -111,26 +109,19 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
   );
 }
 
-function Attachments({ id, of }: { readonly id: string; readonly of: readonly api.Attachment[] }) {
+function Files({ id, of }: { readonly id: string; readonly of: readonly api.Attachment[] }) {
   const { ledger } = useSession();
-  const download = async ({ name, sha256 }: api.Attachment) => {
+  const fetch = async (name: string) => {
+    const { sha256 } = of.find((file) => file.name === name) ?? {};
     const content = (await ledger.attachment(id, name)) as Uint8Array<ArrayBuffer>;
     const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", content));
     if (toHex(hash) !== sha256) throw new Error(`${name} was damaged on the way: try again`);
-    save(name, content);
+    return content;
   };
   return (
     <>
       <h2>Attachments</h2>
-      <ul class="bare">
-        {of.map((attachment) => (
-          <li class="row" key={attachment.name}>
-            <bdi>{attachment.name}</bdi>
-            <span class="quiet small">{sizeInWords(attachment.bytes)}</span>
-            <Action run={() => download(attachment)}>Download</Action>
-          </li>
-        ))}
-      </ul>
+      <Attachments of={of} fetch={fetch} />
     </>
   );
 }

@@ -1,6 +1,6 @@
 //! Commits what the load needs to be there, such as a contract or a record type.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use minidlt_client::{
     NodeClient,
@@ -12,12 +12,12 @@ use minidlt_protocol::{
     transaction::{Operation, TransactionBytes},
     types::{Hash, Height},
 };
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{error::BenchError, users::Users};
 
-/// How long the bench waits until all nodes have the block that one node reported. Then it goes on without the others.
-const BEHIND: Duration = Duration::from_secs(10);
+/// How long the bench waits for the next block of a node that is behind. Then it goes on without that node.
+const BEHIND: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Commits a transaction that must succeed, and waits until all nodes have its block: the next one may go to another
@@ -44,14 +44,19 @@ pub async fn succeed(
     }
 }
 
-/// Waits until the nodes that answer have the block at this height.
+/// Waits until the nodes that answer have the block at this height. A quorum needs no slow node, so after a long load one
+/// may be minutes behind.
 pub async fn all_reach(nodes: &[NodeClient], height: Height) {
-    let all = async {
-        for node in nodes {
-            while node.status().await.is_ok_and(|status| status.height < height) {
-                sleep(PAUSE).await;
+    for node in nodes {
+        let (mut reached, mut since) = (Height::GENESIS, Instant::now());
+        while let Ok(status) = node.status().await
+            && status.height < height
+            && since.elapsed() < BEHIND
+        {
+            if status.height > reached {
+                (reached, since) = (status.height, Instant::now());
             }
+            sleep(PAUSE).await;
         }
-    };
-    let _ = timeout(BEHIND, all).await;
+    }
 }

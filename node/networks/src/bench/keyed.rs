@@ -106,6 +106,9 @@ impl Series {
                 told = Instant::now();
             }
         }
+        if total > 0 {
+            notices.note(format_args!("waiting until all nodes have block {head}"));
+        }
         all_reach(nodes, head).await;
         Ok(())
     }

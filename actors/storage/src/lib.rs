@@ -26,6 +26,7 @@ pub mod fork;
 pub mod index;
 pub mod ledger;
 pub mod observer;
+mod open_files;
 mod own_files;
 pub mod panics;
 pub mod proposals;

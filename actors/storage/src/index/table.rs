@@ -474,7 +474,7 @@ fn options() -> Options {
     options.set_db_write_buffer_size(2 * WRITE_BUFFER_BYTES);
     options.set_max_total_wal_size(MAX_LOG_BYTES);
     options.set_compression_type(DBCompressionType::Lz4);
-    options.set_max_open_files(MAX_OPEN_FILES as i32);
+    crate::open_files::bound(&mut options, MAX_OPEN_FILES);
     options.set_max_log_file_size(INFO_LOG_BYTES);
     options.set_keep_log_file_num(2);
     options.set_stats_dump_period_sec(0);

@@ -173,7 +173,7 @@ pub fn database_options() -> Options {
     let mut options = Options::default();
     options.create_if_missing(true);
     options.create_missing_column_families(true);
-    options.set_max_open_files(MAX_OPEN_FILES as i32);
+    crate::open_files::bound(&mut options, MAX_OPEN_FILES);
     options.set_max_background_jobs(BACKGROUND_JOBS);
     options.set_db_write_buffer_size(ALL_WRITE_BUFFERS_BYTES);
     options.set_max_total_wal_size(MAX_LOG_BYTES);

@@ -167,7 +167,7 @@ impl Vault {
         let mut options = Options::default();
         options.create_if_missing(true);
         options.set_write_buffer_size(WRITE_BUFFER_BYTES);
-        options.set_max_open_files(MAX_OPEN_FILES as i32);
+        crate::open_files::bound(&mut options, MAX_OPEN_FILES);
         options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
         options.set_keep_log_file_num(2);
         options.set_stats_dump_period_sec(0);

@@ -41,7 +41,7 @@ const VERSION_BYTES: usize = 8;
 const ROW_BYTES: usize = 112;
 const ROWS_AT_ONCE: usize = 128;
 const CACHE_BYTES: usize = 32 << 20;
-const OPEN_FILES: i32 = 64;
+const OPEN_FILES: usize = 64;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 
 pub struct Scratch {
@@ -177,7 +177,7 @@ impl Disk {
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         options.set_block_based_table_factory(&table);
         options.create_if_missing(true);
-        options.set_max_open_files(OPEN_FILES);
+        crate::open_files::bound(&mut options, OPEN_FILES);
         options.set_keep_log_file_num(1);
         // Most of it is hashes.
         options.set_compression_type(DBCompressionType::None);

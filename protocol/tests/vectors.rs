@@ -340,7 +340,8 @@ fn private(vectors: &mut Vectors, network: &Network) {
     let statement = note.statement(&network.id, &shared.id);
     vectors.text("note, digest", statement.digest().to_string());
     let notes = vec![SignedNote { note, signature: common::key(TRADER.1).sign(&statement) }];
-    let copy = ProposalCopy { transaction: shared.bytes.clone(), notes, content: Some(content.clone()) };
+    let copy =
+        ProposalCopy { transaction: shared.bytes.clone(), notes, content: Some(content.clone()), declined: false };
     vectors.encoded("content, proposals copies", &Content::Proposals(ProposalMessage::Copies(vec![copy])));
     let receipt = network.receipt(&network.chain(&[vec![shared], vec![]]), 0, 0);
     let disclosure = Disclosure::new(receipt, &content, &["price".into()]).expect("the field is there");

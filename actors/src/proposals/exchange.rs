@@ -16,7 +16,7 @@ use minidlt_protocol::{
         ProposalMessage, SINCE, divide,
     },
     transaction::{Endorsement, Refusal, TransactionBytes, id_of, open},
-    types::{Hash, Identity, RulesVersion},
+    types::{Hash, Identity, Name, RulesVersion},
 };
 use minidlt_services::{
     messages::{
@@ -56,6 +56,8 @@ pub struct Exchange {
     /// What it has sent, and is wanted again after a pause.
     refused: BTreeSet<Hash>,
     retries: u32,
+    /// What it has sent, and this node will never take: it is committed, or has expired.
+    over: BTreeSet<Hash>,
     /// The contents whose attachments are to be fetched from it.
     incomplete: BTreeSet<ContentId>,
     /// What it has sent is being checked.
@@ -78,6 +80,7 @@ struct Arrival {
 #[derive(Default)]
 struct Remainder {
     refused: Vec<Hash>,
+    over: Vec<Hash>,
     incomplete: Vec<ContentId>,
 }
 
@@ -167,7 +170,7 @@ impl Proposals {
         if let Some(exchange) = self.connected.get_mut(peer) {
             // What does not fit, it will remind of.
             let room = MAX_PROPOSALS.saturating_sub(exchange.wanted.len());
-            exchange.wanted.extend(ids.into_iter().take(room));
+            exchange.wanted.extend(ids.into_iter().filter(|id| !exchange.over.contains(id)).take(room));
         }
         self.ask(peer, ctx);
     }
@@ -237,12 +240,14 @@ impl Proposals {
         exchange.wanted.extend(asked);
         exchange.is_taking = true;
         let new: Vec<TransactionBytes> = arrivals.iter().filter_map(|arrival| arrival.bare.clone()).collect();
-        let taken =
-            self.verify(Owner::Peer(peer.clone()), &new, move |inbox, verified| merge(inbox, arrivals, verified));
-        ctx.spawn(taken.map(move |Remainder { refused, incomplete }, actor, ctx| {
+        let from = peer.organisation.clone();
+        let taken = self
+            .verify(Owner::Peer(peer.clone()), &new, move |inbox, verified| merge(inbox, &from, arrivals, verified));
+        ctx.spawn(taken.map(move |Remainder { refused, over, incomplete }, actor, ctx| {
             let Some(exchange) = actor.connected.get_mut(&peer) else { return };
             exchange.is_taking = false;
             exchange.incomplete.extend(incomplete);
+            exchange.over.extend(over.into_iter().take(MAX_PROPOSALS.saturating_sub(exchange.over.len())));
             actor.retry(&peer, refused, ctx);
             actor.fetch(&peer, ctx);
             actor.ask(&peer, ctx);
@@ -306,13 +311,14 @@ impl Arrival {
 }
 
 /// `verified` has a result for each arrival that is new.
-fn merge(inbox: &Inbox, arrivals: Vec<Arrival>, verified: CheckResults) -> Remainder {
+fn merge(inbox: &Inbox, from: &Name, arrivals: Vec<Arrival>, verified: CheckResults) -> Remainder {
     let (mut verified, mut remainder) = (verified.into_iter(), Remainder::default());
     for Arrival { id, bare, endorsements, copy } in arrivals {
         let bare = bare.and_then(|_| verified.next()).transpose();
         let content = bare.iter().flatten().next().and_then(|bare| bare.content_for(&inbox.me.organisation));
-        match refuse_on_panic(|| inbox.merge(&id, (bare?, &endorsements), copy)) {
-            Ok(()) | Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => {}
+        match refuse_on_panic(|| inbox.merge((&id, from), (bare?, &endorsements), copy)) {
+            Ok(()) => {}
+            Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => remainder.over.push(id),
             Err(NotKept::Refused(Refusal::Private(PrivateRefused::Attachments(_)))) => {
                 remainder.incomplete.extend(content);
             }

@@ -197,7 +197,7 @@ async fn review(inbox: Arc<Inbox>, mut progress: watch::Receiver<Progress>) -> O
     loop {
         progress.wait_for(|now| *now == Progress::CaughtUp).await.map(drop).ok()?;
         let began = Instant::now();
-        if !inbox.store.now().is_empty() {
+        if depth == Depth::Vault || inbox.store.now().after(None).next().is_some() {
             warn_of(blocking(&inbox, move |inbox| inbox.review(depth)).await);
         }
         sleep((began.elapsed() * 20).clamp(REST[0], REST[1])).await;

@@ -9,7 +9,7 @@ use std::{
 
 use minidlt_protocol::{
     codec,
-    proposals::{Changes, MAX_COPIES_BYTES, NotKept, Outcome, Proposal, Proposals, StoredProposal, Withdrawal},
+    proposals::{Changes, MAX_COPIES_BYTES, NotKept, Proposal, Proposals, StoredProposal, Withdrawal},
     registry::Registry,
     transaction::TransactionBytes,
     types::{Hash, Timestamp},
@@ -44,8 +44,6 @@ enum ProposalFile {
 pub struct ProposalStore {
     directory: PathBuf,
     proposals: Mutex<Proposals>,
-    /// Those that waited before the start, and do not hold by this ledger. Their files still say that they wait.
-    doubtful: Mutex<Vec<Hash>>,
     /// Held while a change is made and written. Readers need not wait for the disk.
     writing: Mutex<()>,
     changes: watch::Sender<Changes>,
@@ -62,7 +60,7 @@ impl ProposalStore {
         let directory = data_dir.join(DIRECTORY);
         let failed = |reason| ProposalsError { path: directory.clone(), reason };
         fs::create_dir_all(&directory).map_err(failed)?;
-        let (mut proposals, mut loaded, mut doubtful) = (Proposals::default(), Vec::new(), Vec::new());
+        let (mut proposals, mut loaded) = (Proposals::default(), Vec::new());
         for path in own_files(&directory, |name| name.parse::<Hash>().is_ok()).map_err(failed)? {
             // An error of the disk says nothing about the proposal.
             let bytes = fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
@@ -78,7 +76,6 @@ impl ProposalStore {
                 (_, Ok(ProposalFile::Whole(stored))) => Some(stored),
                 _ => None,
             };
-            let waited = stored.as_ref().is_some_and(|stored| stored.ending.is_none());
             let proposal = stored.and_then(|stored| Proposal::load(stored, network, registry, now).ok());
             let Some(proposal) = proposal.filter(|proposal| Some(proposal.id()) == id) else {
                 log::warn!(path:% = path.display(); "{}: left out, since it is no proposal", path.display());
@@ -86,20 +83,13 @@ impl ProposalStore {
                 let _ = fs::remove_file(&path);
                 continue;
             };
-            doubtful.extend((waited && proposal.outcome() == Some(Outcome::Failed)).then(|| proposal.id()));
             loaded.push(proposal);
         }
         // Where room is needed, the first go first.
         loaded.sort_by_key(|proposal| proposal.ending().map(|ending| ending.time));
         loaded.into_iter().for_each(|proposal| proposals.put(proposal.into()));
         let changes = watch::Sender::new(proposals.changes());
-        Ok(Self {
-            directory,
-            proposals: proposals.into(),
-            doubtful: doubtful.into(),
-            writing: Mutex::default(),
-            changes,
-        })
+        Ok(Self { directory, proposals: proposals.into(), writing: Mutex::default(), changes })
     }
 
     pub fn changes(&self) -> watch::Receiver<Changes> {
@@ -113,12 +103,6 @@ impl ProposalStore {
 
     pub fn get(&self, id: &Hash) -> Option<Arc<Proposal>> {
         self.now().get(id).cloned()
-    }
-
-    /// Those that did not hold at the start, once. The ledger may have been restored from an old copy, so they are to be
-    /// judged again when it has caught up.
-    pub fn take_doubtful(&self) -> Vec<Hash> {
-        std::mem::take(&mut lock(&self.doubtful))
     }
 
     /// Keeps what `change` makes of the proposal that is there, and returns it. No other change comes between.

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     keyed::{EditRefusal, EditRefused},
     private::PrivateRefused,
+    record_type::TypeRefused,
+    registry::MemberStatus,
     transaction::Refusal,
     types::Timestamp,
 };
@@ -65,5 +67,14 @@ pub fn is_final(refusal: &Refusal) -> bool {
             }
         }
         _ => matches!(refusal.kind(), "already-there" | "not-proposed" | "revoked" | "stale-revision"),
+    }
+}
+
+/// Whether a transaction cannot be verified only because of what members can undo, such as a suspension.
+pub(super) fn is_passing(refusal: &Refusal) -> bool {
+    match refusal {
+        Refusal::Record(TypeRefused::Inactive { standing, .. }) => *standing != MemberStatus::Revoked,
+        Refusal::Private(refusal) => matches!(refusal, PrivateRefused::Holder(..) | PrivateRefused::TypeHolders { .. }),
+        _ => matches!(refusal, Refusal::UnknownAuthor(_) | Refusal::NotPermitted { .. }),
     }
 }

@@ -51,10 +51,6 @@ impl Proposals {
         self.changes
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty() && self.withdrawals.is_empty()
-    }
-
     pub fn get(&self, id: &Hash) -> Option<&Arc<Proposal>> {
         self.entries.get(id).map(|(_, proposal)| proposal)
     }
@@ -88,7 +84,7 @@ impl Proposals {
         match ending.outcome {
             Outcome::Committed => true,
             Outcome::Failed | Outcome::Withdrawn | Outcome::Expired => false,
-            Outcome::Replaced if replacements.peek().is_some() => replacements.any(|new| new.waiting().is_some()),
+            Outcome::Replaced if replacements.peek().is_some() => replacements.any(|new| new.ending().is_none()),
             Outcome::Declined | Outcome::Replaced => !ending.is_older(CORRECTION_DAYS, now),
         }
     }

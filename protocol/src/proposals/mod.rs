@@ -26,7 +26,7 @@ pub use self::{
     room::{MAX_PROPOSALS, MAX_PROPOSALS_BYTES, Quota},
 };
 use crate::{
-    private::PrivateContent,
+    private::{PrivateContent, is_false},
     transaction::{Refusal, TransactionBytes},
     types::{Hash, Identity, RulesVersion},
 };
@@ -74,6 +74,9 @@ pub struct ProposalCopy {
     /// That of its private record, unless it is destroyed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<PrivateContent>,
+    /// Whether its notes have ended it at the sender.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub declined: bool,
 }
 
 impl ProposalCopy {
@@ -86,7 +89,7 @@ impl ProposalCopy {
 
 impl From<TransactionBytes> for ProposalCopy {
     fn from(transaction: TransactionBytes) -> Self {
-        Self { transaction, notes: Vec::new(), content: None }
+        Self { transaction, notes: Vec::new(), content: None, declined: false }
     }
 }
 

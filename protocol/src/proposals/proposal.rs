@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Ending, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, NotKept, NoteKind, NoteRefused, Outcome, ProposalDigest, SINCE,
-    SignedNote, is_final,
+    SignedNote, ending::is_passing, is_final,
 };
 use crate::{
     block::SharedTransaction,
@@ -14,7 +14,7 @@ use crate::{
     endorsement::{is_meetable_without, lacks_only_peers},
     merkle,
     private::PrivateRecord,
-    registry::{Registry, SignerRole},
+    registry::{MemberStatus, Registry, SignerRole},
     state::ExecutionResult,
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -37,6 +37,8 @@ pub struct Proposal {
 #[derive(Debug, Clone)]
 enum State {
     Waiting(Waiting),
+    /// It does not hold by this ledger, and may again: its author may be suspended, or the ledger an old copy.
+    Dormant(Arc<Transaction>),
     /// Its signatures held when it came, and may hold no more.
     Ended(Arc<Transaction>, Ending),
 }
@@ -103,7 +105,7 @@ impl Proposal {
         Self { state, notes, asked, bytes: bare.size() }
     }
 
-    /// Reads what was stored. One that waited is verified again, and fails if it does not hold.
+    /// Reads what was stored. One that waited is verified again. It does not end here, for the ledger may not have caught up.
     pub fn load(
         stored: StoredProposal,
         network: &Hash,
@@ -114,10 +116,12 @@ impl Proposal {
         // It may be from before a recovery.
         let made_for = open(transaction.as_slice())?.1.network;
         let transaction = Transaction::parse(transaction, &made_for)?;
-        let (bytes, waited) = (transaction.size(), ending.is_none());
-        let ending = ending.unwrap_or_else(|| Ending::new(Outcome::Failed, now, ""));
-        let proposal = Self { state: State::Ended(transaction.into(), ending), notes, asked, bytes };
-        Ok(if waited { proposal.verified_again(network, registry, now) } else { proposal })
+        let dormant = Self { bytes: transaction.size(), state: State::Dormant(transaction.into()), notes, asked };
+        if let Some(ending) = ending {
+            return Ok(dormant.ended(ending));
+        }
+        let verified = dormant.verified_again(network, registry, now);
+        Ok(if verified.ending().is_none() { verified } else { dormant })
     }
 
     pub fn stored(&self) -> StoredProposal {
@@ -139,8 +143,11 @@ impl Proposal {
                 return Self::merged(&bare.into(), endorsements, self.notes.clone(), registry).settled(registry, now);
             }
             (Err(Refusal::WrongNetwork { .. }), _) => "the network was recovered meanwhile; propose it anew".into(),
-            (Err(_), Some(user)) if !user.standing.is_active() => format!("its author {author} is {}", user.standing),
+            (Err(_), Some(user)) if user.standing == MemberStatus::Revoked => format!("its author {author} is revoked"),
             (Err(Refusal::BadSignature(_)), _) => Refusal::KeyReplaced(author.clone()).to_string(),
+            (Err(refusal), _) if is_passing(&refusal) => {
+                return Self { state: State::Dormant(self.unverified()), ..self.clone() };
+            }
             (Err(refusal), _) => refusal.to_string(),
         };
         self.ended(Ending::new(Outcome::Failed, now, reason))
@@ -237,12 +244,26 @@ impl Proposal {
         self.ended(Ending::new(Outcome::Declined, now, format!("declined by {names}")))
     }
 
+    /// Whether it waits, and the word of this organisation's node that it was declined is to be believed. Its notes may hold
+    /// no more, since keys and roles change. The author's organisation, and one that must sign, could stop it anyway.
+    pub fn can_be_stopped_by(&self, organisation: &Name, registry: &Registry) -> bool {
+        let people: Vec<&Identity> = registry.users.keys().filter(|user| user.organisation == *organisation).collect();
+        self.waiting().is_some_and(|transaction| {
+            let is_asked = self.missing().iter().any(|(asked, _)| asked == organisation);
+            transaction.author.organisation == *organisation
+                || (is_asked && !is_meetable_without(transaction, &people, registry))
+        })
+    }
+
     pub fn ended(&self, ending: Ending) -> Self {
-        let transaction = match &self.state {
+        Self { state: State::Ended(self.unverified(), ending), ..self.clone() }
+    }
+
+    fn unverified(&self) -> Arc<Transaction> {
+        match &self.state {
             State::Waiting(waiting) => Transaction::clone(&waiting.transaction).into(),
-            State::Ended(transaction, _) => transaction.clone(),
-        };
-        Self { state: State::Ended(transaction, ending), ..self.clone() }
+            State::Dormant(transaction) | State::Ended(transaction, _) => transaction.clone(),
+        }
     }
 
     /// Ends it as the ledger has it. `None` if it has ended so already.
@@ -258,8 +279,9 @@ impl Proposal {
 
     /// Ends it if it has waited beyond its time.
     pub fn expired(&self, now: Timestamp) -> Option<Self> {
-        let expires = self.waiting()?.expires;
-        (expires < now).then(|| self.ended(Ending::new(Outcome::Expired, expires, "it was not signed in time")))
+        let expires = self.transaction().expires;
+        (self.ending().is_none() && expires < now)
+            .then(|| self.ended(Ending::new(Outcome::Expired, expires, "it was not signed in time")))
     }
 
     /// One that was declined or replaced, too: that destroys a content which waited for its correction.
@@ -282,7 +304,7 @@ impl Proposal {
     pub fn transaction(&self) -> &Transaction {
         match &self.state {
             State::Waiting(waiting) => &waiting.transaction,
-            State::Ended(transaction, _) => transaction,
+            State::Dormant(transaction) | State::Ended(transaction, _) => transaction,
         }
     }
 
@@ -294,17 +316,17 @@ impl Proposal {
         private_of(self.transaction())
     }
 
-    /// The transaction, unless the proposal has ended.
+    /// The transaction, if it can be signed now.
     pub fn waiting(&self) -> Option<&SharedTransaction> {
         match &self.state {
             State::Waiting(waiting) => Some(&waiting.transaction),
-            State::Ended(..) => None,
+            State::Dormant(_) | State::Ended(..) => None,
         }
     }
 
     pub fn ending(&self) -> Option<&Ending> {
         match &self.state {
-            State::Waiting(_) => None,
+            State::Waiting(_) | State::Dormant(_) => None,
             State::Ended(_, ending) => Some(ending),
         }
     }
@@ -313,9 +335,13 @@ impl Proposal {
         self.ending().map(|ending| ending.outcome)
     }
 
-    /// Whether it waits, and was verified by another registry than this.
+    /// Whether it has not ended, and was not verified by this registry.
     pub fn is_outdated(&self, registry: &Arc<Registry>) -> bool {
-        matches!(&self.state, State::Waiting(waiting) if !Arc::ptr_eq(&waiting.registry, registry))
+        match &self.state {
+            State::Waiting(waiting) => !Arc::ptr_eq(&waiting.registry, registry),
+            State::Dormant(_) => true,
+            State::Ended(..) => false,
+        }
     }
 
     /// Whether it waits, and for no person any more.
@@ -326,7 +352,7 @@ impl Proposal {
     fn missing(&self) -> &[(Name, SignerRole)] {
         match &self.state {
             State::Waiting(waiting) => &waiting.missing,
-            State::Ended(..) => &[],
+            State::Dormant(_) | State::Ended(..) => &[],
         }
     }
 
@@ -377,7 +403,7 @@ impl Proposal {
 
     /// What a node of this organisation compares with its own.
     pub fn digest_for(&self, organisation: &Name) -> ProposalDigest {
-        let endorsers = self.waiting().map(|_| self.endorsers().collect::<Vec<_>>());
+        let endorsers = self.ending().is_none().then(|| self.endorsers().collect::<Vec<_>>());
         let notes: Vec<_> = self.notes_for(organisation).map(|one| &one.note).collect();
         let encoded = match endorsers {
             // As release 0.2.0 has it.

@@ -24,7 +24,7 @@ impl Quota {
         [Self::User(user.clone()), Self::Organisation(user.organisation.clone()), Self::Node]
     }
 
-    pub(super) fn includes(&self, user: &Identity) -> bool {
+    pub fn includes(&self, user: &Identity) -> bool {
         match self {
             Self::User(own) => own == user,
             Self::Organisation(own) => *own == user.organisation,

@@ -312,3 +312,25 @@ fn proposal_that_can_no_longer_succeed_says_why() {
     assert!(reason(&NETWORK.id, taken).contains("is there already"));
     assert!(reason(&Hash::ZERO, REGISTRY.clone()).contains("recovered"));
 }
+
+#[test]
+fn proposal_outlasts_a_suspension_and_an_old_ledger() {
+    let signed = waiting(&proposal(1, &ADMINS[1..2]));
+    let suspended = with_user(ADMIN.0, |user| user.standing = MemberStatus::Suspended);
+    let revoked = with_user(ADMIN.0, |user| user.standing = MemberStatus::Revoked);
+    let loaded = Proposal::load(signed.stored(), &NETWORK.id, &revoked, NOW).unwrap();
+    for dormant in [signed.verified_again(&NETWORK.id, &suspended, NOW), loaded] {
+        assert!(dormant.ending().is_none() && !dormant.asks(&identity(ADMINS[2].0), &REGISTRY));
+        assert!(
+            dormant.is_outdated(&REGISTRY)
+                && !dormant.verified_again(&NETWORK.id, &REGISTRY, NOW).differs_from(&signed)
+        );
+    }
+}
+
+#[test]
+fn only_who_could_stop_a_proposal_is_believed_that_it_was_declined() {
+    let believed = |of: Proposal| ["Org01", "Org02", "Org03"].map(|from| of.can_be_stopped_by(&name(from), &REGISTRY));
+    assert_eq!(believed(order(1, "ten")), [true, true, false]);
+    assert_eq!(believed(waiting(&proposal(1, &[]))), [true, false, false], "a majority needs none of them");
+}

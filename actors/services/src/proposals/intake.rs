@@ -8,7 +8,7 @@ use std::sync::Arc;
 use minidlt_protocol::{
     block::SharedTransaction,
     private::{PrivateContent, PrivateRefused},
-    proposals::{NotKept, Proposal, ProposalCopy, SignedNote},
+    proposals::{Ending, NotKept, Outcome, Proposal, ProposalCopy, SignedNote},
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
     types::{Hash, Identity, Name},
 };
@@ -68,22 +68,45 @@ impl Inbox {
         Transaction::parse((&endorsed).into(), &self.network)?.verify_all_signatures(&self.members.registry()).map(drop)
     }
 
-    /// Takes what another node has of a proposal. `bare` is its transaction, unless that is here already. Notes that do not
-    /// hold are left out, and the first of them is the error.
+    /// Takes what a node of organisation `from` has of a proposal. `bare` is its transaction, unless that is here already.
+    /// Notes that do not hold, or have no room, are left out; that is the error.
     pub fn merge(
         &self,
-        id: &Hash,
+        (id, from): (&Hash, &Name),
         (bare, endorsements): (Option<SharedTransaction>, &[Endorsement]),
-        ProposalCopy { notes, content, .. }: ProposalCopy,
+        mut copy: ProposalCopy,
+    ) -> Result<(), NotKept> {
+        let mut full = None;
+        loop {
+            match self.merge_whole((id, from), (bare.clone(), endorsements), &copy) {
+                // Who has filled his own room must not hold up the proposals of others by a note.
+                Err(NotKept::Full(quota)) if copy.notes.iter().any(|one| quota.includes(&one.note.by)) => {
+                    copy.notes.retain(|one| !quota.includes(&one.note.by));
+                    full = Some(NotKept::Full(quota));
+                }
+                merged => return full.map_or(merged, Err),
+            }
+        }
+    }
+
+    fn merge_whole(
+        &self,
+        (id, from): (&Hash, &Name),
+        (bare, endorsements): (Option<SharedTransaction>, &[Endorsement]),
+        copy: &ProposalCopy,
     ) -> Result<(), NotKept> {
         let (registry, now, mut left_out) = (self.members.registry(), self.now(), None);
         let mut merged = |known: &Proposal| {
             let mut merged = known.endorsed(endorsements, &registry)?;
-            for note in &notes {
+            for note in &copy.notes {
                 match merged.noted(note, (&self.network, &self.me.organisation), &registry, now) {
                     Ok(noted) => merged = noted,
                     Err(refusal) => drop(left_out.get_or_insert(refusal)),
                 }
+            }
+            if copy.declined && merged.can_be_stopped_by(from, &registry) {
+                merged =
+                    merged.ended(Ending::new(Outcome::Declined, now, format!("declined, as a node of {from} says")));
             }
             Ok::<_, NotKept>(merged)
         };
@@ -94,9 +117,10 @@ impl Inbox {
                 let new = self.conflict(&new).map_or_else(|| new.clone(), |conflict| self.failed(&new, conflict));
                 let is_needed = self.store.now().needs_content(&new, now);
                 // One that has ended is worth having without its content, unless this node is no holder.
-                let is_optional = new.waiting().is_none() && new.is_for(&self.me.organisation);
+                let is_optional = new.ending().is_some() && new.is_for(&self.me.organisation);
                 if is_needed || !is_optional {
-                    self.hold(&new, content).or_else(|error| if is_optional { Ok(()) } else { Err(error) })?;
+                    self.hold(&new, copy.content.clone())
+                        .or_else(|error| if is_optional { Ok(()) } else { Err(error) })?;
                 }
                 Some(new)
             }
@@ -119,7 +143,7 @@ impl Inbox {
         let content = transaction.documents().or(content).or_else(|| sure(vault.get(&id)));
         let Some(content) = content else { return Err(NotKept::NoContent) };
         sure(vault.check(transaction, (&id, &content), &self.ledger.state(), &self.members.registry()))?;
-        if !sure(vault.keep_proposed(New::of(transaction, id, content))) {
+        if !sure(vault.keep_proposed(New::of(transaction, id, content), self.now())) {
             return refused(sure(vault.no_room(&id, &transaction.author.organisation)));
         }
         let missing: Vec<String> = sure(vault.missing(&id)).into_iter().map(|one| one.attachment.name).collect();
@@ -154,8 +178,10 @@ impl Inbox {
             |one: &Arc<Proposal>| one.is_told_to(organisation) && one.digest_for(organisation).endorsers.is_some();
         let proposal = self.store.get(id).filter(is_given)?;
         let transaction = proposal.transaction();
-        let content = proposal.private().and_then(|_| sure(self.vault.get(&transaction.content_for(organisation)?)));
+        let declined = matches!(proposal.outcome(), Some(Outcome::Declined | Outcome::Replaced));
+        let private = proposal.private().filter(|_| declined || proposal.ending().is_none());
+        let content = private.and_then(|_| sure(self.vault.get(&transaction.content_for(organisation)?)));
         let notes = proposal.notes_for(organisation).cloned().collect();
-        Some(ProposalCopy { transaction: transaction.bytes.clone(), notes, content })
+        Some(ProposalCopy { transaction: transaction.bytes.clone(), notes, content, declined })
     }
 }

@@ -10,6 +10,9 @@ use minidlt_protocol::{
 
 use super::{Inbox, sure};
 
+/// Limit: the time for the attachments of a new proposal to arrive. Then what has come of it is destroyed.
+const ARRIVAL_MILLIS: u64 = 3_600_000;
+
 /// How much a review reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Depth {
@@ -25,10 +28,6 @@ impl Inbox {
     pub fn review(&self, depth: Depth) -> Result<(), NotKept> {
         // This node's clock alone may be wrong, and must not decide what is lost for good.
         let time = self.members.agreed_time().unwrap_or_else(|| self.ledger.head().created.min(self.now()));
-        for id in self.store.take_doubtful() {
-            let Some(doubtful) = self.store.get(&id) else { continue };
-            self.replace(&doubtful, doubtful.verified_again(&self.network, &self.members.registry(), self.now()))?;
-        }
         let all = self.store.now().all();
         for proposal in all {
             let judged = (depth >= Depth::Ledger).then(|| self.judged(&proposal, time)).flatten();
@@ -39,6 +38,11 @@ impl Inbox {
         }
         if depth == Depth::Vault {
             self.forget_orphans(time);
+            let abandoned = sure(self.vault.proposed_before(self.now().minus_millis(ARRIVAL_MILLIS)));
+            abandoned
+                .iter()
+                .filter(|id| self.store.get(&id.record).is_none())
+                .for_each(|id| sure(self.vault.discard(id)));
         }
         let overdue = self.store.now().overdue(time);
         overdue.iter().for_each(|id| self.store.forget(id));

@@ -27,7 +27,7 @@ use super::{
     cipher::{self, TAG_BYTES},
     disk_space::MAX_WAITING_BYTES,
     keys::Key,
-    rows::{self, ENTRY, Entry, Form, LACKING, Rows as _, WAITING},
+    rows::{self, ENTRY, Entry, Form, LACKING, PROPOSED, Rows as _, WAITING},
 };
 use crate::own_files::own_files;
 
@@ -50,6 +50,8 @@ pub struct MissingAttachment {
     pub by: Name,
     /// When the transaction expires that needs it, if it is not committed.
     expires: Timestamp,
+    /// Whether only a proposal needs it.
+    is_proposed: bool,
     /// What it takes on disk, together with the record's missing attachments after it.
     with_rest: u64,
 }
@@ -102,7 +104,7 @@ impl Vault {
         };
         let Some(content) = self.get(id)? else { return Ok(Vec::new()) };
         let expires = self.read(WAITING, id)?.unwrap_or_default();
-        let mut missing = Vec::new();
+        let (is_proposed, mut missing) = (self.has(PROPOSED, id)?, Vec::new());
         for (leaf, attachment) in content.attached().unwrap_or_default() {
             let id = ContentId { root: leaf, ..*id };
             if !self.holds(&id)? {
@@ -111,6 +113,7 @@ impl Vault {
                     attachment: attachment.clone(),
                     by: by.clone(),
                     expires,
+                    is_proposed,
                     with_rest: 0,
                 });
             }
@@ -151,7 +154,7 @@ impl Vault {
         let mut room = self.change();
         let (bytes, waits) = (wanted.size_on_disk(), !self.has(LACKING, &wanted.id)?);
         // Room for the rest, too: otherwise, records of which a part is here would wait for each other.
-        if !self.has_disk(&mut room, bytes)? || (waits && !room.has(&wanted.by, wanted.with_rest)) {
+        if !self.has_disk(&mut room, bytes)? || (waits && !room.has(&wanted.by, wanted.with_rest, wanted.is_proposed)) {
             return Ok(None);
         }
         room.take(&wanted.by, bytes, waits);

@@ -21,6 +21,8 @@ pub struct Limits {
 /// Limit: most bytes of private records that wait for their commit, of one organisation's users. Beyond it: 429, and no
 /// endorsement. What never gets on the ledger takes at most twice this of the disk.
 pub const MAX_WAITING_BYTES: u64 = 1 << 30;
+/// Limit: proposals may fill so much of that. They wait for weeks, and must leave room for what is submitted.
+const PROPOSALS_WAITING_BYTES: u64 = MAX_WAITING_BYTES / 4 * 3;
 
 /// The time between two warnings that the disk is nearly full.
 const WARN_EVERY: Duration = Duration::from_secs(3600);
@@ -67,13 +69,13 @@ impl DiskSpace {
     }
 
     /// Whether there is room for something new of this organisation.
-    pub fn has(&self, by: &Name, bytes: u64) -> bool {
+    pub fn has(&self, by: &Name, bytes: u64, is_proposed: bool) -> bool {
         let (taken, waiting) = self.taken.get(by).map_or((0, 0), |taken| (taken.bytes, taken.waiting));
         // There may be no block without what is new. But what is given up again and again must not fill the disk.
         let overdue = self.overdue.get(by).copied().unwrap_or_default().min(MAX_WAITING_BYTES);
         let waiting = waiting.saturating_sub(overdue);
         taken.saturating_add(bytes) <= self.limits.organisation_bytes
-            && waiting.saturating_add(bytes) <= MAX_WAITING_BYTES
+            && waiting.saturating_add(bytes) <= if is_proposed { PROPOSALS_WAITING_BYTES } else { MAX_WAITING_BYTES }
     }
 
     pub fn take(&mut self, by: &Name, bytes: u64, waits: bool) {

@@ -263,13 +263,25 @@ impl Vault {
     /// Keeps the contents of transactions that wait. They are on disk when this returns. Returns those for which there is
     /// no room. Those of purged records are ignored.
     pub fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
-        self.keep_waiting(new, false)
+        self.keep_waiting(new, None)
     }
 
     /// Keeps the content of a proposal, if there is room. Until this node promises to hold it, by [`Self::keep`], it can be
     /// discarded.
-    pub fn keep_proposed(&self, new: New) -> Result<bool, VaultError> {
-        Ok(self.keep_waiting(&[new], true)?.is_empty())
+    pub fn keep_proposed(&self, new: New, now: Timestamp) -> Result<bool, VaultError> {
+        Ok(self.keep_waiting(&[new], Some(now))?.is_empty())
+    }
+
+    /// The contents that can be discarded, and came before this time.
+    pub fn proposed_before(&self, time: Timestamp) -> Result<Vec<ContentId>, VaultError> {
+        let mut found = Vec::new();
+        for row in self.rows(PROPOSED) {
+            let (key, since) = row?;
+            if self.decode::<Timestamp>(&since)? < time {
+                found.extend(key.get(1..).and_then(ContentId::from_bytes));
+            }
+        }
+        Ok(found)
     }
 
     /// Destroys the content of a proposal that has ended, with its attachments. What this node has endorsed may still be
@@ -286,7 +298,7 @@ impl Vault {
         self.forget(&mut room, batch, doomed)
     }
 
-    fn keep_waiting(&self, new: &[New], is_proposed: bool) -> Result<BTreeSet<ContentId>, VaultError> {
+    fn keep_waiting(&self, new: &[New], proposed: Option<Timestamp>) -> Result<BTreeSet<ContentId>, VaultError> {
         let mut room = self.change();
         let has_disk = new.is_empty() || self.has_disk(&mut room, 0)?;
         let (mut fresh, mut batch, mut seen, mut full) =
@@ -298,7 +310,7 @@ impl Vault {
             }
             if self.holds(id)? {
                 self.wait_longer(&mut batch, &id.record, *expires)?;
-                if !is_proposed && self.has(PROPOSED, id)? {
+                if proposed.is_none() && self.has(PROPOSED, id)? {
                     batch.delete_row(PROPOSED, id);
                 }
                 continue;
@@ -306,12 +318,10 @@ impl Vault {
             let one = Fresh { id: *id, by, content };
             if let Some(until) = self.read(LACKING, id)? {
                 self.put_held(&mut room, &mut batch, &one, until)?;
-            } else if has_disk && room.has(by, one.bytes()) {
+            } else if has_disk && room.has(by, one.bytes(), proposed.is_some()) {
                 room.take(by, one.bytes(), true);
                 batch.put_waiting(id, *expires);
-                if is_proposed {
-                    batch.put_row(PROPOSED, id, &());
-                }
+                proposed.iter().for_each(|since| batch.put_row(PROPOSED, id, since));
             } else {
                 full.insert(*id);
                 continue;

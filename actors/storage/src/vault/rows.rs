@@ -5,7 +5,7 @@
 //! | `c`, [`ContentId`] | [`Entry`]: a content or an attachment that is here |
 //! | `v`, id | the encrypted content |
 //! | `w`, id | when its transaction expires, which is not committed yet |
-//! | `q`, id | nothing; only a proposal needs it, and this node has not endorsed it |
+//! | `q`, id | when it came; only a proposal needs it, and this node has not endorsed it |
 //! | `h`, id | the end of its term, if it has one: it is held |
 //! | `l`, id | the same: it should be held, and must be fetched |
 //! | `e`, time (8 bytes), id | nothing; it is forgotten at this time, if one of the rows above still says so |

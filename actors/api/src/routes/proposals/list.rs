@@ -51,7 +51,7 @@ pub async fn get(
         let (mut shown, mut count) = (PageItems::default(), 0);
         while let Some((_, proposal)) = chosen.get(count).filter(|_| count < limit && !shown.is_full()) {
             let proposal = viewer.current(proposal)?;
-            if proposal.waiting().is_some() || folder == Some(Folder::Ended) {
+            if proposal.ending().is_none() || folder == Some(Folder::Ended) {
                 shown.push(&viewer.listed(&proposal)?);
             }
             count += 1;

@@ -111,7 +111,8 @@ impl Viewer {
         draft: Option<&'a Draft>,
         content_bytes: usize,
     ) -> Result<WaitingProposal<Readable<'a>>, Problem> {
-        let (transaction, waiting, complete) = (proposal.transaction(), proposal.waiting(), proposal.is_complete());
+        let (transaction, complete) = (proposal.transaction(), proposal.is_complete());
+        let waiting = proposal.ending().is_none().then_some(transaction);
         let policies = waiting.map(|waiting| waiting.explain(&self.registry)).unwrap_or_default();
         let refusal = waiting.map(|waiting| refusal(&self.state, waiting, &self.registry, complete)).transpose()?;
         let replaces = self.state.api.proposals.inbox.store.now().replaced_by(proposal);

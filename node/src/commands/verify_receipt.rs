@@ -214,8 +214,13 @@ fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String>
     lines.extend(show.then(|| does(&body.operation, draft.content.as_ref(), &body.author, &Keys::of_genesis(genesis))));
     for (note, height) in &notes {
         let key = height.map_or("the genesis".into(), |height| format!("block {height}"));
-        lines.push(format!("at {}, with the key as of {key}, {}", rfc3339(note.created), said(note)));
+        lines.push(format!(
+            "at {}, with the key as of {key}, {}",
+            rfc3339(note.created),
+            said(note, &Default::default())
+        ));
     }
+    lines.push("this does not show that a key was not replaced before it signed: minidlt user history does".into());
     Ok(lines.join("\n    "))
 }
 

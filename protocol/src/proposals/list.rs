@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{CORRECTION_DAYS, ENDED_DAYS, NotKept, Outcome, Proposal, ProposalDigest, room::Room};
+use super::{CORRECTION_DAYS, ENDED_DAYS, NotKept, NoteRefused, Outcome, Proposal, ProposalDigest, room::Room};
 use crate::types::{Hash, Identity, Name, Timestamp};
 
 /// What release 0.2.0 kept of a proposal that was withdrawn, until it expired. So no node that has not heard of it brings
@@ -75,6 +75,21 @@ impl Proposals {
         let named = self.replaced.range((new.id(), Hash::ZERO)..).take_while(|(id, _)| *id == new.id());
         let is_own = |old: &Hash| self.get(old).is_some_and(|old| old.transaction().author == new.transaction().author);
         named.map(|(_, old)| *old).find(is_own)
+    }
+
+    /// Refuses a second replacement while the first waits or has taken effect: both could be committed.
+    pub fn check_replacement(&self, old: &Proposal, new: &Hash) -> Result<(), NoteRefused> {
+        let earlier = old.replacements().filter(|id| id != new).filter_map(|id| self.get(&id));
+        let mut standing =
+            earlier.filter(|one| matches!(one.outcome(), None | Some(Outcome::Committed | Outcome::Replaced)));
+        standing.next().map_or(Ok(()), |one| Err(NoteRefused::Replaced(one.id())))
+    }
+
+    /// Refuses a public proposal in the place of a private one. Its author has most likely forgotten the holders.
+    pub fn check_privacy(&self, new: &Proposal) -> Result<(), NotKept> {
+        let is_private = |old: &Hash| self.get(old).is_some_and(|old| old.private().is_some());
+        let private = self.replaced_by(new).filter(|old| new.private().is_none() && is_private(old));
+        private.map_or(Ok(()), |old| Err(NotKept::Disclosure(old)))
     }
 
     /// Whether the content and the files of a proposal are still needed.

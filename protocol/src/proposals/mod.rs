@@ -112,6 +112,11 @@ pub enum NotKept {
          `private.readers` there"
     )]
     NoReader(Identity),
+    #[error(
+        "it would show to all members what corrects the private proposal {0}; make it private, too (--private-to), or \
+         propose it without replacing that"
+    )]
+    Disclosure(Hash),
     #[error("no person has to sign it: submit it")]
     NotNeeded,
     #[error("everybody has signed it, and it is being submitted: it is too late for this")]

@@ -86,6 +86,8 @@ pub enum NoteRefused {
     NoParty(Name),
     #[error("only its author, {0}, can replace a proposal")]
     NotAuthor(Identity),
+    #[error("it is replaced already, by proposal {0}; look at that, and replace that if it is wrong")]
+    Replaced(Hash),
     #[error("the proposal has as many of these notes of {0} as it may; say the rest in another way")]
     TooMany(Name),
 }

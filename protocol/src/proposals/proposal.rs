@@ -230,9 +230,10 @@ impl Proposal {
 
     /// Ends it if its notes say so.
     fn settled(self, registry: &Registry, now: Timestamp) -> Self {
-        let is_open = self.ending().is_none_or(|ending| ending.outcome == Outcome::Declined);
-        if let Some(replacement) = self.replacements().next().filter(|_| is_open) {
-            return self.ended(Ending::new(Outcome::Replaced, now, format!("replaced by proposal {replacement}")));
+        if let Some(replacement) = self.replacements().next().filter(|_| self.can_be_withdrawn()) {
+            let reason = format!("replaced by proposal {replacement}");
+            let is_known = self.ending().is_some_and(|ending| ending.reason == reason);
+            return if is_known { self.clone() } else { self.ended(Ending::new(Outcome::Replaced, now, reason)) };
         }
         let Some(transaction) = self.waiting() else { return self };
         // A signature cannot be taken back.

@@ -214,6 +214,13 @@ fn declined_content_waits_for_its_correction_and_no_longer() {
     assert_eq!(is_kept(&[&replaced, &new.withdrawn(NOW).unwrap()]), [false, false]);
     assert_eq!(is_kept(&[&declined.withdrawn(NOW).unwrap()]), [false, false]);
     assert_eq!(node_with(&[&new, &replaced]).replaced_by(&new), Some(old.id()));
+
+    let public = order(3, "ten");
+    let again = |first: &Proposal| node_with(&[&replaced, first]).check_replacement(&replaced, &public.id());
+    assert_eq!([again(&new), again(&new.withdrawn(NOW).unwrap())], [Err(NoteRefused::Replaced(new.id())), Ok(())]);
+    let published = say(&declined, ADMIN, NoteKind::Replace, &public.id().to_string()).unwrap();
+    assert_eq!(node_with(&[&published]).check_privacy(&public), Err(NotKept::Disclosure(old.id())));
+    assert_eq!(node_with(&[&replaced]).check_privacy(&new), Ok(()));
 }
 
 #[test]

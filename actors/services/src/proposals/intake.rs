@@ -45,6 +45,7 @@ impl Inbox {
         }
         self.check_endorsements(new.transaction(), endorsements)?;
         if known.is_none() {
+            self.store.now().check_privacy(&new)?;
             self.conflict(&new).map_or(Ok(()), Err)?;
             self.hold(&new, content)?;
         }
@@ -161,6 +162,7 @@ impl Inbox {
         let (registry, now) = (self.members.registry(), self.now());
         self.change(id, |known| {
             known.check_new_note(note, &registry)?;
+            note.note.replacement.iter().try_for_each(|new| self.store.now().check_replacement(known, new))?;
             Ok(known.noted(note, (&self.network, &self.me.organisation), &registry, now)?)
         })
     }

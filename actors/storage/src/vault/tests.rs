@@ -445,7 +445,7 @@ fn what_was_given_up_keeps_nothing_new_out() {
     batch.put_row(ENTRY, &one.id, &Entry { bytes, ..entry });
     vault.write(batch, false).unwrap();
     vault.change().take(&one.by, bytes, true);
-    assert!(!vault.change().has(&one.by, 1));
+    assert!(!vault.change().has(&one.by, 1, false));
     vault.forget_expired(at(50), at(101)).unwrap();
-    assert!(vault.change().has(&one.by, 1), "no block has come since");
+    assert!(vault.change().has(&one.by, 1, false), "no block has come since");
 }

@@ -21,7 +21,7 @@ use minidlt_client::{
 use minidlt_protocol::{
     proposals::{NoteKind, Outcome},
     state::ExecutionResult,
-    types::Hash,
+    types::{Hash, Identity},
 };
 
 use super::{
@@ -122,8 +122,8 @@ impl Several {
     }
 }
 
-fn check_asked(proposal: &Proposal) -> Result<(), Failure> {
-    not_asked(proposal).map_or(Ok(()), |why| Err(Failure::failed(ClientError::Usage(why))))
+fn check_asked(proposal: &Proposal, user: &Identity) -> Result<(), Failure> {
+    not_asked(proposal, user).map_or(Ok(()), |why| Err(Failure::failed(ClientError::Usage(why))))
 }
 
 impl Sign {
@@ -141,7 +141,7 @@ impl Sign {
 async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(), Failure> {
     let (review, user) = (Review::fetch(node, id, &session.user.network).await?, &*session.user);
     present(&review, session, node).await?.map_err(unseen)?;
-    check_asked(&review.proposal)?;
+    check_asked(&review.proposal, &user.identity)?;
     warn_if_cut_off(&review.draft.body.operation, node).await;
     let proposal = review.sign(node, &user.identity, &signing_key(user)?).await?;
     writeln!(say::out(), "signed by {}; it waits for {}", user.identity, missing(&proposal))?;
@@ -156,7 +156,7 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         if review.proposal.endorsers.contains(&user.identity) {
             return Ok(Some("signed before".into()));
         }
-        check_asked(&review.proposal)?;
+        check_asked(&review.proposal, &user.identity)?;
         choice.check(&review, &keys)?;
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));
@@ -192,7 +192,7 @@ impl Decline {
             if notes.any(|note| note.kind == NoteKind::Decline && note.by == user.identity) {
                 return Ok("declined before".into());
             }
-            check_asked(&review.proposal)?;
+            check_asked(&review.proposal, &user.identity)?;
             choice.check(&review, &keys)?;
             let proposal = add_note(&node, (user, &key), &choice.id, (NoteKind::Decline, &self.reason, None)).await?;
             Ok(match proposal.ended {

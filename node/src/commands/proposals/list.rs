@@ -22,7 +22,7 @@ use minidlt_protocol::{
     transaction::Operation,
     types::{Hash, Identity, Name},
 };
-use minidlt_wire::{Folder, ProblemKind, WaitingProposals};
+use minidlt_wire::{DisplayNames, Folder, ProblemKind, WaitingProposals};
 use serde::Deserialize as _;
 use tokio::time::sleep;
 
@@ -84,9 +84,10 @@ impl List {
             if let Some(path) = &self.out {
                 return write_review(&proposals, path, (&node, &network), &keys).await;
             }
+            let names = node.display_names().await?;
             let (mut out, mut now) = (say::lines(), BTreeMap::new());
             for proposal in &proposals {
-                let entry = entry(proposal, &keys);
+                let entry = entry(proposal, &keys, &names);
                 if before.remove(&proposal.id).as_ref() != Some(&entry) {
                     writeln!(out, "{entry}")?;
                 }
@@ -94,7 +95,9 @@ impl List {
             }
             for gone in before.keys() {
                 match node.proposal_or_ended(gone).await {
-                    Ok(whole) if whole.proposal.ended.is_some() => writeln!(out, "{}", entry(&whole.proposal, &keys))?,
+                    Ok(whole) if whole.proposal.ended.is_some() => {
+                        writeln!(out, "{}", entry(&whole.proposal, &keys, &names))?
+                    }
                     Err(error) if !error.is(ProblemKind::NotFound) => return Err(error.into()),
                     _ => {}
                 }
@@ -156,7 +159,7 @@ async fn write_review(
 }
 
 /// The lines about one proposal.
-fn entry(proposal: &Proposal, keys: &Keys) -> String {
+fn entry(proposal: &Proposal, keys: &Keys, names: &DisplayNames) -> String {
     let Proposal { id, author, .. } = proposal;
     let what = match proposal.operation.as_ref().map(|operation| (Operation::deserialize(operation), operation)) {
         Some((Ok(operation), _)) => does(&operation, proposal.content.as_ref(), author, keys),
@@ -165,13 +168,13 @@ fn entry(proposal: &Proposal, keys: &Keys) -> String {
         None => "a large operation: show it".into(),
     };
     let when = proposal.ended.as_ref().map_or_else(|| format!("until {}", rfc3339(proposal.expires)), outcome);
-    let mut lines = vec![format!("{id}  {author}  {when}")];
+    let mut lines = vec![format!("{id}  {}  {when}", names.show(author))];
     lines.push(
         what.char_indices().nth(LISTED_CHARS).map_or_else(|| what.clone(), |(end, _)| format!("{}…", &what[..end])),
     );
     lines.extend(proposal.replaces.map(|former| format!("replaces {former}")));
     let notes = proposal.notes.iter().map(|signed| &signed.note);
-    lines.extend(notes.filter(|note| note.kind != NoteKind::Replace).map(said));
+    lines.extend(notes.filter(|note| note.kind != NoteKind::Replace).map(|note| said(note, names)));
     let state = match (&proposal.ended, &proposal.refusal) {
         (Some(ending), _) => ending.reason.clone(),
         (_, Some(refusal)) => format!("it would be refused: {}", refusal.detail),
@@ -179,7 +182,7 @@ fn entry(proposal: &Proposal, keys: &Keys) -> String {
         _ if proposal.asks_you => invitation(proposal),
         _ => format!("waits for {}", missing(proposal)),
     };
-    let signed: String = proposal.endorsers.iter().map(|who| format!("{who} has signed; ")).collect();
+    let signed: String = proposal.endorsers.iter().map(|who| format!("{} has signed; ", names.show(who))).collect();
     lines.push(format!("{signed}{}", one_line(&state)));
     lines.join("\n  ")
 }
@@ -202,7 +205,7 @@ mod tests {
             }))
             .unwrap()
         };
-        let line_of = |proposal: &Proposal| entry(proposal, &Keys::default());
+        let line_of = |proposal: &Proposal| entry(proposal, &Keys::default(), &DisplayNames::default());
         let line = line_of(&proposal(false));
         assert_eq!(
             line,

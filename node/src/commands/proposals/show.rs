@@ -40,6 +40,9 @@ pub struct Show {
     /// The proposal's id, or its first digits
     #[arg(value_name = "ID", value_parser = id)]
     id: String,
+    /// Exit with 0 also if it has ended, as --save and --out do
+    #[arg(long)]
+    ended: bool,
     /// Write its files to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
@@ -66,6 +69,11 @@ impl Show {
         let (proposal, mut out) = (review.proposal, say::out());
         proposal.policies.iter().try_for_each(|needed| policy::show(&mut out, needed))?;
         match (&proposal.ended, &proposal.refusal) {
+            // Scripts that wait for the end of a proposal go by this.
+            (Some(ending), _) if !self.ended && self.save.is_none() && self.out.is_none() => {
+                let what = format!("it waits no more; {}: {}", outcome(ending), ending.reason);
+                return Err(Failure::failed(ClientError::Usage(what)));
+            }
             (Some(ending), _) => writeln!(out, "{}: {}", outcome(ending), ending.reason)?,
             (None, Some(refusal)) if proposal.complete => {
                 return Err(Failure::failed(NotCommitted::Refused(refusal.detail.clone())));
@@ -108,11 +116,13 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
             Err(error) => lines.push(format!("replaces {former}, which cannot be compared: {error}")),
         }
     }
+    let names = node.display_names().await?;
+    lines.extend(names.of(&draft.body.author).map(|name| format!("proposed by {}", name.beside(&draft.body.author))));
     let writers = proposal.notes.iter().map(|signed| &signed.note.by);
     let signers = SigningKeys::fetch(writers, node, &session.user.genesis).await?;
     for signed in &proposal.notes {
         let doubt = if signers.have_signed(signed, draft) { "" } else { "NOT SIGNED with the key on the ledger: " };
-        lines.push(format!("{}  {doubt}{}", rfc3339(signed.note.created), said(&signed.note)));
+        lines.push(format!("{}  {doubt}{}", rfc3339(signed.note.created), said(&signed.note, &names)));
     }
     let mut printed = endorse::show(draft, &keys);
     if printed.is_ok() && proposal.ended.is_none() {

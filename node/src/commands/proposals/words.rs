@@ -14,6 +14,7 @@ use minidlt_protocol::{
     transaction::{Operation, readable},
     types::{Identity, Name},
 };
+use minidlt_wire::DisplayNames;
 use serde_json::json;
 
 use crate::say::one_line;
@@ -23,9 +24,9 @@ pub fn does(operation: &Operation, content: Option<&PrivateContent>, author: &Id
     let Summary { whom, what } = Summary::from(operation);
     let kind = |name: &Option<Name>| name.as_ref().map_or("record".into(), Name::to_string);
     let of_edit = |edit: &Edit| match (keys.tell(edit, &author.organisation), &edit.content) {
-        // These words leave out a new record's fields, and the end of long values.
-        (told, Some(content)) if edit.before.is_none() || told.contains('…') => format!("{told}: {}", json!(content)),
-        (told, _) => told,
+        // These words leave out fields and the end of long values, and only a node has said which fields are the key.
+        (told, Some(content)) => format!("{told}: {}", json!(content)),
+        (told, None) => format!("{told}: {}", json!(edit.before)),
     };
     let mut parts = match operation {
         Operation::Revise(edits) => edits.iter().map(of_edit).collect(),
@@ -52,7 +53,8 @@ pub fn review_text(Review { draft, .. }: &Review, keys: &Keys) -> String {
 }
 
 /// Such as `anna@Retailer declined: the price is wrong`.
-pub fn said(Note { by, kind, text, replacement, .. }: &Note) -> String {
+pub fn said(Note { by, kind, text, replacement, .. }: &Note, names: &DisplayNames) -> String {
+    let by = names.show(by);
     let did = match kind {
         NoteKind::Decline => "declined".into(),
         NoteKind::Remark => "remarked".into(),
@@ -67,10 +69,17 @@ pub fn outcome(Ending { outcome, time, .. }: &Ending) -> String {
 }
 
 /// Why a user cannot sign or decline a proposal. `None` if he can.
-pub fn not_asked(proposal: &Proposal) -> Option<String> {
-    match &proposal.ended {
-        Some(ending) => Some(format!("it has ended: {}", ending.reason)),
-        None if proposal.asks_you => None,
-        None => Some(format!("your signature is not asked for; it waits for {}", missing(proposal))),
-    }
+pub fn not_asked(proposal: &Proposal, user: &Identity) -> Option<String> {
+    let has_declined = proposal.notes.iter().any(|one| one.note.kind == NoteKind::Decline && one.note.by == *user);
+    let why = match (&proposal.ended, &proposal.refusal) {
+        (Some(ending), _) => return Some(format!("it has ended: {}", ending.reason)),
+        _ if proposal.asks_you => return None,
+        (_, Some(refusal)) if !proposal.complete => {
+            return Some(format!("it cannot be signed now: {}", refusal.detail));
+        }
+        _ if proposal.endorsers.contains(user) => "you have signed it already",
+        _ if has_declined => "you have declined it",
+        _ => "your signature is not asked for",
+    };
+    Some(format!("{why}; it waits for {}", missing(proposal)))
 }

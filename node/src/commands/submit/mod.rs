@@ -62,6 +62,7 @@ impl Submit {
         // pipe may take long, and Ctrl-C must still end it.
         let input = input::open(&self.file, self.reading.format)?;
         let attached = AttachmentFile::read_all(&self.attach)?;
+        self.check_former(&session).await?;
         let found = match self.definition(&session).await {
             // Nodes judge the records of a pipe, one by one.
             Err(_) if matches!(input, input::Input::Stream(_)) && !self.amend => None,

@@ -8,7 +8,7 @@ use minidlt_client::{
     changes::Summary,
     counted,
     keyed::{Load, RowEdit, Sheet, WaitingRows},
-    proposals::{Batch, Group, Proposer},
+    proposals::{Batch, Group, Proposer, check_public},
     signer::{Envelope, Private},
     submission::Openings,
     time::now,
@@ -65,6 +65,12 @@ impl Submit {
         }
     }
 
+    /// Checks `--replaces`, before any row is shown to a node.
+    pub async fn check_former(&self, session: &Session) -> Result<(), ClientError> {
+        let Some(former) = self.replaces.filter(|_| self.private_to.is_empty()) else { return Ok(()) };
+        check_public(&former, session, &session.first_alive().await?.0).await
+    }
+
     /// Proposes those records without a key that people must sign. Returns the others, if there are any.
     pub async fn propose_records(
         &self,
@@ -110,7 +116,7 @@ impl Submit {
                     signer.sign_operation(Operation::Record { record_type, contents, documents: files }, now());
                 signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
             };
-            self.propose_rows(waiting, name, self.proposer(session, &node, attached), sign).await?;
+            self.propose_rows(waiting, (name, false), self.proposer(session, &node, attached), sign).await?;
         }
         Ok((!rest.is_empty()).then(|| Box::new(rest.into_iter().map(|row| Ok(record_of(&row)))) as Records))
     }
@@ -171,7 +177,7 @@ impl Submit {
             _ => signer.sign_edits(rows.iter().map(|row| row.edit.clone()).collect()),
         };
         let proposer = self.proposer(session, &node, attached);
-        self.propose_rows(rows.map_err(Failure::failed)?, sheet.record_type, proposer, sign).await
+        self.propose_rows(rows.map_err(Failure::failed)?, (sheet.record_type, true), proposer, sign).await
     }
 
     fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
@@ -182,21 +188,28 @@ impl Submit {
     async fn propose_rows(
         &self,
         rows: Vec<RowEdit>,
-        record_type: &Name,
+        (record_type, is_keyed): (&Name, bool),
         proposer: Proposer<'_>,
         sign: impl FnMut(&[RowEdit]) -> Result<Envelope, ClientError>,
     ) -> Result<(), Failure> {
         let holders = self.holders(&proposer.session.user.identity);
         let most = if self.per == Some(Per::Row) { 1 } else { self.records_per_transaction.unwrap_or(COMPARED_ROWS) };
         let openings = Openings::read(&self.openings()).unwrap_or_default();
-        let batch = Batch { proposer, record_type, holders: &holders, most, openings };
+        let batch = Batch { proposer, record_type, is_keyed, holders: &holders, most, openings, insist: self.insist };
         let (total, mut done, mut proposals, mut progress) = (rows.len(), 0, 0, Meter::new("records"));
+        let mut waiting = 0;
         let tell = |group: Group| {
             progress.print(&line_of(&group, total));
             if let Some(refusal) = &group.proposal.refusal {
                 progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
             }
-            (done, proposals) = (done + group.rows, proposals + 1);
+            if !group.is_new && group.rows > most && group.proposal.ended.is_none() {
+                progress.note("to group its rows otherwise, withdraw it first");
+            }
+            done += group.rows;
+            if group.proposal.ended.is_none() {
+                (waiting, proposals) = (waiting + group.rows, proposals + 1);
+            }
             progress.update(done as u64, total as u64, "proposed");
         };
         let ended = Interrupts::listen()?.unless_told(batch.propose(rows, sign, tell)).await;
@@ -205,6 +218,10 @@ impl Submit {
         match ended.map_err(|signal| Failure::interrupted(signal, left(format!("interrupted by {signal}"))))? {
             Err(error) if done == 0 => return Err(error.into()),
             Err(error) => return Err(Failure::failed(left(error.to_string()))),
+            Ok(()) if waiting < total => say::note(format_args!(
+                "{waiting} of {total} records wait in {}; the others were declined or committed, and --insist proposes them again",
+                counted(proposals, "proposal")
+            )),
             Ok(()) if total > 1 => {
                 say::note(format_args!("{total} records wait in {}", counted(proposals, "proposal")))
             }
@@ -228,5 +245,8 @@ fn line_of(Group { proposal, first, rows, is_new }: &Group, total: usize) -> Str
         None if *rows == 1 => format!("{first}: proposed{before}"),
         None => format!("{first} and {} more: proposed{before}", rows - 1),
     };
-    format!("{done}; {}", invitation(proposal))
+    match &proposal.ended {
+        Some(ending) => format!("{done}, and {}: {}", ending.reason, proposal.id),
+        None => format!("{done}; {}", invitation(proposal)),
+    }
 }

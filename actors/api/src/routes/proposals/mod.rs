@@ -165,7 +165,9 @@ impl From<NotKept> for Problem {
             NotKept::Complete => ProblemKind::Busy,
             NotKept::Full(_) => ProblemKind::TooManyRequests,
             NotKept::Unwritten(_) => ProblemKind::NotReady,
-            NotKept::Ended(_) | NotKept::NoReader(_) | NotKept::NotNeeded => ProblemKind::Forbidden,
+            NotKept::Ended(_) | NotKept::Disclosure(_) | NotKept::NoReader(_) | NotKept::NotNeeded => {
+                ProblemKind::Forbidden
+            }
         };
         Self::new(kind, reason.to_string())
     }

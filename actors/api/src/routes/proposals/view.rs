@@ -8,13 +8,13 @@ use minidlt_protocol::{
     draft::Draft,
     private::PrivateContent,
     proposals::{NotKept, Proposal},
-    registry::Registry,
+    registry::{MemberStatus, Registry},
     transaction::{Readable, open},
     types::{Hash, Identity, Timestamp},
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::vault::Visibility;
-use minidlt_wire::{Folder, NeededPolicy, WaitingProposal, WholeProposal};
+use minidlt_wire::{Folder, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
 
 use crate::{
     State,
@@ -105,6 +105,13 @@ impl Viewer {
         })
     }
 
+    /// Other reasons follow from this one, and would mislead.
+    fn suspension(&self, author: &Identity) -> Option<Objection> {
+        self.registry.users.get(author).filter(|user| user.standing == MemberStatus::Suspended)?;
+        let detail = format!("its author {author} is suspended; it can be signed again when that is over");
+        Some(Objection { kind: ProblemKind::AuthorStanding.name().into(), detail })
+    }
+
     fn view<'a>(
         &self,
         proposal: &Proposal,
@@ -127,7 +134,7 @@ impl Viewer {
             waits_for: transaction.waits_for(&policies),
             policies: policies.into_iter().map(NeededPolicy::from).collect(),
             complete,
-            refusal: refusal.flatten(),
+            refusal: waiting.and_then(|_| self.suspension(&transaction.author)).or(refusal.flatten()),
             asks_you: proposal.asks(&self.who, &self.registry),
             notes: proposal.notes_for(&self.who.organisation).cloned().collect(),
             replaces,

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs::File,
+    fs::{self, File},
     io::Read as _,
     path::{Path, PathBuf},
 };
@@ -126,6 +126,12 @@ impl DocumentWriter {
             if result.is_ok() && !documents.is_empty() {
                 let path = self.archive.join(DOCUMENTS).join(format!("{id}{LIST}"));
                 file::write_once(&path, serde_json::json!(documents).to_string().as_bytes())?;
+                // One that was lost is there again.
+                for lost in documents.iter().map(|document| path_of(&self.archive, document).with_extension(LOST)) {
+                    if lost.exists() {
+                        fs::remove_file(&lost).map_err(ArchiveError::io(&lost))?;
+                    }
+                }
                 self.want(*id, documents);
             }
         }

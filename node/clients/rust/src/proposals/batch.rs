@@ -1,6 +1,6 @@
 //! Makes proposals of the rows of a file: one for each set of parties, so that each is asked only for its own rows.
 //!
-//! The nodes tell which rows wait already. So this needs no journal, and can be repeated from any machine.
+//! The nodes tell which rows wait already, and which were declined or committed. So this needs no journal, and can be repeated from any machine.
 
 use std::{
     cell::{Cell, RefCell},
@@ -14,6 +14,7 @@ use minidlt_protocol::{
     draft::Draft,
     keyed::Edit,
     private::PrivateEdit,
+    proposals::Outcome,
     transaction::{Content, Operation},
     types::Name,
 };
@@ -33,12 +34,15 @@ use crate::{
 pub struct Batch<'a> {
     pub proposer: Proposer<'a>,
     pub record_type: &'a Name,
+    pub is_keyed: bool,
     /// Empty if the records are public.
     pub holders: &'a [Name],
     /// Most rows of a proposal. A private one has a single row.
     pub most: usize,
     /// What opens the hidden fields of rows that were proposed before.
     pub openings: Openings,
+    /// Whether to propose again what was declined or committed lately.
+    pub insist: bool,
 }
 
 /// The rows in one proposal.
@@ -46,7 +50,7 @@ pub struct Group {
     pub proposal: Proposal,
     pub first: Place,
     pub rows: usize,
-    /// If not, it waited already.
+    /// If not, it waited already, or has ended.
     pub is_new: bool,
 }
 
@@ -146,6 +150,17 @@ impl Batch<'_> {
     ) -> Result<Vec<RowEdit>, ClientError> {
         let Proposer { session, node, .. } = self.proposer;
         let mut own = node.proposals_in(Some(Folder::Yours), None).await?.proposals;
+        if !self.insist {
+            let mut ended = node.proposals_in(Some(Folder::Ended), None).await?.proposals;
+            // The ledger itself tells of records with a key. A file with a single record is never half done.
+            let may_be_half_done = rows.len() > 1 && !self.is_keyed;
+            ended.retain(|proposal| match proposal.ended.as_ref().map(|ending| ending.outcome) {
+                Some(Outcome::Committed) => may_be_half_done,
+                outcome => outcome == Some(Outcome::Declined),
+            });
+            // The last ones are matched first.
+            own.splice(..0, ended);
+        }
         own.retain(|proposal| proposal.author == session.user.identity);
         let held = stream::iter(&own).map(|proposal| self.held_by(proposal)).buffered(UNDER_WAY);
         let held: Vec<Vec<Fingerprint>> = held.try_collect().await?;

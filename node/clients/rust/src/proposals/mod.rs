@@ -13,7 +13,7 @@ mod review;
 pub use self::{
     batch::{Batch, Group},
     proof::{ProposalProof, ProvenProposal, SigningKeys},
-    proposer::Proposer,
+    proposer::{Proposer, check_public},
     review::{Review, add_note, fate, files},
 };
 

@@ -1,9 +1,14 @@
 //! Gives a signed transaction to a node as a proposal, with its files, perhaps in the place of another one.
 
-use minidlt_protocol::{draft::Draft, proposals::NoteKind, types::Hash};
+use minidlt_protocol::{
+    draft::Draft,
+    proposals::{NotKept, NoteKind},
+    transaction::Operation,
+    types::Hash,
+};
 use minidlt_wire::ProblemKind;
 
-use super::review::add_note;
+use super::review::{Review, add_note};
 use crate::{
     api::{
         attachments::AttachmentFile,
@@ -42,6 +47,9 @@ impl Proposer<'_> {
 
     /// Ends a proposal only for one that can take its place.
     async fn replace(&self, former: &Hash, draft: &Draft) -> Result<(), ClientError> {
+        if !matches!(draft.body.operation, Operation::Private(_)) {
+            check_public(former, self.session, self.node).await?;
+        }
         let (report, user) = (self.node.explain(draft).await?, &*self.session.user);
         let obstacle = match report.refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => format!("would be refused: {}", refusal.detail),
@@ -52,5 +60,13 @@ impl Proposer<'_> {
             }
         };
         Err(ClientError::Usage(format!("proposal {former} is not replaced, because the new one {obstacle}")))
+    }
+}
+
+/// Refuses to correct a private proposal in public, before anything of the correction is sent.
+pub async fn check_public(former: &Hash, session: &Session, node: &NodeClient) -> Result<(), ClientError> {
+    match Review::fetch(node, former, &session.user.network).await?.draft.body.operation {
+        Operation::Private(_) => Err(ClientError::Usage(NotKept::Disclosure(*former).to_string())),
+        _ => Ok(()),
     }
 }

@@ -47,7 +47,12 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         };
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;
         changes = Some(listed.changes);
-        let mut round = Round { receiver, session, positions, node, authors: BTreeMap::new() };
+        // Only a node of the user's organisation shows private ones, so another stands in for one round at a time.
+        let is_own = |node: &NodeClient| node.identity().is_some_and(|node| node.organisation == *own);
+        let back = session.nodes.iter().position(is_own).filter(|_| !is_own(node));
+        back.into_iter().for_each(|at| turn.set(at));
+        let mut round =
+            Round { receiver, session, positions, node, is_stand_in: back.is_some(), authors: BTreeMap::new() };
         let ids: BTreeSet<Hash> = listed.proposals.iter().map(|one| one.id).collect();
         let is_watched =
             |one: &&Proposal| round.wants(ENDED) && (one.author.organisation == *own || waits_for(one, own));
@@ -79,6 +84,7 @@ struct Round<'a> {
     session: &'a Session,
     positions: &'a Positions,
     node: &'a NodeClient,
+    is_stand_in: bool,
     /// As the ledger proves them. Thousands of proposals have few authors.
     authors: BTreeMap<Identity, User>,
 }
@@ -129,6 +135,7 @@ impl Round<'_> {
 
     async fn tell_end(&self, id: &Hash) -> Result<(), ClientError> {
         let found = match self.fetch(id).await {
+            Err(error) if error.is(ProblemKind::NotFound) && self.is_stand_in => return Ok(()),
             Err(error) if error.is(ProblemKind::NotFound) => None,
             found => Some(found?),
         };

@@ -104,6 +104,26 @@ fn documents_stay_with_a_record_that_has_a_key() {
     assert!(shown.contains("weighing.txt, 6 bytes"), "{shown}");
     expect(&cluster, Some("admin"), "record history lot L-1", 0, &format!("480, attached weighing.txt  {second}"));
     expect(&cluster, Some("admin"), &format!("documents {second} --save got"), 0, "saved got/weighing.txt");
+
+    write(&cluster, "origin.txt", "Valencia");
+    expect(&cluster, Some("trader"), "record attach lot L-1 origin.txt", 0, "adds documents to lot L-1");
+    expect(&cluster, Some("admin"), "record show lot L-1", 0, "origin.txt, 8 bytes");
+}
+
+#[test]
+fn document_is_saved_by_who_is_asked_to_sign_it() {
+    let mut cluster = Cluster::init(4, Mode::Bft);
+    let types = json!({"test": {"schema": true, "policy": {"organisation": "Org03", "role": "admin"}}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.start_all();
+    let (report, digest) = files(&cluster);
+    expect(&cluster, Some("trader"), "submit lot.json --type test --attach report.txt --propose", 0, "");
+    let id = cluster.get(0, "/v1/proposals")["proposals"][0]["id"].as_str().expect("an id").to_owned();
+    until("the signer's node has it", || cluster.get(2, "/v1/proposals")["proposals"][0]["id"] == id);
+    expect(&cluster, Some("admin-Org03"), &format!("proposals show {id} --save got"), 0, &digest);
+    assert!(fs::read_to_string(cluster.directory.path().join("got/report.txt")).is_ok_and(|got| got == report));
+    expect(&cluster, Some("admin-Org03"), &format!("proposals sign {id}"), 0, "");
+    until("it is on the ledger", || gives(&cluster, 3, &id, &report));
 }
 
 #[test]

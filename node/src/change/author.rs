@@ -8,7 +8,9 @@ use std::{
 };
 
 use minidlt_client::{
-    ClientError, NodeClient, Session, block_on,
+    ClientError, NodeClient, Session,
+    api::attachments::AttachmentFile,
+    block_on,
     changes::{Summary, advice, check_beside, check_ca, write_new_draft},
     proposals::Proposer,
     signer::{Signer, UNSIGNED},
@@ -105,6 +107,9 @@ pub struct Delivery {
     /// the rules, 24h [default: 1h, or 14d with --out or --propose]
     #[arg(long, value_name = "TIME", value_parser = lifetime)]
     lifetime: Option<Duration>,
+    /// Those that the transaction names.
+    #[arg(skip)]
+    pub files: Vec<AttachmentFile>,
 }
 
 impl Delivery {
@@ -140,9 +145,9 @@ impl Delivery {
                 write(draft, path, slice::from_ref(node)).await
             }
             None if self.propose => {
-                propose(&Proposer { session, node, attached: &[], replaces: self.replaces }, draft).await
+                propose(&Proposer { session, node, attached: &self.files, replaces: self.replaces }, draft).await
             }
-            None => submit(&session.nodes, draft).await,
+            None => submit(&session.nodes, draft, &self.files).await,
         }
     }
 

@@ -7,11 +7,12 @@ use std::{
 
 use minidlt_client::{
     ClientError, NodeClient,
+    api::attachments::AttachmentFile,
     api::{
         proposals::{Proposal, is_lack_of_signatures, missing},
         transactions::TransactionOutcome,
     },
-    changes::{Summary, decide, result_of},
+    changes::{Summary, decide_with, result_of},
     proposals::{Proposer, fate},
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
@@ -66,11 +67,11 @@ pub fn warn_if_hopeless(Objection { kind, detail }: &Objection) {
 }
 
 /// Submits a transaction, and waits until it is decided.
-pub async fn submit(nodes: &[NodeClient], draft: &Draft) -> Result<(), Failure> {
+pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile]) -> Result<(), Failure> {
     let mut interrupts = Interrupts::listen()?;
     let bytes = draft.to_bytes();
     let fate = tokio::select! {
-        fate = decide(nodes, &draft.id, &bytes) => fate?,
+        fate = decide_with(nodes, &draft.id, &bytes, files) => fate?,
         signal = interrupts.next() => {
             return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
         }
@@ -154,7 +155,7 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => warn_if_hopeless(&refusal),
             // Under earlier rules, the node may be one that does not tell whom it waits for.
             Some(_) if !waits_for.is_empty() || session.rules().await? < RulesVersion::THIRD => {}
-            _ => return submit(&session.nodes, draft).await,
+            _ => return submit(&session.nodes, draft, proposer.attached).await,
         }
     }
     let proposal = proposer.propose(draft).await?;

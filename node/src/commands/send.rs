@@ -47,7 +47,7 @@ impl Send {
                 propose(&Proposer { session: &session, node: &node, attached: &[], replaces: self.replaces }, &draft)
                     .await
             } else {
-                submit(&session.nodes, &draft).await
+                submit(&session.nodes, &draft, &[]).await
             }
         })
     }

@@ -4,6 +4,7 @@ use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient, Session,
+    api::attachments::AttachmentFile,
     api::record_types::{existing_type, fields},
     block_on,
     files::read_text,
@@ -42,6 +43,18 @@ pub struct Set {
     /// Give these fields these values
     #[arg(value_name = "FIELD=VALUE", required = true, value_parser = assignment)]
     values: Vec<(String, String)>,
+}
+
+/// Amend a public record by adding documents, which all members get, for ever
+#[derive(Debug, clap::Args)]
+pub struct Attach {
+    #[command(flatten)]
+    author: Author,
+    #[command(flatten)]
+    target: Target,
+    /// Attach these files
+    #[arg(value_name = "FILE", required = true, conflicts_with = "out")]
+    paths: Vec<PathBuf>,
 }
 
 /// Cancel a record, for ever; its history stays, and its key stays taken
@@ -113,6 +126,20 @@ impl Set {
                 }
             }
             Ok(Vec::from_iter(request.replace(&current)?))
+        })
+    }
+}
+
+impl Attach {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self { mut author, target, paths } = self;
+        author.how.files = paths.iter().map(|path| AttachmentFile::read(path)).collect::<Result<_, _>>()?;
+        let documents = AttachmentFile::named(&author.how.files);
+        let one = One { target, privacy: Privacy { private_to: vec![] }, revision: None };
+        revise(author, &one.privacy, async |node, _| {
+            let Record { record_type, owner, revision, content, .. } = one.current(node, None).await?;
+            let (owner, replaces, before) = (Some(owner), Some(revision), Some(content.clone()));
+            Ok(vec![Edit { owner, replaces, before, documents, ..Edit::create(record_type, content) }])
         })
     }
 }

@@ -32,6 +32,7 @@ enum Action {
     List(list::List),
     Proof(read::Proof),
     Set(edit::Set),
+    Attach(edit::Attach),
     Cancel(edit::Cancel),
     Apply(edit::Apply),
 }
@@ -96,6 +97,7 @@ impl RecordCommand {
             Action::List(list) => list.run(),
             Action::Proof(proof) => proof.run(),
             Action::Set(set) => set.run(),
+            Action::Attach(attach) => attach.run(),
             Action::Cancel(cancel) => cancel.run(),
             Action::Apply(apply) => apply.run(),
         }

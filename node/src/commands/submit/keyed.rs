@@ -103,7 +103,8 @@ impl Submit {
             return Err(ClientError::Usage(what).into());
         }
         if !attached.is_empty() && counts.new + counts.amended == 0 {
-            let what = "--attach: the record is unchanged, and only a new revision can have new attachments";
+            let what = "--attach: the record is unchanged, and only a new revision can have new attachments; to a \
+                        public one, minidlt record attach adds them";
             return Err(ClientError::Usage(what.into()).into());
         }
         if self.check || asks_others {

@@ -37,6 +37,7 @@ impl Keys {
     pub fn tell(&self, edit: &Edit, author: &Name) -> String {
         let (record, before, content) = (self.name(edit, author), json(&edit.before), json(&edit.content));
         match (before, content) {
+            (before, content) if before == content => format!("adds documents to {record}"),
             (Some(before), Some(content)) => format!("amends {record}: {}", differences(&changes(&before, &content))),
             (Some(_), None) => format!("cancels {record}"),
             (None, _) => format!("creates {record}"),

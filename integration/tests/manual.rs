@@ -237,7 +237,7 @@ fn manual_food_chain_takes_no_code() {
         "there is no lot L-0099 of Bakery, Farm, Mill, Shop;",
         ": kg 550 → 555\n",
         "the lot cancelled in block ",
-        "\n  amends shipment S-2: dispatched \"2026-08-07\" → \"2026-08-08\"\n",
+        "\n  amends shipment S-2: dispatched \"2026-08-07\" → \"2026-08-08\": {",
         "the batch of 3 records changed in block ",
         "\"kg\": 480",
         "S-1@Farm  revision 2  ",

@@ -133,7 +133,7 @@ fn confidential_order_is_declined_replaced_and_signed_ten_days_later() {
 
     let sign = format!("proposals sign {second}");
     offices.until("treasurer1", &sign, "it waits for an admin of Org02 and one more treasurer of Org01");
-    offices.run("treasurer1", &sign, 1, "your signature is not asked for");
+    offices.run("treasurer1", &sign, 1, "you have signed it already");
     offices.run("treasurer2", &sign, 0, "it waits for an admin of Org02");
     offices.until(SELLER, &format!("proposals show {second} --save monday"), "\nwaits for an admin of Org02");
     assert_eq!(offices.read("monday/terms-7731.pdf"), revised);

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     crypto::Signature,
     evidence::Evidence,
     governance::Change,
-    limits::MAX_RECORDS,
+    limits::{MAX_RECORDS, max_lifetime_millis},
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Identity, Timestamp},
 };
@@ -21,7 +21,7 @@ use minidlt_services::{quota::QuotaUsage, tls::check_ca};
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     Call, PreparedTransaction,
-    limits::{DEFAULT_LIFETIME_S, MAX_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS},
+    limits::{DEFAULT_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS},
 };
 use serde_json::{Map, Value};
 use tokio::sync::OwnedSemaphorePermit;
@@ -76,7 +76,7 @@ impl Turn {
 
 fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Problem> {
     let asked = exact::parse(asked).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
-    let (operation, lifetime_s) = operation(asked)?;
+    let (operation, lifetime_s) = operation(asked, max_lifetime_millis(state.api.members.registry().rules) / 1_000)?;
     let created = now()?;
     let body = Body {
         network: state.network,
@@ -125,14 +125,14 @@ fn nonce() -> Result<u64, Problem> {
 const OPERATIONS: [&str; 6] = ["record", "revise", "evidence", "change", "contract", "invoke"];
 const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"revise": [{"type": …, "content": …}]}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}} or {"evidence": {"votes": …}}"#;
 
-fn operation(asked: Value) -> Result<(Operation, u64), Problem> {
+fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> {
     let Value::Object(mut members) = asked else { return Err(Problem::bad_request(EXPECTED)) };
     let lifetime_s = match members.remove("lifetime_s") {
         None => DEFAULT_LIFETIME_S,
         Some(value) => value
             .as_u64()
-            .filter(|seconds| (1..=MAX_LIFETIME_S).contains(seconds))
-            .ok_or_else(|| Problem::bad_request(format!("lifetime_s: from 1 to {MAX_LIFETIME_S}, not {value}")))?,
+            .filter(|seconds| (1..=longest_s).contains(seconds))
+            .ok_or_else(|| Problem::bad_request(format!("lifetime_s: from 1 to {longest_s}, not {value}")))?,
     };
     let mut given = OPERATIONS.into_iter().filter_map(|kind| members.remove(kind).map(|value| (kind, value)));
     let operation = match (given.next(), given.next()) {

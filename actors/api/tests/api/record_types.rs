@@ -110,7 +110,7 @@ async fn comparison_tells_whom_a_record_without_a_key_needs() {
     let compare = async |user| {
         let contents =
             [json!({"seller": "Org01"}), json!({"seller": "Nobody"}), json!({"seller": "Org01", "price": 0})];
-        let rows = json!({"rows": contents.map(|content| json!({ "content": content }))});
+        let rows = json!({"rows": contents.map(|content| json!({ "content": content })), "insist": false});
         let path = "/v1/record-types/trade/compare";
         node.call(user, Method::POST, path, "application/json", rows.to_string()).await.json()["rows"].clone()
     };

@@ -200,7 +200,7 @@ export class Ledger {
       const { signed, operation: what, files = new Map() } = await operation.endorse(...(endorsers ?? []));
       // Only they may see a private record, which comes with the draft.
       const custody: Custody | undefined =
-        what.private || files.size > 0 ? { holders: what.private?.holders, files } : undefined;
+        what.private || files.size > 0 ? { holders: what.private?.holders ?? [], files } : undefined;
       return new Submission(signed, this.#connection, this.#receipts, what, custody).start(options);
     }
     return (await this.#sign(operation, operation, endorsers)).start(options);

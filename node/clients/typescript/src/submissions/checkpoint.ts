@@ -6,8 +6,8 @@ import type { Attachable } from "../platform.js";
 
 /** Where a transaction may be sent, and the files that belong to it. */
 export interface Custody {
-  /** Only of a private record. */
-  readonly holders?: readonly string[] | undefined;
+  /** Empty for documents, which are for all. */
+  readonly holders: readonly string[];
   /** By their names. */
   readonly files: ReadonlyMap<string, Attachable>;
 }

@@ -274,7 +274,8 @@ export class Submission {
 
   /** Sends it, with its attachments if the node lacks some. */
   #post(request: Request = {}): Promise<Outcome> {
-    const to = { ...request, only: this.#custody?.holders, onDoubt: () => (this.#mayBeKnown = true) };
+    const only = this.#custody?.holders.length ? this.#custody.holders : undefined;
+    const to = { ...request, only, onDoubt: () => (this.#mayBeKnown = true) };
     const item = { ...to, type: "application/cbor", body: this.signed.item };
     return withUploads(this.#connection, { id: this.id, files: this.#custody?.files }, to, () =>
       this.#connection.ask("POST", "/v1/transactions", item, (answer) => {

@@ -166,7 +166,7 @@ export class Ledger {
       return attached.map(([document]) => document);
     };
     const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers, documents);
-    return new Submission(signed, this.#connection, this.#receipts, record, { files });
+    return new Submission(signed, this.#connection, this.#receipts, record, { holders: [], files });
   }
 
   /**

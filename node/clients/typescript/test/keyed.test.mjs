@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { BadProof, BadRows, Draft, Failed, Ledger, edits, refusals, verify, verifyRecord } from "minidlt";
+import { BadProof, BadRows, Draft, Failed, Ledger, Submission, edits, refusals, verify, verifyRecord } from "minidlt";
 
 import { Float } from "../dist/encoding/values.js";
 import { explain } from "../dist/proofs/explanation.js";
@@ -77,10 +77,12 @@ describe("records with a key", () => {
     const rows = Array.from({ length: 6 }, (_, at) => ({ number: `R-${at}`, note: "x".repeat(60_000) }));
     const winner = { number: "R-5", note: "first" };
     // The winner comes after the rows were compared, and before the first of them is sent.
-    const other = await Ledger.open(directory);
-    const send = other.send.bind(other);
-    other.send = (...given) => lots.load([winner]).then(() => send(...given));
-    const { kinds } = await refusalOf(other.records(LOT).load(rows, { amend: true })).finally(() => other.close());
+    const { start } = Submission.prototype;
+    Submission.prototype.start = function (...given) {
+      Submission.prototype.start = start;
+      return lots.load([winner]).then(() => start.apply(this, given));
+    };
+    const { kinds } = await refusalOf(lots.load(rows, { amend: true }));
     assert.deepEqual([kinds, (await lots.get("R-5")).content], [["5 stale-revision"], winner]);
   });
 

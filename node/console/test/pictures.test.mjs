@@ -101,7 +101,7 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
     async (page) => {
       await page.getByRole("combobox", { name: "Record type" }).selectOption("trade");
       const file = { name: "trades.csv", mimeType: "text/csv", buffer: Buffer.from(ROWS) };
-      await page.locator("main input[type=file]").first().setInputFiles(file);
+      await page.locator(".drop input").setInputFiles(file);
       const rows = page.locator("main table").first();
       await rows.waitFor();
       await rows.scrollIntoViewIfNeeded();

@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { BadProof, BadRows, Draft, Failed, Ledger, Submission, edits, refusals, verify, verifyRecord } from "minidlt";
+import { BadProof, BadRows, Draft, Failed, Ledger, edits, refusals, verify, verifyRecord } from "minidlt";
 
 import { Float } from "../dist/encoding/values.js";
 import { explain } from "../dist/proofs/explanation.js";
+import { Submission } from "../dist/submissions/submission.js";
 
 const directory = process.env.TEST_USER;
 if (!directory) throw new Error("TEST_USER must name the directory of a user, such as network/users/trader");

@@ -131,14 +131,15 @@ fn continues_by_the_second_rules(cluster: &Cluster) {
     until("it is destroyed", || minidlt(cluster, "admin-Org03", &["private", "show", &id("held")]).0 == 1);
 }
 
-/// Starts the nodes. Alone, the first one goes by the time of its last block, so a stored proposal still waits there. It
-/// expires once the nodes agree on a later time.
+/// Starts the nodes. Alone, the first one does not trust its clock, and keeps a stored proposal that has expired.
 fn start_with_proposals(cluster: &mut Cluster) {
     let stored = fs::read_dir(cluster.node(0).join("data/proposals")).map_or(0, Iterator::count);
     cluster.start_node(0);
     cluster.wait_answers(0);
-    let waiting = |cluster: &Cluster| cluster.get(0, "/v1/proposals")["proposals"].as_array().expect("a list").clone();
-    until("the stored proposals are read", || waiting(cluster).len() == stored);
+    let listed = |cluster: &Cluster, path| cluster.get(0, path)["proposals"].as_array().expect("a list").clone();
+    let waiting = |cluster: &Cluster| listed(cluster, "/v1/proposals");
+    let ended = || listed(cluster, "/v1/proposals?folder=ended");
+    until("the stored proposals are read", || waiting(cluster).len() + ended().len() == stored);
     (1..NODES).for_each(|node| cluster.start_node(node));
     (0..NODES).for_each(|node| cluster.wait_ready(node));
     until("none has expired", || waiting(cluster).iter().all(|one| one["expires"].as_u64() > Some(now().millis())));

@@ -48,6 +48,9 @@ struct RawType {
     /// A list of the fields that every node indexes.
     #[serde(default)]
     indexes: Vec<String>,
+    /// With `true`, the ledger keeps a tally of its records, so that statements prove that none is left out. It never ends.
+    #[serde(default)]
+    tally: bool,
     /// The values that a `field` goes through: `first` lists those of a new record. Each of `steps` has `from` and `to`,
     /// and may have a `policy` in place of `amend`, and `fields` that may change with it.
     states: Option<States>,
@@ -85,6 +88,7 @@ pub struct TypeFile {
     pub policy: Option<Policy>,
     pub keyed: Option<KeyRules>,
     pub indexes: Vec<String>,
+    pub tally: bool,
 }
 
 impl TypeFile {
@@ -92,7 +96,7 @@ impl TypeFile {
         let wrong = |key: &str, what: String| {
             ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(&what)))
         };
-        let RawType { schema, key, common, policy, amend, cancel, fixed, references, indexes, states } =
+        let RawType { schema, key, common, policy, amend, cancel, fixed, references, indexes, tally, states } =
             parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)?;
         let schema = match schema {
             yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
@@ -110,7 +114,7 @@ impl TypeFile {
                 return Err(wrong("key", what.into()));
             }
         };
-        let file = Self { schema, policy, keyed, indexes };
+        let file = Self { schema, policy, keyed, indexes, tally };
         let fields = Fields::of(&file.schema.plain.to_json().unwrap_or_default());
         for (list, field) in file.named_fields() {
             fields.check_path(&field).map_err(|what| wrong(list, what))?;
@@ -120,8 +124,8 @@ impl TypeFile {
     }
 
     pub fn under(&self, rules: RulesVersion) -> TypeDefinition {
-        let Self { schema, policy, keyed, indexes } = self.clone();
-        TypeDefinition { schema: schema.under(rules), policy, keyed, indexes }
+        let Self { schema, policy, keyed, indexes, tally } = self.clone();
+        TypeDefinition { schema: schema.under(rules), policy, keyed, indexes, tally }
     }
 
     /// Each field that it names, with the key of the file that does.

@@ -62,6 +62,7 @@ mod rules;
 mod rust_client;
 mod service;
 mod start_up;
+mod statements;
 mod terminal;
 mod waiting;
 mod webhooks;

@@ -112,7 +112,8 @@ fn policy_lines(set: &[NamedEntry<PolicyEntry>]) -> Vec<String> {
     set.chain(unset).collect()
 }
 
-fn type_line(ListedRecordType { name, policy, keyed, indexes, standing, revision }: &ListedRecordType) -> String {
+fn type_line(listed: &ListedRecordType) -> String {
+    let ListedRecordType { name, policy, keyed, indexes, tally_since, standing, revision } = listed;
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
     let mut more = String::new();
     if let Some(KeyRules { key, common, references, states, .. }) = keyed {
@@ -121,6 +122,7 @@ fn type_line(ListedRecordType { name, policy, keyed, indexes, standing, revision
         more.extend(states.iter().map(|states| format!("  states in {}", states.field)));
     }
     more.extend((!indexes.is_empty()).then(|| format!("  indexes {}", names(indexes))));
+    more.extend(tally_since.map(|_| "  tally"));
     format!("{name}  {standing}  {policy}  revision {revision}{more}")
 }
 
@@ -239,6 +241,7 @@ mod tests {
             revision: 3,
             keyed: None,
             indexes: vec![],
+            tally_since: None,
         };
         assert_eq!(type_line(&trade), "trade  suspended  no policy  revision 3");
         let (id, author) = (genesis.id(), user.identity());

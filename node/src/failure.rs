@@ -184,6 +184,7 @@ impl From<ClientError> for Failure {
             | ClientError::BadReceipt { .. }
             | ClientError::BadStateProof { .. }
             | ClientError::BadRecordProof { .. }
+            | ClientError::BadStatement { .. }
             | ClientError::OtherRevision { .. }
             | ClientError::Edit(_)
             | ClientError::BadIntroduction { .. }

@@ -20,8 +20,10 @@ pub mod view;
 
 pub use minidlt_consensus::{consensus, sync};
 pub use minidlt_core::{calendar, canonical_text, codec, crypto, hiding, limits, merkle, types, verified, vote};
-pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, validator_history};
-pub use minidlt_rules::{block, draft, evidence, governance, keyed, load, record_type, registry, tagged, transaction};
+pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
+pub use minidlt_rules::{
+    block, draft, evidence, governance, keyed, load, record_type, registry, tagged, tally, transaction,
+};
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.
 pub mod private {

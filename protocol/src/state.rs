@@ -3,10 +3,11 @@
 //! Keys are readable: `network`, `organisation/Org01`, `node/node0@Org01`, `user/admin@Org01`, `policy/orderers`,
 //! `evidence/node3@Org04`; after a recovery also `predecessor`. Values
 //! are CBOR. A contract has its entry under `contract/NAME`, its module under `module/HASH`, and its own keys under
-//! `state/NAME/`. Modules and the values of contracts are stored as they are. Records with a key are under `record/`.
+//! `state/NAME/`. Modules and the values of contracts are stored as they are. Records with a key and tallies are
+//! under `record/`.
 //!
 //! Only a block that changes something writes a new version, and a block reads only the entries that it needs. So
-//! blocks of plain records cost the tree nothing.
+//! blocks of plain records cost the tree nothing, unless their type has a tally.
 
 mod contracts;
 
@@ -27,6 +28,7 @@ use minidlt_rules::{
     private::{CustodyChange, PrivateRecord},
     registry::{EntryKey, Registry},
     tagged::TagTable,
+    tally::{self, Journal, PurgeEntry, purge_key},
     transaction::{Effect, Transaction, private_record},
 };
 
@@ -82,7 +84,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         changed: Vec::new(),
         called: Vec::new(),
     };
-    let (mut outcomes, mut leaves) = (Vec::new(), Vec::new());
+    let (mut outcomes, mut leaves, mut journal) = (Vec::new(), Vec::new(), Journal::new(registry));
     for (transaction, position) in transactions.zip(0..) {
         let outcome = match &transaction.effect {
             // Records do not change the state. Being in the block is their effect.
@@ -95,11 +97,16 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
             Effect::Contract(change) => state.contract(change, transaction, position)?,
             Effect::Invoke(invoke) => state.invoke(invoke, transaction, position)?,
         };
+        if outcome.is_ok() {
+            journal.add(transaction, position as u32)?;
+        }
         let leaf = ResultLeaf { transaction: transaction.id, position, count, outcome };
         leaves.push(leaf.hash());
         outcomes.push(leaf.outcome);
     }
-    state.finish(head.height.next());
+    let block = Moment { created: header.created, height: head.height.next() };
+    journal.write(&**reader, block, &mut state.writes)?;
+    state.finish(block.height);
     if !registry.unwritten.is_empty() {
         Arc::make_mut(&mut state.registry).unwritten.clear();
     }
@@ -177,7 +184,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     }
 
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has
-    /// nothing of it, except that a purge ends a record with a key.
+    /// nothing of it, except that a purge ends a record with a key, and is noted for statements.
     fn custody(&mut self, change: &CustodyChange, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         // When a ledger is checked, the reader also has blocks that come later.
         let found = self.reader.committed(change.record())?.filter(|found| found.height <= self.head.height);
@@ -189,11 +196,25 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         let written = match (checked, change, &private) {
             (Ok(()), CustodyChange::Purge(purge), Some(private)) => {
                 let origin = origin(transaction, self.head, self.created, self.before);
-                TagTable::at(&**self.reader, origin.head).with(&self.writes).purge((&purge.record, private), &origin)?
+                let table = TagTable::at(&**self.reader, origin.head).with(&self.writes);
+                let written = table.purge((&purge.record, private), &origin)?;
+                if written.is_ok() {
+                    self.note_purge((&purge.record, private), transaction.id)?;
+                }
+                written
             }
             _ => checked.map(|()| None),
         };
         Ok(self.write(written))
+    }
+
+    fn note_purge(&mut self, (id, private): (&Hash, &PrivateRecord), transaction: Hash) -> Result<(), StateError> {
+        let tally = private.record_type.as_ref().and_then(|name| self.before.record_types.get(name)?.tally_since);
+        let key = purge_key(id, private).into_bytes();
+        if tally.is_some() && self.get(&key)?.is_none() {
+            self.writes.insert(key, Some(codec::encode(&PurgeEntry { transaction })));
+        }
+        Ok(())
     }
 
     fn write(&mut self, written: Result<Option<Row>, impl ToString>) -> ExecutionResult {
@@ -221,6 +242,9 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             self.disable_deserted(position);
             validators = Arc::make_mut(&mut self.registry).update_validators(height);
             self.changed.extend(validators.last().cloned().map(|set| (set, position)));
+        }
+        if self.changed.iter().any(|(key, _)| matches!(key, EntryKey::RecordType(_))) {
+            self.writes.extend(tally::mark(&self.registry));
         }
         let changed = self.changed.iter().map(|(key, _)| key).chain(&validators);
         self.writes.extend(changed.map(|key| (key.to_bytes(), self.registry.encoded(key))));
@@ -277,6 +301,7 @@ pub fn genesis_writes(genesis: &Genesis) -> Writes {
         writes.insert(PREDECESSOR_KEY.into(), Some(codec::encode(&predecessor.origin())));
     }
     writes.extend([(b"network".to_vec(), Some(codec::encode(&settings)))].into_iter().chain(entries));
+    writes.extend(tally::mark(&registry));
     writes
 }
 

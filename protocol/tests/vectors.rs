@@ -142,6 +142,7 @@ fn transactions(vectors: &mut Vectors) {
         standing: None,
         keyed: None,
         indexes: vec![],
+        tally: false,
     };
     vectors.encoded("change, set_record_type", &Change::SetRecordType(set));
     let schema = Schema::compile(&schema).expect("it is a schema");
@@ -152,6 +153,7 @@ fn transactions(vectors: &mut Vectors) {
         revision: 1,
         keyed: None,
         indexes: vec![],
+        tally_since: None,
     };
     vectors.encoded("state, record-type/trade", &trade);
     contracts(vectors, &network);

@@ -12,6 +12,7 @@ use minidlt_protocol::{
     record_proof::RecordProof,
     state::{ExecutionResult, Row},
     state_proof::StateProof,
+    statement::CertifiedHead,
     transaction::TransactionBytes,
     types::{Hash, Height, Identity},
     vote::Certificate,
@@ -51,6 +52,8 @@ pub trait Ledger: Send + Sync + 'static {
     fn entry(&self, key: &str) -> Result<(Height, Option<Vec<u8>>), ReadError>;
     /// The proof of this entry, or of its absence. `None` before the first block.
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError>;
+    /// The head's header, and what leads to it from the genesis. `None` before the first block.
+    fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError>;
     /// The membership proof of all members, `me` first. `None` before the first block.
     fn membership_proof(&self, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError>;
     /// The transactions that changed the value of a key of the state, the oldest first: at most `limit`, after `after`.
@@ -145,6 +148,10 @@ impl Ledger for Reader {
 
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError> {
         self.state_proof(key)
+    }
+
+    fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError> {
+        self.certified_head()
     }
 
     fn history(

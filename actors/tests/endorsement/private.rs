@@ -78,6 +78,7 @@ async fn private_record_that_came_with_a_share_must_fit_its_type_too() {
             revision: 0,
             keyed: None,
             indexes: vec![],
+            tally_since: None,
         };
         Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
     });

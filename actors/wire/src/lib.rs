@@ -35,6 +35,7 @@ mod query;
 mod record_lists;
 mod records;
 mod registry;
+mod statements;
 mod submission;
 mod transactions;
 
@@ -42,7 +43,8 @@ pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transact
 
 pub use self::{
     admin::*, blocks::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, node::*, problem::*,
-    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, submission::*, transactions::*,
+    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, statements::*, submission::*,
+    transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -59,6 +61,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         transactions::endpoints,
         records::endpoints,
         record_lists::endpoints,
+        statements::endpoints,
         proposals::endpoints,
         registry::endpoints,
         display_names::endpoints,

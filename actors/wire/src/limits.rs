@@ -151,7 +151,7 @@ pub const COMPARED_ROWS: usize = 1_000;
 pub const PAGE_KEYS: usize = 100;
 /// Queries and simulations of contracts that run at the same time. Shared. Others wait for [`QUERY_WAIT`], then 429.
 pub const QUERIES: usize = 4;
-/// Attachments that are received or sent at the same time. Shared. Others wait for their turn.
+/// Attachments and statements that are received or sent at the same time. Shared. Others wait for their turn.
 pub const TRANSFERS: usize = 8;
 /// The fuel of a contract's query. Beyond it: 422. A simulation has what it asks for, as a call.
 pub const QUERY_FUEL: u64 = 20_000_000;

@@ -50,7 +50,7 @@ kinds! {
     RequestTimeout("request-timeout", 408, "The request took too long to come") => "Look at the caller's network.",
     /// The transaction is committed, but the next block, which certifies its result, is not.
     ReceiptNotReady("receipt-not-ready", 409, "The receipt is not ready") => "Ask again in a moment.",
-    /// A proof was asked for before the first block.
+    /// A proof was asked for before the first block, or a statement of a time after the last one.
     NothingCertified("nothing-certified", 409, "There is nothing to prove it by yet")
         => "Ask again when a block is committed.",
     /// The same work is being done already, or a proposal that is to be ended is submitted.

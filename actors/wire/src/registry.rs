@@ -9,7 +9,7 @@ use minidlt_protocol::{
     record_type::RecordType,
     registry::{KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
     state_proof::StateProof,
-    types::{Height, Name},
+    types::{Height, Name, Timestamp},
 };
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
@@ -121,6 +121,9 @@ pub struct ListedRecordType {
     pub keyed: Option<KeyRules>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub indexes: Vec<String>,
+    /// Since when it has a tally; 0 if it always had. Left out if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tally_since: Option<Timestamp>,
     pub standing: MemberStatus,
     pub revision: u64,
 }

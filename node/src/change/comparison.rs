@@ -19,7 +19,7 @@ use serde_json::Value;
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 20] = [
+const PARTS: [&str; 21] = [
     "standing",
     "policy",
     "key",
@@ -30,6 +30,7 @@ const PARTS: [&str; 20] = [
     "references",
     "states",
     "indexes",
+    "tally",
     "invokers",
     "schema",
     "version",
@@ -83,6 +84,9 @@ fn flat(mut record_type: Value) -> Value {
     {
         parts.extend(rules);
     }
+    if record_type.get("tally_since").is_some() {
+        record_type["tally"] = true.into();
+    }
     record_type
 }
 
@@ -115,9 +119,13 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
     let mut set = set.map(Value::take).unwrap_or_default();
     match operation {
         Operation::Change(change) if matches!(**change, Change::SetRecordType(_)) => {
-            // It replaces the whole type: what it leaves out is gone.
+            // It replaces the whole type: what it leaves out is gone, except a tally.
             let mut set = flat(set);
-            for part in PARTS.into_iter().filter(|part| now.get(part).is_some()).chain(["policy", "standing"]) {
+            for part in PARTS
+                .into_iter()
+                .filter(|part| *part != "tally" && now.get(part).is_some())
+                .chain(["policy", "standing"])
+            {
                 set[part] = set[part].take();
             }
             set
@@ -233,6 +241,7 @@ mod tests {
                 standing: None,
                 keyed: None,
                 indexes: vec![],
+                tally: false,
             });
             let operation = Operation::Change(set.into());
             differences(&now, &set_by(&operation, &now))

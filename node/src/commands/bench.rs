@@ -53,6 +53,9 @@ pub struct Bench {
     /// Use random keys for the records, in place of counted ones
     #[arg(long, requires = "keyed")]
     random_keys: bool,
+    /// Give the type of the records a tally
+    #[arg(long, requires = "keyed", conflicts_with = "network")]
+    tally: bool,
     /// Call this contract in place of submitting records: its files are NAME.wasm and NAME.bench.json
     #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction")]
     contract: Option<Name>,
@@ -136,7 +139,11 @@ impl Bench {
             records_per_transaction: self.records_per_transaction,
             network: self.network,
             contract,
-            keyed: self.keyed.then_some(Keyed { fill: self.fill as usize, random_keys: self.random_keys }),
+            keyed: self.keyed.then_some(Keyed {
+                fill: self.fill as usize,
+                random_keys: self.random_keys,
+                tally: self.tally,
+            }),
         };
         let report = block_on(bench::run(plan, &say::notices()))?;
         // The result took long to measure, so it is printed even if the file cannot be written.

@@ -33,6 +33,7 @@ mod send;
 mod sql;
 mod start;
 mod state_proof;
+mod statement;
 mod status;
 mod submit;
 mod template;
@@ -97,6 +98,7 @@ commands! {
     Deliver(deliver::Deliver),
     Compare(compare::Compare),
     Receipt(receipt::ReceiptCommand),
+    Statement(statement::StatementCommand),
     StateProof(state_proof::StateProofCommand),
     Introduction(introduction::IntroductionCommand),
     Verify(verify::Verify),

@@ -69,6 +69,9 @@ struct Set {
     /// as in '{"organisation_in": "/seller", "role": "submitter"}'.
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
+    /// Have the ledger keep a tally of its records from now on, for `minidlt statement`; a tally never ends
+    #[arg(long)]
+    tally: bool,
     /// Keep what you do not give of an existing type: its schema, policies, key, references, indexes and states, and
     /// that it is suspended
     #[arg(long)]
@@ -98,12 +101,12 @@ impl RecordTypeCommand {
 
 impl Set {
     fn run(self) -> Result<(), Failure> {
-        let Self { author, name, from, schema: path, policy, keep } = self;
-        let (schema, policy, keyed, indexes) = match from.as_deref().map(TypeFile::load).transpose()? {
-            Some(TypeFile { schema, policy, keyed, indexes }) => (Some(schema), policy, keyed, indexes),
+        let Self { author, name, from, schema: path, policy, tally, keep } = self;
+        let (schema, policy, keyed, indexes, tally) = match from.as_deref().map(TypeFile::load).transpose()? {
+            Some(file) => (Some(file.schema), file.policy, file.keyed, file.indexes, file.tally || tally),
             None => {
                 let schema = path.as_deref().map(SchemaFile::load).transpose()?;
-                (schema, policy.as_deref().map(policy::parse).transpose()?, None, Vec::new())
+                (schema, policy.as_deref().map(policy::parse).transpose()?, None, Vec::new(), tally)
             }
         };
         // If it is no valid schema, the node refuses it.
@@ -115,7 +118,8 @@ impl Set {
             let (rules, listed) = (node.status().await?.rules.version, node.listed_type(&name).await?);
             let set = match schema.map(|schema| schema.under(rules)) {
                 Some(schema) if !keep => {
-                    let set = SetRecordType { policy, keyed, indexes, ..SetRecordType::new(name.clone(), schema) };
+                    let set =
+                        SetRecordType { policy, keyed, indexes, tally, ..SetRecordType::new(name.clone(), schema) };
                     replacing(set, listed.as_ref())?
                 }
                 schema => {
@@ -125,6 +129,7 @@ impl Set {
                         policy: policy.or(now.policy),
                         keyed: kept(keyed, now.keyed),
                         indexes: if indexes.is_empty() { now.indexes } else { indexes },
+                        tally: tally || now.tally,
                         ..now
                     }
                 }

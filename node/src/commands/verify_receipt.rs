@@ -1,8 +1,11 @@
-//! `minidlt verify-receipt`: checks receipts, record proofs and state proofs offline, with only the genesis file.
+//! `minidlt verify-receipt`: checks receipts, statements and other proofs offline, with only the genesis file.
+
+mod documents;
+mod statements;
 
 use std::{
     fmt,
-    io::Write as _,
+    io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
@@ -10,6 +13,7 @@ use minidlt_client::{
     ClientError,
     files::read_text,
     keyed::Keys,
+    proofs::statements::is_statement,
     proposals::{ProposalProof, ProvenProposal},
     time::rfc3339,
 };
@@ -18,7 +22,8 @@ use minidlt_protocol::{
     codec,
     draft::Draft,
     genesis::Genesis,
-    private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES},
+    keyed::Document,
+    private::{Attachment, DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES},
     receipt::Receipt,
     record_proof::{ProvenRecord, RecordProof},
     registry::EntryKey,
@@ -31,14 +36,18 @@ use openssl::sha::sha256;
 use serde_json::{Value, json};
 use thiserror::Error;
 
-use super::proposals::words::{does, said};
+use self::documents::Documents;
+use super::{
+    proposals::words::{does, said},
+    statement::told,
+};
 use crate::{
     failure::Failure,
     lines::document,
     say::{self, one_line},
 };
 
-/// Check receipts, and proofs of records, of the state and of proposals offline, with the genesis file
+/// Check receipts, statements, and proofs of records, of the state and of proposals offline, with the genesis file
 ///
 /// Exits with 1 if any is bad, otherwise with 2 if any cannot be read.
 #[derive(Debug, clap::Args)]
@@ -49,7 +58,10 @@ pub struct VerifyReceipt {
     /// Check that they are from the network of this genesis file
     #[arg(long, value_name = "FILE")]
     genesis: PathBuf,
-    /// Also show the id of the network, what was agreed, and who endorsed it
+    /// Also check that this file is a document of one of the proofs, byte for byte; may be repeated
+    #[arg(long, value_name = "FILE")]
+    document: Vec<PathBuf>,
+    /// Also show the id of the network, what was agreed, and who endorsed it; of a statement, each record
     #[arg(long)]
     show: bool,
 }
@@ -73,6 +85,15 @@ impl fmt::Display for Flaw {
 
 impl std::error::Error for Flaw {}
 
+impl From<ClientError> for Flaw {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Unreadable { .. } => Self::Unreadable(error.to_string()),
+            _ => Self::Bad(error.to_string()),
+        }
+    }
+}
+
 #[derive(Debug, Default, Error)]
 #[error("{bad} of {all} proofs are bad{}", also_unreadable(*unreadable))]
 struct Bad {
@@ -95,18 +116,42 @@ struct Unreadable {
 impl VerifyReceipt {
     pub fn run(self) -> Result<(), Failure> {
         let genesis = load_genesis(&self.genesis)?;
-        let mut found = Bad { all: self.files.len(), ..Bad::default() };
+        let (mut documents, mut periods) = (Documents::read(&self.document)?, Vec::new());
+        let mut found = Bad { all: self.files.len() + self.document.len(), ..Bad::default() };
         let mut printed = Ok(());
+        let mut tell = |verdict: Result<io::Result<()>, Flaw>| {
+            let said = verdict.unwrap_or_else(|flaw| {
+                found.count(&flaw);
+                writeln!(say::out(), "{flaw}")
+            });
+            if printed.is_ok() {
+                printed = said;
+            }
+        };
+        let ok = |proven: String| writeln!(say::lines(), "ok: {proven}");
         for file in &self.files {
-            let verdict = match verify(file, &genesis, self.show) {
-                Ok(proven) => writeln!(say::lines(), "ok: {proven}"),
-                Err(flaw) => {
-                    found.count(&flaw);
-                    writeln!(say::out(), "{flaw}")
+            if !is_statement(file) {
+                tell(verify_with(file, &genesis, self.show, &mut documents).map(ok));
+                continue;
+            }
+            // A statement names its documents before it is known to be good.
+            let mut compared = documents.clone();
+            match statements::verify(file, &genesis, &mut compared) {
+                Err(flaw) => tell(Err(flaw)),
+                Ok(summary) => {
+                    tell(Ok(ok(told(&summary))));
+                    if self.show {
+                        tell(statements::show(file, &genesis, &summary));
+                    }
+                    documents = compared;
+                    periods.push((file.clone(), summary));
                 }
-            };
-            printed = printed.and(verdict);
+            }
         }
+        for seam in statements::seams(periods) {
+            seam.map_or_else(say::warn, |fit| tell(Ok(ok(one_line(&fit)))));
+        }
+        documents.verdicts().for_each(|verdict| tell(verdict.map(|said| ok(one_line(&said))).map_err(Flaw::Bad)));
         // A bad proof is reported even if the lines cannot be printed.
         found.verdict()?;
         printed.map_err(Failure::from)
@@ -136,21 +181,26 @@ const MAX_BYTES: usize =
 
 /// What a good file proves, in one line and, if `show`, in more below it; or what is wrong with the file.
 pub fn verify(file: &Path, genesis: &Genesis, show: bool) -> Result<String, Flaw> {
-    let text = read_text(file, MAX_BYTES).map_err(|error| match error {
-        ClientError::Unreadable { .. } => Flaw::Unreadable(error.to_string()),
-        _ => Flaw::Bad(error.to_string()),
+    verify_with(file, genesis, show, &mut Documents::default())
+}
+
+/// The same, and compares the documents of a good file.
+fn verify_with(file: &Path, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, Flaw> {
+    let text = read_text(file, MAX_BYTES).map_err(|error| match Flaw::from(error) {
+        Flaw::Bad(what) => Flaw::Bad(format!("{what}; if it is a document, name it with --document")),
+        unreadable => unreadable,
     })?;
     // These quotation marks would be escaped in the strings of another proof.
     let proven = if ProposalProof::is_one(&text) {
         proposal(&text, genesis, show)
     } else if text.contains("\"minidlt_disclosure\":") {
-        disclosure(&text, genesis, show)
+        disclosure(&text, genesis, show, documents)
     } else if text.contains("\"minidlt_record_proof\":") {
-        record_proof(&text, genesis, show)
+        record_proof(&text, genesis, show, documents)
     } else if is_state_proof(&text) {
         state_proof(&text, genesis, show)
     } else {
-        receipt(&text, genesis, show)
+        receipt(&text, genesis, show, documents)
     };
     proven.map_err(|what| Flaw::Bad(format!("{}: {what}", file.display())))
 }
@@ -170,12 +220,15 @@ fn described(result: &ExecutionResult) -> String {
     }
 }
 
-fn receipt(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
+fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
     let receipt = Receipt::from_text(text).map_err(|error| error.to_string())?;
     let transaction = receipt.verify(genesis).map_err(|error| error.to_string())?;
     let mut said = says(&receipt, &transaction, genesis);
     for one in transaction.documents().into_iter().flat_map(|content| content.attachments) {
         said.push_str(&format!("; {}", document(&one.name, one.bytes, &one.sha256)));
+        if receipt.result.is_ok() {
+            documents.compare(&one, transaction.id);
+        }
     }
     // Who is shown the receipt of a weight must not take that for the last word.
     if matches!(transaction.effect, Effect::Revise(_)) && !matches!(receipt.result, ExecutionResult::Failed { .. }) {
@@ -185,11 +238,14 @@ fn receipt(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> 
 }
 
 /// What a receipt says, and the disclosed fields of its private record.
-fn disclosure(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
+fn disclosure(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
     let disclosure = Disclosure::from_text(text).map_err(|error| error.to_string())?;
     let transaction = disclosure.verify(genesis).map_err(|error| error.to_string())?;
     let mut said = says(&disclosure.receipt, &transaction, genesis);
-    for DisclosedField { name, value, attachment, .. } in &disclosure.fields {
+    for field @ DisclosedField { name, value, attachment, .. } in &disclosure.fields {
+        if let Some(one) = field.attached().filter(|_| disclosure.receipt.result.is_ok()) {
+            documents.compare(&one, transaction.id);
+        }
         let value = value.to_json().map_err(|error| error.to_string())?;
         // A field can look like the size and the hash of a file.
         let attachment = if *attachment { "attachment " } else { "" };
@@ -283,7 +339,7 @@ fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Stri
 }
 
 /// What a record proof says. The time is that of the next block: until then it stayed so.
-fn record_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
+fn record_proof(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
     let proof = RecordProof::from_text(text).map_err(|error| error.to_string())?;
     let ProvenRecord { height, until, ids, revision } = proof.verify(genesis).map_err(|error| error.to_string())?;
     let when = format!("block {height} of {} at {}", network(genesis, &proof.network), rfc3339(until));
@@ -294,8 +350,9 @@ fn record_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Str
                 let (author, time) = (&revision.author, rfc3339(revision.created));
                 more += &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
             }
-            for one in revision.documents.iter().filter(|_| show) {
-                more += &format!("\n    {}", document(&one.name, one.bytes, &one.sha256));
+            for Document { name, bytes, sha256, transaction } in revision.documents.iter().cloned() {
+                more.extend(show.then(|| format!("\n    {}", document(&name, bytes, &sha256))));
+                documents.compare(&Attachment { name, bytes, sha256 }, transaction);
             }
             let how = if revision.cancelled { ", and cancelled the record" } else { "" };
             format!(

@@ -15,7 +15,7 @@ pub fn leaf_hash(bytes: &[u8]) -> Hash {
     finish(Sha256::new().chain_update([0]).chain_update(bytes))
 }
 
-fn inner_hash(left: &Hash, right: &Hash) -> Hash {
+pub(crate) fn inner_hash(left: &Hash, right: &Hash) -> Hash {
     finish(Sha256::new().chain_update([1]).chain_update(left.as_bytes()).chain_update(right.as_bytes()))
 }
 

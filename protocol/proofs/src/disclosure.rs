@@ -20,8 +20,8 @@ use minidlt_core::{
     canonical_text::{self, CanonicalTextError},
     codec::clip,
     content::Content,
-    private::{PrivateContent, PrivateError, SaltedField, is_false, root_by},
-    types::Hash,
+    private::{Attachment, PrivateContent, PrivateError, SaltedField, is_false, root_by},
+    types::{Hash, Identity},
 };
 use minidlt_rules::{
     private::PrivateRefused,
@@ -84,19 +84,51 @@ impl From<PrivateError> for DisclosureError {
     }
 }
 
+impl DisclosedField {
+    /// Those of the fields with these names that the content has.
+    pub fn of(content: &PrivateContent, names: &[String]) -> Result<Vec<Self>, PrivateError> {
+        let (known, leaves) = (content.fields()?, content.leaves()?);
+        let disclose = |name: &String| {
+            let field = known.iter().find(|field| field.name == *name)?;
+            let leaf = field.leaf();
+            let inclusion = InclusionProof::of(&leaves, leaves.iter().position(|one| *one == leaf)?)?;
+            let SaltedField { name, value, salt, attachment } = field.clone();
+            Some(Self { name, value, salt, attachment, inclusion })
+        };
+        Ok(names.iter().filter_map(disclose).collect())
+    }
+
+    /// The file, if it is an attachment.
+    pub fn attached(&self) -> Option<Attachment> {
+        let value = self.attachment.then(|| self.value.in_place().ok())??;
+        let member = |name| value.member(name)?.scalar();
+        let (bytes, sha256) = (member("bytes")?.as_u64()?, member("sha256")?.as_str()?.parse().ok()?);
+        Some(Attachment { name: self.name.clone(), bytes, sha256 })
+    }
+}
+
+/// Checks that fields are those of this author's private record with this root.
+pub(crate) fn check_fields(fields: &[DisclosedField], author: &Identity, root: &Hash) -> Result<(), DisclosureError> {
+    let mut seen = BTreeSet::new();
+    for DisclosedField { name, value, salt, attachment, inclusion } in fields {
+        if !seen.insert(name) {
+            return Err(DisclosureError::Twice(clip(name)));
+        }
+        let field = SaltedField { name: name.clone(), value: value.clone(), salt: *salt, attachment: *attachment };
+        if inclusion.root(field.leaf()).map(|tree| root_by(author, &tree)) != Some(*root) {
+            return Err(DisclosureError::Field(clip(name)));
+        }
+    }
+    Ok(())
+}
+
 impl Disclosure {
     /// Discloses the fields with these names. `content` is that of the record in the receipt's transaction.
     pub fn new(receipt: Receipt, content: &PrivateContent, names: &[String]) -> Result<Self, DisclosureError> {
-        let (known, leaves) = (content.fields()?, content.leaves()?);
-        let fields = names.iter().map(|name| {
-            let found = known.iter().find(|field| field.name == *name);
-            let at = found.and_then(|field| leaves.iter().position(|leaf| *leaf == field.leaf()));
-            let (field, at) = found.zip(at).ok_or_else(|| DisclosureError::NoField(clip(name)))?;
-            let SaltedField { name, value, salt, attachment } = field.clone();
-            let inclusion = InclusionProof::of(&leaves, at).ok_or_else(|| DisclosureError::NoField(clip(&name)))?;
-            Ok(DisclosedField { name, value, salt, attachment, inclusion })
-        });
-        let fields = fields.collect::<Result<_, DisclosureError>>()?;
+        let fields = DisclosedField::of(content, names)?;
+        if let Some(absent) = names.iter().find(|name| fields.iter().all(|field| field.name != **name)) {
+            return Err(DisclosureError::NoField(clip(absent)));
+        }
         Ok(Self { minidlt_disclosure: DISCLOSURE_VERSION, fields, receipt })
     }
 
@@ -120,17 +152,7 @@ impl Disclosure {
         if self.fields.is_empty() {
             return Err(DisclosureError::Empty);
         }
-        let mut seen = BTreeSet::new();
-        for DisclosedField { name, value, salt, attachment, inclusion } in &self.fields {
-            if !seen.insert(name) {
-                return Err(DisclosureError::Twice(clip(name)));
-            }
-            let field = SaltedField { name: name.clone(), value: value.clone(), salt: *salt, attachment: *attachment };
-            let root = inclusion.root(field.leaf()).map(|tree| root_by(&transaction.author, &tree));
-            if root != Some(private.root) {
-                return Err(DisclosureError::Field(clip(name)));
-            }
-        }
+        check_fields(&self.fields, &transaction.author, &private.root)?;
         Ok(transaction)
     }
 }

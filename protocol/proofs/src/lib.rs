@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! certified, proven ◀─ validator_history ◀─ genesis ◀─ receipt, state_proof, membership
-//! receipt ◀─ disclosure      state_proof ◀─ record_proof
+//! receipt ◀─ disclosure      state_proof ◀─ record_proof      disclosure, record_proof ◀─ statement
 //! ```
 
 #![forbid(unsafe_code)]
@@ -20,4 +20,5 @@ pub mod proven;
 pub mod receipt;
 pub mod record_proof;
 pub mod state_proof;
+pub mod statement;
 pub mod validator_history;

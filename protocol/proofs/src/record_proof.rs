@@ -178,9 +178,7 @@ impl RecordProof {
             header: self.header.clone(),
         };
         let height = of_root.verify(genesis)?;
-        let root = self.root.value.as_ref().map_or(Ok(*NOTHING.as_bytes()), |Base64(root)| root.as_slice().try_into());
-        let root = root.ok().filter(|_| self.root.key == RECORDS_ROOT);
-        Ok((height, Hash::from_bytes(root.ok_or(RecordProofError::Part("root: it is not that of the records"))?)))
+        Ok((height, records_root(&self.root).ok_or(RecordProofError::Part("root: it is not that of the records"))?))
     }
 
     /// Without the type, anybody could prove a record absent from a place where it would never be.
@@ -219,4 +217,10 @@ impl RecordProof {
         check_spelling(&self.key, &keyed, &schema)?;
         Ok(keyed)
     }
+}
+
+/// The root of the tree of records. `None` if this is another entry of the state.
+pub(crate) fn records_root(entry: &ProvenEntry) -> Option<Hash> {
+    let root = entry.value.as_ref().map_or(Ok(*NOTHING.as_bytes()), |Base64(root)| root.as_slice().try_into());
+    root.ok().filter(|_| entry.key == RECORDS_ROOT).map(Hash::from_bytes)
 }

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
-//! transaction ◀─ draft, load ◀─ block
+//! transaction ◀─ draft, load, tally      load ◀─ block
 //! ```
 
 #![forbid(unsafe_code)]
@@ -23,4 +23,5 @@ pub mod registry;
 pub mod result;
 pub mod schema;
 pub mod tagged;
+pub mod tally;
 pub mod transaction;

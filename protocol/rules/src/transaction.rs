@@ -191,7 +191,8 @@ impl Transaction {
             }
             Effect::Revise(edits) => revise::permit(edits, registry)?,
             Effect::Change(change) if registry.rules < keyed::SINCE => {
-                if matches!(&**change, Change::SetRecordType(set) if set.keyed.is_some() || !set.indexes.is_empty()) {
+                if matches!(&**change, Change::SetRecordType(set) if set.keyed.is_some() || !set.indexes.is_empty() || set.tally)
+                {
                     return Err(EditRefused::Rules(registry.rules).into());
                 }
             }

@@ -19,6 +19,7 @@ mod records;
 mod registry;
 mod search;
 mod signed;
+mod statements;
 mod status;
 mod submit;
 mod transactions;
@@ -61,6 +62,8 @@ fn handler(id: &str) -> Route {
         "getRecord" => web::to(records::get),
         "getRecordHistory" => web::to(records::history::get),
         "getRecordProof" => web::to(records::proof),
+        "getStatement" => web::to(statements::of_period),
+        "getRecordStatement" => web::to(statements::of_record),
         "compareRecords" => web::to(records::compare::post),
         "getProposals" => web::to(proposals::list::get),
         "propose" => web::to(proposals::post),

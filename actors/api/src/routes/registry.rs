@@ -48,17 +48,17 @@ fn named<'a, T: Clone + 'a>(entries: impl IntoIterator<Item = (&'a Name, &'a T)>
 
 pub async fn record_types(state: web::Data<State>) -> HttpResponse {
     let registry = state.api.members.registry();
-    let listed =
-        registry.record_types.iter().map(|(name, RecordType { policy, keyed, indexes, standing, revision, .. })| {
-            ListedRecordType {
-                name: name.clone(),
-                policy: policy.clone(),
-                keyed: keyed.clone(),
-                indexes: indexes.clone(),
-                standing: *standing,
-                revision: *revision,
-            }
-        });
+    let listed = registry.record_types.iter().map(
+        |(name, RecordType { policy, keyed, indexes, tally_since, standing, revision, .. })| ListedRecordType {
+            name: name.clone(),
+            policy: policy.clone(),
+            keyed: keyed.clone(),
+            indexes: indexes.clone(),
+            tally_since: *tally_since,
+            standing: *standing,
+            revision: *revision,
+        },
+    );
     HttpResponse::Ok().json(RecordTypes { record_types: listed.collect() })
 }
 

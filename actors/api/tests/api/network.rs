@@ -431,6 +431,10 @@ impl Ledger for Chain {
         Ok(None)
     }
 
+    fn certified_head(&self) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
+        Ok(None)
+    }
+
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError> {
         let Some(Block { header, .. }) = self.block(self.head().height)? else { return Ok(None) };
         let certificate = self.certificate(header.height)?.unwrap();

@@ -55,7 +55,15 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
     node.registries.send_modify(|registry| {
         let schema = Schema::compile(&Content::from_json(&json!({"properties": {"price": {"type": "number"}}})));
         let (policy, standing) = (None, MemberStatus::Active);
-        let trade = RecordType { schema: schema.unwrap(), policy, standing, revision: 0, keyed: None, indexes: vec![] };
+        let trade = RecordType {
+            schema: schema.unwrap(),
+            policy,
+            standing,
+            revision: 0,
+            keyed: None,
+            indexes: vec![],
+            tally_since: None,
+        };
         let registry = Arc::make_mut(registry);
         registry.rules = RulesVersion::SECOND;
         registry.put(Entry::RecordType("trade".parse().unwrap(), trade));

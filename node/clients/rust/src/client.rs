@@ -8,6 +8,7 @@ use std::{
 use minidlt_protocol::{
     private::Attachment,
     state::ExecutionResult,
+    statement::Summary,
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
 };
@@ -24,7 +25,10 @@ use crate::{
     error::ClientError,
     keyed::Request,
     notices::Notices,
-    proofs::receipts,
+    proofs::{
+        receipts,
+        statements::{self, Question},
+    },
     session::Session,
     signer::Signer,
     time::now,
@@ -108,6 +112,11 @@ impl Client {
     pub async fn receipt(&self, id: &Hash) -> Result<String, ClientError> {
         let genesis = &self.session.user.genesis;
         receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_PATIENCE).await
+    }
+
+    /// Writes a statement to a file, if it verifies against the user's genesis. [`statements::verify`] reads its records.
+    pub async fn statement(&self, of: &Name, question: &Question, file: &Path) -> Result<Summary, ClientError> {
+        statements::fetch(self.session.clone(), of, question, file, &mut ()).await
     }
 
     /// The names, sizes and digests of a transaction's documents, as its author signed them.

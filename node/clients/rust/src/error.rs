@@ -12,6 +12,7 @@ use minidlt_protocol::{
     record_proof::RecordProofError,
     registry::EntryKey,
     state_proof::StateProofError,
+    statement::StatementError,
     types::{Hash, Height, Name},
 };
 use minidlt_wire::{Problem, ProblemKind};
@@ -51,6 +52,8 @@ pub enum ClientError {
     BadStateProof { url: String, key: String, reason: Box<StateProofError> },
     #[error("{url} gave a proof of {record} that proves nothing: {reason}; it is not kept; give another --node")]
     BadRecordProof { url: String, record: String, reason: Box<RecordProofError> },
+    #[error("{url} gave a statement that proves nothing: {reason}; it is not kept; give another --node")]
+    BadStatement { url: String, reason: Box<StatementError> },
     #[error("{record} has revision {found}, and not {named}; look at it again; nothing was signed")]
     OtherRevision { record: String, named: u64, found: u64 },
     #[error("the record cannot be changed so: {0}")]

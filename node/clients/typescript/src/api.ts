@@ -859,6 +859,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/record-types/{name}/statement": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** All its records that concern an organisation in a period, with the proof that none is missing */
+        get: operations["getStatement"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/record-types/{record_type}": {
         parameters: {
             query?: {
@@ -997,6 +1014,23 @@ export interface paths {
         };
         /** The proof of its current revision, or that there is none, for use offline */
         get: operations["getRecordProof"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/records/{type}/{name}/statement": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** All its revisions, with the proof that none is missing */
+        get: operations["getRecordStatement"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2146,6 +2180,8 @@ export interface components {
             policy: components["schemas"]["Policy"] | null;
             revision: number;
             standing: components["schemas"]["Standing"];
+            /** @description Since when it has a tally; 0 if it always had. Left out if it has none. */
+            tally_since?: components["schemas"]["Time"];
         };
         LogLevel: {
             /** @enum {string} */
@@ -2639,6 +2675,8 @@ export interface components {
             schema: Record<string, unknown> | boolean;
             /** @description Records are accepted only while it is active. */
             standing?: components["schemas"]["Standing"];
+            /** @description Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none. */
+            tally_since?: components["schemas"]["Time"];
         };
         /** @description An entry of the state, as the last header certifies it. */
         RecordTypeAtHeight: {
@@ -2792,6 +2830,8 @@ export interface components {
             schema: Record<string, unknown> | boolean;
             /** @description Active if left out. */
             standing?: components["schemas"]["Standing"];
+            /** @description Gives it a tally, so that statements can be made. A tally stays, also if a later change leaves this out. From version 3 of the rules on. */
+            tally?: boolean;
         };
         SheetRow: {
             /** @description Any JSON. */
@@ -3041,6 +3081,7 @@ export interface components {
             policy?: components["schemas"]["Policy"];
             /** @description Any JSON. */
             schema: unknown;
+            tally?: boolean;
         };
         /** @description Updates a contract. Fields that are left out stay as they are. If the signers meet the current policy of the contract, the update is in force at once. Otherwise, it is only proposed. */
         UpdateContract: {
@@ -5113,6 +5154,76 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    getStatement: {
+        parameters: {
+            query?: {
+                /** @description The fields and attachments of private records to show, with commas between them; `\,` is a comma in a name. */
+                disclose?: string;
+                /** @description The caller's if left out. */
+                organisation?: components["schemas"]["Name"];
+                /** @description The period begins at this time, or with the tally if that is later. */
+                since?: components["schemas"]["Time"];
+                /** @description It ends just before this time, which must not be after that of the last block. That is the default. */
+                until?: components["schemas"]["Time"];
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a tally. */
+                name: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The statement, to be kept byte for byte. It is sent while it is made, so verify it: it may break off. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description Such as `bad-request`. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `nothing-certified`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
     getRecordType: {
         parameters: {
             query?: {
@@ -5503,6 +5614,65 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["RecordProof"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`, `nothing-certified`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `wrong-operation`. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getRecordStatement: {
+        parameters: {
+            query?: {
+                /** @description For a private record: what to show besides its key, as for the statement of a period. */
+                disclose?: string;
+                /** @description For a private record: all its holders, with commas between them. The caller's organisation may be left out. */
+                holders?: string;
+            };
+            header?: never;
+            path: {
+                /** @description A record type with a key. */
+                type: components["schemas"]["Name"];
+                /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The statement, to be kept byte for byte. It is sent while it is made, so verify it: it may break off. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
                 };
             };
             /** @description Such as `not-found`. */

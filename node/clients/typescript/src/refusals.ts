@@ -37,7 +37,7 @@ export class ReceiptNotReady extends Refused {
   static override readonly kind = "receipt-not-ready";
 }
 
-/** A proof was asked for before the first block. Ask again when a block is committed. */
+/** A proof was asked for before the first block, or a statement of a time after the last one. Ask again when a block is committed. */
 export class NothingCertified extends Refused {
   static override readonly kind = "nothing-certified";
 }
@@ -257,7 +257,7 @@ export class RecordDoesNotFit extends Refused {
   static override readonly kind = "record-does-not-fit";
 }
 
-/** Records with a key take the operation `revise`, and only they do. See `minidlt record-type show NAME`. */
+/** Records with a key take the operation `revise`, and only they do; a statement takes a type with a tally. See `minidlt record-type show NAME`. */
 export class WrongOperation extends Refused {
   static override readonly kind = "wrong-operation";
 }

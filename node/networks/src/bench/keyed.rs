@@ -73,7 +73,8 @@ impl Series {
         for (name, keyed) in [(series.record_type.clone(), trades), (basket_type(), baskets)] {
             if node.listed_type(&name).await?.is_none() {
                 let (what, schema) = (format!("setting type {name}"), Content::from_json(&json!({"type": "object"})));
-                let set = SetRecordType { keyed: Some(keyed), ..SetRecordType::new(name, schema) };
+                let set =
+                    SetRecordType { keyed: Some(keyed), tally: series.keyed.tally, ..SetRecordType::new(name, schema) };
                 let change = Operation::Change(Change::SetRecordType(set).into());
                 commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what)
                     .await?;

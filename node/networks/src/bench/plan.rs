@@ -39,4 +39,5 @@ pub struct Keyed {
     pub fill: usize,
     /// Otherwise they are counted, as the numbers of invoices are.
     pub random_keys: bool,
+    pub tally: bool,
 }

@@ -70,7 +70,7 @@ impl Privacy {
 }
 
 /// Refuses what could not be a part of a path. The node judges the rest.
-fn key(text: &str) -> Result<String, String> {
+pub(super) fn key(text: &str) -> Result<String, String> {
     let key = text.rsplit_once('@').map_or(text, |(key, _)| key);
     check_key(text).or_else(|_| check_key(key)).map(|()| text.into()).map_err(|why| format!("the key {why}"))
 }

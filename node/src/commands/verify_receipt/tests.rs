@@ -103,3 +103,23 @@ fn contract_result_cannot_imitate_an_output_line() {
     let failed = ExecutionResult::Failed { reason: "\u{202e}00001".into() };
     assert_eq!(described(&failed), r"failed (\u202e00001)");
 }
+
+#[test]
+fn shared_statements_get_their_verdicts() {
+    use base64::{Engine as _, engine::general_purpose::STANDARD};
+    let vectors: Value = serde_json::from_str(include_str!("../../../../protocol/tests/statements.json")).unwrap();
+    let genesis: Genesis = serde_json::from_str(vectors["genesis"].as_str().unwrap()).unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let verdict = |numbers: &Value| {
+        let numbers = numbers.as_str().unwrap().split(' ').filter_map(|number| number.parse::<usize>().ok());
+        let parts = numbers.flat_map(|number| STANDARD.decode(vectors["parts"][number].as_str().unwrap()).unwrap());
+        std::fs::write(&file, parts.collect::<Vec<u8>>()).unwrap();
+        assert!(is_statement(file.path()));
+        statements::verify(file.path(), &genesis, &mut Documents::default()).map(|summary| json!(summary.to_string()))
+    };
+    for sound in vectors["sound"].as_array().unwrap() {
+        assert_eq!(verdict(&sound["parts"]).as_ref(), Ok(&sound["says"]));
+    }
+    let forged = vectors["false"].as_array().unwrap().iter();
+    assert_eq!(forged.filter(|forged| matches!(verdict(forged), Err(Flaw::Bad(_)))).count(), 1_000);
+}

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Genesis, GenesisError};
-use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES};
+use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES, private::is_false, types::Timestamp};
 use minidlt_rules::{
     keyed,
     registry::{KeyRules, Policy, RecordType, Registry},
@@ -22,12 +22,15 @@ pub struct TypeDefinition {
     pub keyed: Option<KeyRules>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub indexes: Vec<String>,
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub tally: bool,
 }
 
 impl TypeDefinition {
     pub fn compile(&self) -> Result<RecordType, SchemaError> {
-        let Self { schema, policy, keyed, indexes } = self.clone();
-        Ok(RecordType { policy, keyed, indexes, ..RecordType::new(Schema::compile(&schema)?) })
+        let Self { schema, policy, keyed, indexes, tally } = self.clone();
+        let tally_since = tally.then_some(Timestamp::from_millis(0));
+        Ok(RecordType { policy, keyed, indexes, tally_since, ..RecordType::new(Schema::compile(&schema)?) })
     }
 }
 

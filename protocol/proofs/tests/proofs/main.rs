@@ -7,3 +7,4 @@ mod disclosures;
 mod membership;
 mod receipts;
 mod state_proofs;
+mod statements;

@@ -9,6 +9,7 @@ use crate::registry::{KeyRules, MemberStatus, NodeRole, Policy, RecordType, Role
 use minidlt_core::{
     content::Content,
     crypto::PublicKey,
+    private::is_false,
     types::{Identity, Name, Timestamp},
 };
 
@@ -183,19 +184,30 @@ pub struct SetRecordType {
     /// Fields that every node indexes; leave it out if there are none. From version 3 of the rules on.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "not_empty")]
     pub indexes: Vec<String>,
+    /// Gives it a tally, so that statements can be made. A tally stays, also if a later change leaves this out. From version
+    /// 3 of the rules on.
+    #[serde(default, skip_serializing_if = "is_false", deserialize_with = "not_false")]
+    pub tally: bool,
 }
 
 impl SetRecordType {
     /// A new type that has only a schema.
     pub fn new(name: Name, schema: Content) -> Self {
-        Self { name, revision: None, schema, policy: None, standing: None, keyed: None, indexes: vec![] }
+        Self { name, revision: None, schema, policy: None, standing: None, keyed: None, indexes: vec![], tally: false }
     }
 
     /// The change that would leave a type as it is.
-    pub fn of(name: Name, RecordType { schema, policy, keyed, indexes, standing, revision }: RecordType) -> Self {
+    pub fn of(name: Name, found: RecordType) -> Self {
+        let RecordType { schema, policy, keyed, indexes, tally_since, standing, revision } = found;
         let standing = Some(standing).filter(|standing| !standing.is_active());
-        Self { name, revision: Some(revision), schema: schema.content().clone(), policy, standing, keyed, indexes }
+        let (schema, tally) = (schema.content().clone(), tally_since.is_some());
+        Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally }
     }
+}
+
+fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
+    let (is_signed, flag) = (!deserializer.is_human_readable(), bool::deserialize(deserializer)?);
+    if is_signed && !flag { Err(D::Error::custom("'tally' is false; leave it out")) } else { Ok(flag) }
 }
 
 fn not_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {

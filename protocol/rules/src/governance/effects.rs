@@ -44,7 +44,7 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::ChangeOrganisation(change) => vec![Entry::Organisation(change_organisation(change, registry)?)],
         Change::RemoveOrganisation(remove) => remove_organisation(remove, registry)?,
         Change::SetPolicy(set) => vec![set_policy(set, registry)?],
-        Change::SetRecordType(set) => vec![set_record_type(set, registry)?],
+        Change::SetRecordType(set) => vec![set_record_type(set, registry, created)?],
     })
 }
 
@@ -198,7 +198,7 @@ fn set_policy(set: &SetPolicy, registry: &Registry) -> Result<Entry, ChangeRefus
     Ok(Entry::Policy(set.name.clone(), PolicyEntry { policy: set.policy.clone(), revision }))
 }
 
-fn set_record_type(set: &SetRecordType, registry: &Registry) -> Result<Entry, ChangeRefused> {
+fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::RecordType(set.name.clone());
     let before = registry.record_types.get(&set.name);
     let revision = match (set.revision, before) {
@@ -216,8 +216,11 @@ fn set_record_type(set: &SetRecordType, registry: &Registry) -> Result<Entry, Ch
         None => Schema::compile_by(&set.schema, registry.rules)?,
     };
     let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());
-    let after =
-        RecordType { schema, policy, keyed: set.keyed.clone(), indexes: set.indexes.clone(), standing, revision };
+    // The records of this block are not counted, and those of the next one may have the same time.
+    let begins = before.map_or(Timestamp::from_millis(0), |_| created.plus_millis(1));
+    let tally_since = before.and_then(|before| before.tally_since).or(set.tally.then_some(begins));
+    let (keyed, indexes) = (set.keyed.clone(), set.indexes.clone());
+    let after = RecordType { schema, policy, keyed, indexes, tally_since, standing, revision };
     if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
         return Err(ChangeRefused::Nothing(key()));
     }

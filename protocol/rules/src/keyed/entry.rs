@@ -75,6 +75,7 @@ pub fn entry_of<'a>(revision: &Revision, encoded: &'a [u8]) -> Cow<'a, [u8]> {
     codec::encode(&Stub { revision, cancelled, height, created, bytes, sha256 }).into()
 }
 
-pub(super) fn digest(encoded: &[u8]) -> Hash {
+/// What the next revision has as `previous`.
+pub fn digest(encoded: &[u8]) -> Hash {
     Hash::from_bytes(Sha256::digest(encoded).into())
 }

@@ -41,7 +41,7 @@ pub use self::{
     compare::{Comparison, MAX_COMPARED_BYTES, Revisions, Row, Sheet, Verdict},
     consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
-    entry::entry_of,
+    entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
     refusal::{EditRefusal, EditRefused},

@@ -9,8 +9,8 @@ use minidlt_core::types::{Name, RulesVersion};
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EditRefused {
     #[error(
-        "records and types with a key or indexes are possible from version 3 of the rules on, and version {0} is in \
-         force; the members can agree on newer ones (minidlt rules adopt 3)"
+        "records and types with a key, indexes or a tally are possible from version 3 of the rules on, and version {0} \
+         is in force; the members can agree on newer ones (minidlt rules adopt 3)"
     )]
     Rules(RulesVersion),
     #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]

@@ -18,6 +18,7 @@ pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+pub(crate) use self::policy::name_at;
 pub use self::{
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     entries::{Entry, EntryKey, InvalidEntryKey},

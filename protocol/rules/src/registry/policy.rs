@@ -153,6 +153,16 @@ impl Policy {
         }
     }
 
+    /// The organisations that its parts name.
+    pub fn organisations(&self) -> Box<dyn Iterator<Item = &Name> + '_> {
+        match self {
+            Self::Leaf { organisation, .. } | Self::Several { organisation, .. } => {
+                Box::new([organisation].into_iter())
+            }
+            _ => Box::new(self.parts().iter().flat_map(Self::organisations)),
+        }
+    }
+
     /// Whether the content of records is needed to evaluate it.
     pub fn looks_into_records(&self) -> bool {
         self.named() > 0
@@ -354,7 +364,7 @@ impl<'a> PolicyContext<'a> {
     }
 }
 
-fn name_at(content: &Value, pointer: &str) -> Option<Name> {
+pub(crate) fn name_at(content: &Value, pointer: &str) -> Option<Name> {
     value_at(content, pointer)?.as_str()?.parse().ok()
 }
 

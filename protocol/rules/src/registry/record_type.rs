@@ -16,7 +16,7 @@ use minidlt_core::{
     codec::MAX_DEPTH,
     content::Content,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_NAMED_PARTS, MAX_RECORDS},
-    types::Name,
+    types::{Name, Timestamp},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -36,6 +36,9 @@ pub struct RecordType {
     /// Fields that every node indexes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub indexes: Vec<String>,
+    /// Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tally_since: Option<Timestamp>,
     /// Records are accepted only while it is active.
     #[serde(default, skip_serializing_if = "MemberStatus::is_active")]
     pub standing: MemberStatus,
@@ -49,6 +52,8 @@ pub const SCHEMA_CHECK_COST: u64 = MAX_BLOCK_CHECK_COST / 2;
 
 /// The number of bytes that a pattern reads in the time of one look.
 const PATTERN_BYTES_PER_LOOK: u64 = 8;
+/// The number of bytes that are copied and hashed in that time.
+const HASHED_BYTES_PER_LOOK: u64 = 32;
 /// The looks of a policy's part that finds an organisation in a record, without one more for each step of its pointer.
 const LOOKS_PER_NAME: u64 = 3;
 
@@ -79,7 +84,8 @@ pub struct Records {
 impl RecordType {
     /// The first revision of a type that has only a schema.
     pub fn new(schema: Schema) -> Self {
-        Self { schema, policy: None, keyed: None, indexes: vec![], standing: MemberStatus::Active, revision: 0 }
+        let standing = MemberStatus::Active;
+        Self { schema, policy: None, keyed: None, indexes: vec![], tally_since: None, standing, revision: 0 }
     }
 
     /// All its policies.
@@ -125,8 +131,11 @@ impl RecordType {
         // An edit meets at most two of the policies.
         let parts = 2 * self.policies().map(Policy::size).max().unwrap_or(1) as u64;
         let of_record = LOOKS_PER_REVISION + parts * LOOKS_PER_PART;
+        // Each pointer is followed in both contents, and may name another party, whose excerpt is hashed.
+        let pointers = self.tally_since.map_or(0, |_| self.policies().flat_map(Policy::pointers).count()) as u64;
+        let of_pointer = 2 * LOOKS_PER_NAME * records.count as u64 + records.bytes as u64 / HASHED_BYTES_PER_LOOK;
         self.validation_cost(records)
-            .saturating_add(of_value * records.values as u64 + of_record * records.count as u64)
+            .saturating_add(of_value * records.values as u64 + of_record * records.count as u64 + pointers * of_pointer)
     }
 
     /// The looks for checking these records, whether they fit or not.

@@ -90,6 +90,21 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
 
     /// Finds a record by its name, as [`RecordTable::find`] does.
     pub fn find(&self, rules: &KeyRules, name: &str, own: &Name, registry: &Registry) -> Result<Lookup, HoldingsError> {
+        Ok(match self.find_entry(rules, name, own, registry)? {
+            Lookup::Found(id, entry) => Lookup::Found(id.clone(), self.revision(&id, *entry)?.into()),
+            Lookup::Missing => Lookup::Missing,
+            Lookup::Ambiguous(ids) => Lookup::Ambiguous(ids),
+        })
+    }
+
+    /// The same without its content, so also if it was purged.
+    pub fn find_entry(
+        &self,
+        rules: &KeyRules,
+        name: &str,
+        own: &Name,
+        registry: &Registry,
+    ) -> Result<Lookup<TagEntry>, StateError> {
         let (key, named) = split_name(name, rules, registry);
         let of = |owner: &Name| {
             let id = RecordId::new(&self.scope.record_type, rules, key.into(), owner);
@@ -103,10 +118,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             all.retain(|(_, entry)| entry.standing == Standing::Active);
         }
         Ok(match <[_; 1]>::try_from(all) {
-            Ok([(id, entry)]) => {
-                let revision = self.revision(&id, entry)?;
-                Lookup::Found(id, revision.into())
-            }
+            Ok([(id, entry)]) => Lookup::Found(id, entry.into()),
             Err(all) if all.is_empty() => Lookup::Missing,
             Err(all) => Lookup::Ambiguous(all.into_iter().map(|(id, _)| id).collect()),
         })

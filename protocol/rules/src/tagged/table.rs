@@ -34,15 +34,23 @@ impl Scope {
         Some(Self { record_type, holders: private.holders.clone() })
     }
 
-    /// The key of a revision in the state; without a tag, that of the secret. It covers the holders, so others cannot
-    /// take a tag that they see on its way. That of a secret names them, so the scopes of a type can be listed.
-    fn state_key(&self, tag: Option<&Hash>, revision: u64) -> Vec<u8> {
+    /// What tells the record with this tag from all others. It covers the holders, so others cannot take a tag that they
+    /// see on its way.
+    pub fn record(&self, tag: &Hash) -> Hash {
+        Hash::from_bytes(Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into())
+    }
+
+    /// The same for a revision. `None` if it has no key.
+    pub fn record_of(private: &PrivateRecord) -> Option<Hash> {
+        Some(Self::of(private)?.record(private.keyed?.tag()?))
+    }
+
+    /// The key of a revision in the state; without a tag, that of the secret. This names the holders, so the scopes of a
+    /// type can be listed.
+    pub fn state_key(&self, tag: Option<&Hash>, revision: u64) -> Vec<u8> {
         let Self { record_type, holders } = self;
         let key = match tag {
-            Some(_) => {
-                let record = Hash::from_bytes(Sha256::digest(codec::encode(&(record_type, holders, tag))).into());
-                format!("{TAGS}{record}")
-            }
+            Some(tag) => format!("{TAGS}{}", self.record(tag)),
             None => secrets_of(record_type) + &holders.iter().map(Name::as_str).collect::<Vec<_>>().join(","),
         };
         format!("{key}/{revision}\0").into_bytes()

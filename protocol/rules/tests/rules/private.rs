@@ -107,6 +107,7 @@ fn private_record_that_nobody_can_hold_is_refused() {
             revision: 0,
             keyed: None,
             indexes: vec![],
+            tally_since: None,
         };
         let mut registry = good.clone();
         registry.put(Entry::RecordType(name("trade"), trade));

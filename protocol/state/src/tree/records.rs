@@ -15,7 +15,8 @@ use minidlt_core::types::Hash;
 pub const RECORDS_ROOT: &str = "records";
 /// What the keys of this tree begin with. They have a zero byte, which no key of the main tree has.
 pub const RECORDS: &str = "record/";
-/// What the keys of replaced revisions begin with. They are in no tree: each revision has the hash of the one before.
+/// What the keys of replaced revisions and of postings begin with. They are in no tree: each revision has the hash of the
+/// one before, and a tally those of its postings.
 pub const REVISIONS: &str = "revision/";
 
 /// Keys that differ only in so many bytes before their zero byte are neighbours.

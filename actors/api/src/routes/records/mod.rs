@@ -15,6 +15,8 @@ use minidlt_protocol::{
     },
     record_proof::MAX_PROVEN_OWNERS,
     registry::{KeyRules, RecordType, Registry},
+    statement::RecordName,
+    tagged::Scope,
     transaction::Refusal,
     types::{Height, Identity, Name},
 };
@@ -59,8 +61,8 @@ fn moment(state: &State, RecordQuery { height, time }: RecordQuery) -> Result<(M
 }
 
 /// A record as a path names it, and who asks.
-struct Target {
-    record_type: Name,
+pub(super) struct Target {
+    pub record_type: Name,
     name: String,
     own: Name,
     /// `None` if the record is public.
@@ -81,12 +83,12 @@ impl From<Found> for Record {
 }
 
 impl Target {
-    fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
+    pub fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
         Ok(Self { record_type: part("type", &record_type)?, name, own: caller.organisation.clone(), holders: None })
     }
 
     /// The private record of this name, if the query names holders.
-    fn held_by(self, state: &State, caller: &Identity, holders: Option<&str>) -> Result<Self, Problem> {
+    pub fn held_by(self, state: &State, caller: &Identity, holders: Option<&str>) -> Result<Self, Problem> {
         let Some(holders) = holders else { return Ok(self) };
         let names = holders.split(',').map(|name| part("holders", name)).collect::<Result<_, _>>()?;
         Ok(Self { holders: Some(Holders::new(state, caller, &self.record_type, names)?), ..self })
@@ -156,6 +158,26 @@ impl Target {
         };
         let (id, revision) = self.look_up(state, moment)?.ok_or_else(absent)?;
         Ok(Found { other_owners: self.other_owners(state, &id, moment)?, id, revision })
+    }
+
+    /// How a statement names the record, and the fields that hold its key.
+    pub fn for_statement(&self, state: &State) -> Result<(RecordName, Vec<String>), Problem> {
+        let registry = state.api.members.registry();
+        let Some(holders) = &self.holders else {
+            return Ok((RecordName::Public(self.find(state, RecordQuery::default())?.id), vec![]));
+        };
+        let ((_, rules), reader) = (type_named(&self.record_type, &registry)?, state.api.ledger.state());
+        let holdings = holders.at(&reader, Moment::LATEST)?;
+        // A purged record has no content to be found by, and still has a history.
+        let id = match holdings.find_entry(rules, &self.name, &self.own, &registry).map_err(ReadError::from)? {
+            Lookup::Found(id, _) => id,
+            _ => self.find(state, RecordQuery::default())?.id,
+        };
+        let tag = holdings.tag(&id).ok_or_else(|| Problem::internal("a private record has no tag"))?;
+        let Scope { record_type, holders } = holders.scope.clone();
+        // A key within an object is not shown unasked, because the whole object would be.
+        let fields = rules.key.iter().filter(|field| !field.contains('.')).cloned().collect();
+        Ok((RecordName::Private { record_type, holders, tag }, fields))
     }
 
     /// The records whose absence shows that there is none of this name.

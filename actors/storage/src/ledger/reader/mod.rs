@@ -24,6 +24,7 @@ use minidlt_protocol::{
     registry::Registry,
     state::{self, ExecutionResult},
     state_proof::{STATE_PROOF_VERSION, StateProof},
+    statement::CertifiedHead,
     transaction::TransactionBytes,
     types::{Hash, Height, Identity},
     vote::Certificate,
@@ -278,11 +279,19 @@ impl Reader {
 
     /// The proof of what [`Self::entry`] returns. `None` before the first block, because genesis has no header.
     pub fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError> {
-        let head = self.head();
-        let Some(header) = self.certified_header(head.height)? else { return Ok(None) };
-        let proven = self.proven(key, head.certified_version)?;
-        let (network, voter_changes) = (self.lineage().network_at(head.height), self.voter_changes(head.height)?);
+        let Some(CertifiedHead { network, voter_changes, header, version }) = self.certified_head()? else {
+            return Ok(None);
+        };
+        let proven = self.proven(key, version)?;
         Ok(Some(StateProof { minidlt_state_proof: STATE_PROOF_VERSION, network, voter_changes, proven, header }))
+    }
+
+    /// The head's header, and what leads to it from the genesis. `None` before the first block.
+    pub fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError> {
+        let Head { height, certified_version: version, .. } = self.head();
+        let Some(header) = self.certified_header(height)? else { return Ok(None) };
+        let (network, voter_changes) = (self.lineage().network_at(height), self.voter_changes(height)?);
+        Ok(Some(CertifiedHead { network, voter_changes, header, version }))
     }
 
     /// What a recovery genesis goes on from. `None` before the first block.

@@ -40,7 +40,13 @@ fn name(text: &str) -> Name {
 
 fn definition(keyed: Value, indexes: &[&str]) -> TypeDefinition {
     let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
-    TypeDefinition { schema, policy: None, keyed, indexes: indexes.iter().map(|field| (*field).into()).collect() }
+    TypeDefinition {
+        schema,
+        policy: None,
+        keyed,
+        indexes: indexes.iter().map(|field| (*field).into()).collect(),
+        tally: false,
+    }
 }
 
 /// Boxes hold lots and other boxes. Lines have a key of two fields, which is common.
@@ -104,10 +110,10 @@ impl Model {
         self.world.network.signed(&self.world.reader.head(), by, operation)
     }
 
-    fn set_type(&mut self, type_name: &str, TypeDefinition { schema, policy, keyed, indexes }: TypeDefinition) {
+    fn set_type(&mut self, type_name: &str, TypeDefinition { schema, policy, keyed, indexes, tally }: TypeDefinition) {
         let (name, standing) = (name(type_name), None);
         let revision = self.world.reader.registry().record_types.get(&name).map(|found| found.revision);
-        let set = SetRecordType { name, revision, schema, policy, standing, keyed, indexes };
+        let set = SetRecordType { name, revision, schema, policy, standing, keyed, indexes, tally };
         let change = self.signed(ADMIN, Operation::Change(Change::SetRecordType(set).into()));
         let id = change.id;
         self.commit(vec![change]);

@@ -1727,6 +1727,8 @@ class ListedRecordType(TypedDict):
     policy: Policy | None
     revision: int
     standing: Standing
+    tally_since: NotRequired[Time]
+    """Since when it has a tally; 0 if it always had. Left out if it has none."""
 
 
 class RecordType(TypedDict):
@@ -1743,6 +1745,8 @@ class RecordType(TypedDict):
     """A JSON Schema (draft 2020-12)."""
     standing: NotRequired[Standing]
     """Records are accepted only while it is active."""
+    tally_since: NotRequired[Time]
+    """Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none."""
 
 
 class RecordTypeAtHeight(TypedDict):
@@ -1775,6 +1779,8 @@ class SetRecordType(TypedDict):
     """A JSON Schema (draft 2020-12) with the keywords that record types may have."""
     standing: NotRequired[Standing]
     """Active if left out."""
+    tally: NotRequired[bool]
+    """Gives it a tally, so that statements can be made. A tally stays, also if a later change leaves this out. From version 3 of the rules on."""
 
 
 class Status(TypedDict):
@@ -1820,6 +1826,7 @@ class TypeDefinition(TypedDict):
     policy: NotRequired[Policy]
     schema: Any
     """Any JSON."""
+    tally: NotRequired[bool]
 
 
 class VoterChange(TypedDict):

@@ -54,7 +54,7 @@ class ReceiptNotReady(Refused, kind="receipt-not-ready"):
 
 
 class NothingCertified(Refused, kind="nothing-certified"):
-    """A proof was asked for before the first block.
+    """A proof was asked for before the first block, or a statement of a time after the last one.
 
     Ask again when a block is committed.
     """
@@ -364,7 +364,7 @@ class RecordDoesNotFit(Refused, kind="record-does-not-fit"):
 
 
 class WrongOperation(Refused, kind="wrong-operation"):
-    """Records with a key take the operation `revise`, and only they do.
+    """Records with a key take the operation `revise`, and only they do; a statement takes a type with a tally.
 
     See `minidlt record-type show NAME`.
     """

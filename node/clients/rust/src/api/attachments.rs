@@ -4,12 +4,13 @@ use std::{
     ffi::OsStr,
     fs::File,
     io::{self, Read, Write},
+    ops::Deref,
     os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
 };
 
-use awc::http::header::CONTENT_TYPE;
-use futures_util::{StreamExt as _, stream};
+use awc::{error::PayloadError, http::header::CONTENT_TYPE};
+use futures_util::{Stream, StreamExt as _, stream};
 use minidlt_protocol::{private::Attachment, types::Hash};
 use openssl::sha::Sha256;
 use tempfile::NamedTempFile;
@@ -144,6 +145,21 @@ impl NodeClient {
         Ok(path)
     }
 
+    /// Asks for something large, and returns its pieces.
+    pub(crate) async fn download(
+        &self,
+        path: &str,
+    ) -> Result<impl Stream<Item = Result<impl Deref<Target = [u8]> + use<>, PayloadError>> + Unpin + use<>, ClientError>
+    {
+        let request = self.http()?.get(self.address(path)).timeout(Self::TRANSFER);
+        let mut response = request.send().await.map_err(|error| self.unreachable(error))?;
+        if !response.status().is_success() {
+            let body = response.body().await.map_err(|error| self.unreachable(error))?;
+            return Err(self.refusal(&response, &body));
+        }
+        Ok(response)
+    }
+
     /// What was written is checked only at the end.
     pub(crate) async fn write_attachment<'a>(
         &self,
@@ -152,12 +168,7 @@ impl NodeClient {
         file: &mut impl Write,
     ) -> Result<(), ClientError> {
         let failed = |reason| ClientError::File { path: (&attachment.name).into(), action: "be written", reason };
-        let request = self.http()?.get(self.address(&path_of(record, &attachment.name))).timeout(Self::TRANSFER);
-        let mut response = request.send().await.map_err(|error| self.unreachable(error))?;
-        if !response.status().is_success() {
-            let body = response.body().await.map_err(|error| self.unreachable(error))?;
-            return Err(self.refusal(&response, &body));
-        }
+        let mut response = self.download(&path_of(record, &attachment.name)).await?;
         let (mut hasher, mut bytes) = (Sha256::new(), 0);
         while let Some(chunk) = response.next().await {
             let chunk = chunk.map_err(|error| self.unreachable(error))?;

@@ -4,3 +4,4 @@ pub mod membership;
 pub mod receipts;
 pub mod records;
 pub mod state;
+pub mod statements;

@@ -9,12 +9,14 @@
 //!   answer() → place                  4 bytes: the size, little-endian; then the answer, JSON
 //! ```
 //!
-//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": text}`. Nothing is kept between questions.
+//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": text}`. Nothing is kept between questions,
+//! except a statement from its beginning to its end.
 
 pub mod answers;
 mod drafts;
 mod hiding;
 mod records;
+mod statements;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -102,6 +102,7 @@ impl Step {
                 standing: Some(self.standing()),
                 keyed: None,
                 indexes: vec![],
+                tally: false,
             }),
             _ => {
                 let name = name([UNUSED_POLICY, policies::PURGE][usize::from(self.choice % 2)]);

@@ -159,7 +159,15 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
     let schema = Schema::compile(&schema).unwrap();
     first.put(Entry::RecordType(
         name("large"),
-        RecordType { schema, policy: None, standing: Default::default(), revision: 0, keyed: None, indexes: vec![] },
+        RecordType {
+            schema,
+            policy: None,
+            standing: Default::default(),
+            revision: 0,
+            keyed: None,
+            indexes: vec![],
+            tally_since: None,
+        },
     ));
     let mut second = first.clone();
     second.rules = SECOND;

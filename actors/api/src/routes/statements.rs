@@ -1,0 +1,149 @@
+//! Statements. They have no bound on their size, so each piece is made when the caller has taken the one before.
+
+use std::io;
+
+use actix_web::{
+    HttpResponse,
+    http::header,
+    web::{self, Bytes},
+};
+use futures_util::stream;
+use minidlt_import::names::split;
+use minidlt_protocol::{
+    contract::SharedReader,
+    private::{PrivateContent, PrivateRecord},
+    state::{StateError, StateReader},
+    statement::{CertifiedHead, Source, WriteError, Writer},
+    tally::Account,
+    transaction::TransactionBytes,
+    types::{Hash, Height, Identity, Name},
+};
+use minidlt_services::{private_records::Access, throttle::Throttle};
+use minidlt_storage::{
+    ledger::{ChangePosition, reader::ReadError},
+    vault::Visibility,
+};
+use minidlt_wire::{OCTETS, ProblemKind, RecordStatementQuery, StatementQuery};
+
+use super::{records::Target, wait};
+use crate::{
+    State, blocking,
+    server::{
+        auth::By,
+        parameters::{Query, part},
+        problem::Problem,
+    },
+};
+
+/// A piece ends with the part with which it has so many bytes.
+const PIECE_BYTES: usize = 256 << 10;
+
+pub async fn of_period(
+    state: web::Data<State>,
+    By(caller): By,
+    name: web::Path<String>,
+    Query(StatementQuery { organisation, since, until, disclose }): Query<StatementQuery>,
+) -> Result<HttpResponse, Problem> {
+    let (record_type, caller): (Name, _) = (part("name", &name)?, &caller.identity);
+    let organisation = organisation.unwrap_or_else(|| caller.organisation.clone());
+    let (account, disclose) = (Account { record_type: record_type.clone(), organisation }, names(disclose));
+    let view = View::new(&state, caller, !disclose.is_empty())?;
+    respond(view, caller, &record_type, move |view| Ok(Writer::period(view, account, (since, until), &disclose)?)).await
+}
+
+pub async fn of_record(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<(String, String)>,
+    Query(RecordStatementQuery { holders, disclose }): Query<RecordStatementQuery>,
+) -> Result<HttpResponse, Problem> {
+    let caller = &caller.identity;
+    let target = Target::new(path.into_inner(), caller)?.held_by(&state, caller, holders.as_deref())?;
+    let (view, record_type) = (View::new(&state, caller, holders.is_some())?, target.record_type.clone());
+    if state.api.members.registry().record_types.get(&record_type).is_some_and(|found| found.keyed.is_none()) {
+        return Err(Problem::bad_request(format!("records of type '{record_type}' have no key; ask for a period")));
+    }
+    respond(view, caller, &record_type, move |view| {
+        let (record, key) = target.for_statement(&view.node)?;
+        let disclose = if holders.is_some() { [key, names(disclose)].concat() } else { vec![] };
+        Ok(Writer::history(view, record, &disclose)?)
+    })
+    .await
+}
+
+fn names(list: Option<String>) -> Vec<String> {
+    list.iter().flat_map(|list| split(list)).filter(|name| !name.is_empty()).collect()
+}
+
+async fn respond(
+    view: View,
+    caller: &Identity,
+    record_type: &Name,
+    begin: impl FnOnce(&View) -> Result<Writer, Problem> + Send + 'static,
+) -> Result<HttpResponse, Problem> {
+    let turn = view.node.transfers.wait(caller).await?;
+    wait::certified(&view.node).await;
+    // The work has the turn, because it goes on if the caller disconnects.
+    let work = blocking(move || Ok((begin(&view)?, view, turn))).await?;
+    let pieces = stream::try_unfold((work, Throttle::default()), async |((mut writer, view, turn), mut throttle)| {
+        let made = blocking(move || Ok((writer.next(&view, PIECE_BYTES)?, (writer, view, turn))));
+        let (piece, work) = made.await.map_err(|problem| io::Error::other(problem.to_string()))?;
+        throttle.after(piece.len()).await;
+        Ok::<_, io::Error>((!piece.is_empty()).then_some((Bytes::from(piece), (work, throttle))))
+    });
+    Ok(HttpResponse::Ok()
+        .content_type(OCTETS)
+        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{record_type}.statement\"")))
+        .streaming(pieces))
+}
+
+/// The ledger as one caller sees it.
+struct View {
+    node: web::Data<State>,
+    tables: SharedReader,
+    access: Option<Access>,
+}
+
+impl View {
+    fn new(state: &web::Data<State>, caller: &Identity, discloses: bool) -> Result<Self, Problem> {
+        let access = discloses.then(|| state.private.access(caller)).transpose()?;
+        Ok(Self { node: state.clone(), tables: state.api.ledger.state(), access })
+    }
+}
+
+fn unread(error: impl ToString) -> StateError {
+    StateError(error.to_string())
+}
+
+impl Source for View {
+    fn state(&self) -> &dyn StateReader {
+        &self.tables
+    }
+
+    fn head(&self) -> Result<Option<CertifiedHead>, StateError> {
+        self.node.api.ledger.certified_head().map_err(unread)
+    }
+
+    fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError> {
+        self.node.api.ledger.transaction_at(ChangePosition { height, position: position.into() }).map_err(unread)
+    }
+
+    fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError> {
+        let Some(access) = &self.access else { return Ok(None) };
+        let Visibility::Content(content) = access.view().content(id, private).map_err(unread)? else { return Ok(None) };
+        access.log(id);
+        Ok(Some(*content))
+    }
+}
+
+impl From<WriteError> for Problem {
+    fn from(error: WriteError) -> Self {
+        let kind = match error {
+            WriteError::State(error) => return ReadError::from(error).into(),
+            WriteError::NoBlock | WriteError::AfterHead(_) => ProblemKind::NothingCertified,
+            WriteError::Unknown(_) | WriteError::NoTally(_) => ProblemKind::NotFound,
+            WriteError::BeforeTally(..) | WriteError::Empty | WriteError::Fields => ProblemKind::BadRequest,
+        };
+        Self::new(kind, error.to_string())
+    }
+}

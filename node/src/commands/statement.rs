@@ -1,0 +1,97 @@
+//! `minidlt statement`: fetches the proof that no record is left out.
+
+use std::{io::Write as _, path::PathBuf};
+
+use minidlt_client::{
+    Progress as _, block_on,
+    proofs::statements::{Question, fetch},
+    time::parse_time,
+};
+use minidlt_protocol::{
+    statement::Summary,
+    types::{Name, Timestamp},
+};
+use minidlt_wire::{ProblemKind, RecordStatementQuery, StatementQuery};
+
+use super::record;
+use crate::{
+    failure::Failure,
+    flags::connect::ConnectNode,
+    progress::Meter,
+    say::{self, one_line},
+};
+
+/// Fetch all records of a type that concern your organisation in a period, with the proof that none is missing
+///
+/// The type needs a tally: see `minidlt record-type set --tally`. With --key it is all revisions of one record, and needs
+/// none. Whoever has the genesis file checks the statement with `minidlt verify-receipt`.
+#[derive(Debug, clap::Args)]
+pub struct StatementCommand {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// Take the records of this type
+    #[arg(long = "type", value_name = "NAME")]
+    record_type: Name,
+    /// Begin at this time: 2027-01-01 (midnight UTC), or 2027-01-01T00:00:00+01:00 [default: with the tally]
+    #[arg(long, value_name = "TIME", value_parser = bound)]
+    since: Option<Timestamp>,
+    /// End just before this time, so 2027-04-01 ends with March [default: with the last block]
+    #[arg(long, value_name = "TIME", value_parser = bound)]
+    until: Option<Timestamp>,
+    /// Take those that concern this organisation [default: your own]
+    #[arg(long, value_name = "NAME")]
+    organisation: Option<Name>,
+    /// Take all revisions of the record with this key, or KEY@OWNER, in place of a period
+    #[arg(long, value_name = "KEY", value_parser = record::key, conflicts_with_all = ["since", "until", "organisation"])]
+    key: Option<String>,
+    /// With --key: it is the private record that exactly these organisations hold, and your own
+    #[arg(long, value_name = "ORGANISATION,…", requires = "key")]
+    private_to: Vec<String>,
+    /// Show these fields and attachments of private records; the others stay secret
+    #[arg(long, value_name = "FIELD,…")]
+    disclose: Vec<String>,
+    /// Write to this file
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+}
+
+impl StatementCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self { connect, record_type, since, until, organisation, key, private_to, disclose, out } = self;
+        let [holders, disclose] = [private_to, disclose].map(|lists| (!lists.is_empty()).then(|| lists.join(",")));
+        let question = match key {
+            Some(key) => Question::Record(key, RecordStatementQuery { holders, disclose }),
+            None => Question::Period(StatementQuery { organisation, since, until, disclose }),
+        };
+        let mut meter = Meter::new("records");
+        let fetched = block_on(async { fetch(connect.session()?, &record_type, &question, &out, &mut meter).await });
+        meter.finish();
+        let summary = fetched.inspect_err(|error| {
+            if error.is(ProblemKind::NotFound) && matches!(&question, Question::Record(_, it) if it.holders.is_none()) {
+                say::note("if the record is private, name its other holders with --private-to");
+            }
+        })?;
+        writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?;
+        if summary.counts.lacking > 0 {
+            say::warn(
+                "private records lack fields of --disclose, so they look withheld; check the spelling, and that \
+                 `minidlt status` shows no private records that the node is still getting",
+            );
+        }
+        Ok(())
+    }
+}
+
+/// As milliseconds, 20270101 would be in 1970, and "there were none" would be true.
+fn bound(text: &str) -> Result<Timestamp, String> {
+    match text.parse::<u32>() {
+        Ok(_) => Err("expected a date with its dashes, such as 2027-01-01".into()),
+        Err(_) => parse_time(text),
+    }
+}
+
+/// What a statement proves in one line, and below it what it does not.
+pub fn told(summary: &Summary) -> String {
+    let lines = [summary.to_string()].into_iter().chain(summary.caveats());
+    lines.map(|line| one_line(&line)).collect::<Vec<_>>().join("\n    ")
+}

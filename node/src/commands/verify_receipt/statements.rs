@@ -1,0 +1,74 @@
+//! Checks statements, lists their records, and tells whether their periods fit.
+
+use std::{
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{proofs::statements, time::rfc3339};
+use minidlt_protocol::{
+    genesis::Genesis,
+    statement::{Action, Entry, Record, Subject, Summary},
+};
+use serde_json::json;
+
+use super::{Flaw, documents::Documents};
+use crate::{lines::document, say};
+
+pub fn verify(file: &Path, genesis: &Genesis, documents: &mut Documents) -> Result<Summary, Flaw> {
+    let compare = |entry: Entry| entry.documents.iter().for_each(|one| documents.compare(one, entry.transaction));
+    Ok(statements::verify(file, genesis, compare)?)
+}
+
+/// Prints a line for each record of a statement that is known to be good. It may be too large to be kept from the check.
+pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Result<()>, Flaw> {
+    let mut out = say::out();
+    let mut printed = writeln!(out, "    network {}", summary.network);
+    let again = statements::verify(file, genesis, |entry| {
+        if printed.is_ok() {
+            printed = lines(&entry).try_for_each(|line| writeln!(out, "    {line}"));
+        }
+    });
+    let changed = || Flaw::Bad(format!("{}: it has changed while it was read", file.display()));
+    again.is_ok_and(|again| again == *summary).then_some(printed).ok_or_else(changed)
+}
+
+fn lines(
+    Entry { transaction, created, author, records, documents, private, .. }: &Entry,
+) -> impl Iterator<Item = String> {
+    let privacy = private.as_ref().map_or("", |private| if private.destroyed { ", destroyed" } else { ", private" });
+    let record = move |Record { action, name, revision, content, .. }: &Record| {
+        let action = match action {
+            Action::Create => "created",
+            Action::Amend => "amended",
+            Action::Cancel => "cancelled",
+            Action::Purge => "purged",
+        };
+        let which = name.as_ref().zip(*revision).map(|(name, number)| format!(" {name}, revision {number}"));
+        let (time, which) = (rfc3339(*created), which.unwrap_or_default());
+        format!("{time}  {author} {action}{which}{privacy}  {}  {transaction}", json!(content))
+    };
+    records.iter().map(record).chain(documents.iter().map(|one| document(&one.name, one.bytes, &one.sha256)))
+}
+
+/// For each two periods of one tally that follow each other: that they fit, or how they do not.
+pub fn seams(mut all: Vec<(PathBuf, Summary)>) -> Vec<Result<String, String>> {
+    all.sort_by_key(|(_, summary)| match &summary.subject {
+        Subject::Period { organisation, since, until, .. } => {
+            Some((summary.record_type.clone(), organisation.clone(), *since, *until))
+        }
+        Subject::Record { .. } => None,
+    });
+    let seam = |pair: &[(PathBuf, Summary)]| {
+        let [(one, earlier), (other, later)] = pair else { return None };
+        let (one, other) = (one.display(), other.display());
+        Some(match (later.follows(earlier)?, &earlier.subject, &later.subject) {
+            (true, ..) => Ok(format!("{other} follows {one}: no record lies between them")),
+            (_, Subject::Period { until, .. }, Subject::Period { since, .. }) if since < until => {
+                Err(format!("the periods of {one} and {other} overlap"))
+            }
+            _ => Err(format!("records are missing between {one} and {other}; ask for a statement of that time")),
+        })
+    };
+    all.windows(2).filter_map(seam).collect()
+}

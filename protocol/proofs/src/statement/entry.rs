@@ -1,0 +1,103 @@
+//! What a statement says of one transaction.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::{StatementError, ensure};
+use crate::disclosure::{DisclosedField, check_fields};
+use minidlt_core::{
+    codec::{self, Json},
+    content::Content,
+    limits::MAX_BULK_TRANSACTION_BYTES,
+    private::Attachment,
+    types::{Hash, Height, Identity, Name, Timestamp},
+};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Entry {
+    pub transaction: Hash,
+    pub height: Height,
+    /// The time of its block.
+    pub created: Timestamp,
+    pub author: Identity,
+    /// `None` in the history of a record.
+    pub endorsers: Option<Vec<Identity>>,
+    pub records: Vec<Record>,
+    /// Of a private record, the attachments that are disclosed.
+    pub documents: Vec<Attachment>,
+    pub private: Option<Privacy>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Record {
+    pub action: Action,
+    /// The same for all revisions of a record: `KEY@OWNER`, a common key, or a hash if it is private. `None` without a key.
+    pub name: Option<String>,
+    pub revision: Option<u64>,
+    /// A cancellation has that of the revision before. A private record has the fields that are disclosed.
+    pub content: Content,
+    /// What a public amendment replaces. `None` in the history of a record.
+    pub before: Option<Content>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Action {
+    Create,
+    Amend,
+    Cancel,
+    /// Only in the history of a private record.
+    Purge,
+}
+
+impl Action {
+    pub(super) fn of(revision: u64, is_cancelled: bool) -> Self {
+        match revision {
+            _ if is_cancelled => Self::Cancel,
+            ..=1 => Self::Create,
+            _ => Self::Amend,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Privacy {
+    pub holders: Vec<Name>,
+    /// Whether it is proven that its holders had to destroy it: it was purged, or its term is over.
+    pub destroyed: bool,
+    /// The fields that the statement discloses, and does not show of this record. It may not have them.
+    pub lacks: Vec<String>,
+}
+
+/// What is shown of a private record.
+pub(super) struct Disclosed {
+    pub content: Content,
+    pub documents: Vec<Attachment>,
+    pub lacks: Vec<String>,
+}
+
+impl Disclosed {
+    /// Checks fields against the root of a record. `names` are those that the statement discloses.
+    pub fn of(
+        fields: Vec<DisclosedField>,
+        names: &[String],
+        (author, root): (&Identity, &Hash),
+    ) -> Result<Self, StatementError> {
+        let is_named = fields.len() <= names.len() && fields.iter().all(|field| names.contains(&field.name));
+        ensure(is_named, "a record shows a field that the statement does not disclose")?;
+        check_fields(&fields, author, root)?;
+        let lacks = names.iter().filter(|name| fields.iter().all(|field| field.name != **name)).cloned().collect();
+        // Not decoded, which may take 100 times their size.
+        let (mut content, mut documents) = (BTreeMap::new(), Vec::new());
+        for field in &fields {
+            if field.attachment {
+                documents.push(field.attached().ok_or(StatementError::Part("an attachment has no size or SHA-256"))?);
+            } else {
+                content.insert(&field.name, field.value.in_place()?);
+            }
+        }
+        let content = Content::of(&Json::of(&codec::encode(&content), MAX_BULK_TRANSACTION_BYTES)?);
+        Ok(Self { content, documents, lacks })
+    }
+}

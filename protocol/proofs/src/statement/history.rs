@@ -1,0 +1,123 @@
+//! Checks the statement of one record. A public revision has the hash of the one before, and the last one is in the state.
+//! Each private one is in the state under its number, and the next number is free.
+
+use serde_bytes::ByteBuf;
+
+use super::{
+    Action, Entry, History, OUT_OF_PLACE, Part, Path, Privacy, Record, RecordName, StatementError, Subject, ensure,
+    entry::Disclosed, verifier::Roots,
+};
+use crate::disclosure::DisclosedField;
+use minidlt_core::{
+    codec,
+    limits::MAX_TRANSACTION_BYTES,
+    private::Attachment,
+    types::{Hash, Name},
+};
+use minidlt_rules::{
+    keyed::{Document, RecordId, Revision, check_key, digest, entry_of},
+    tagged::{Scope, Standing, TagEntry},
+};
+
+enum Target {
+    /// With the digest of the last revision, and what the state has while that is current.
+    Public(RecordId, Option<(Hash, Vec<u8>)>),
+    Private(Scope, Hash),
+}
+
+pub(super) struct HistoryCheck {
+    target: Target,
+    path: Path,
+    first: Roots,
+    count: u64,
+    owner: Option<Name>,
+}
+
+impl HistoryCheck {
+    pub fn new(History { record, path, .. }: History, first: Roots) -> Result<Self, StatementError> {
+        let target = match record {
+            RecordName::Public(id) => {
+                ensure(check_key(&id.key).is_ok(), "no record has such a key")?;
+                Target::Public(id, None)
+            }
+            RecordName::Private { record_type, holders, tag } => Target::Private(Scope { record_type, holders }, tag),
+        };
+        Ok(Self { target, path, first, count: 0, owner: None })
+    }
+
+    pub fn record_type(&self) -> &Name {
+        match &self.target {
+            Target::Public(RecordId { record_type, .. }, _) | Target::Private(Scope { record_type, .. }, _) => {
+                record_type
+            }
+        }
+    }
+
+    pub fn add(&mut self, part: Part, disclosed: &[String], roots: &Roots) -> Result<Entry, StatementError> {
+        self.count += 1;
+        let entry = match (part, &mut self.target) {
+            (Part::Revision { bytes, fields, path: None }, Target::Public(id, last)) if fields.is_empty() => {
+                let revision = Revision::decode(&bytes)?;
+                if revision.previous != last.as_ref().map(|(digest, _)| *digest) {
+                    return Err(StatementError::Records);
+                }
+                *last = Some((digest(&bytes), entry_of(&revision, &bytes).into_owned()));
+                public(id, revision)?
+            }
+            (Part::Revision { bytes, fields, path: Some(path) }, Target::Private(scope, tag)) => {
+                if !path.leads(&scope.state_key(Some(tag), self.count), Some(&bytes), &roots.records) {
+                    return Err(StatementError::Records);
+                }
+                private((scope, tag), &bytes, fields, disclosed)?
+            }
+            _ => return Err(OUT_OF_PLACE),
+        };
+        self.owner.get_or_insert_with(|| entry.author.organisation.clone());
+        ensure(entry.height <= self.first.moment.height, "a revision is later than the statement")?;
+        Ok(entry)
+    }
+
+    pub fn end(self) -> Result<Subject, StatementError> {
+        let owner = self.owner.ok_or(StatementError::Records)?;
+        let (key, value, subject) = match self.target {
+            Target::Public(id, last) => (
+                id.state_key(),
+                last.map(|(_, entry)| entry),
+                Subject::Record { name: id.name(), owner, holders: vec![] },
+            ),
+            Target::Private(scope, tag) => {
+                let (key, name) = (scope.state_key(Some(&tag), self.count + 1), scope.record(&tag).to_string());
+                (key, None, Subject::Record { name, owner, holders: scope.holders })
+            }
+        };
+        let is_whole = self.path.leads(&key, value.as_deref(), &self.first.records);
+        if is_whole { Ok(subject) } else { Err(StatementError::Records) }
+    }
+}
+
+fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
+    let Revision { revision, cancelled, content, documents, author, transaction, height, created, .. } = revision;
+    content.in_place()?;
+    let added = documents.into_iter().filter(|one| one.transaction == transaction);
+    let documents = added.map(|Document { name, bytes, sha256, .. }| Attachment { name, bytes, sha256 }).collect();
+    let action = Action::of(revision, cancelled);
+    let records = vec![Record { action, name: Some(id.name()), revision: Some(revision), content, before: None }];
+    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private: None })
+}
+
+fn private(
+    (scope, tag): (&Scope, &Hash),
+    bytes: &ByteBuf,
+    fields: Vec<DisclosedField>,
+    disclosed: &[String],
+) -> Result<Entry, StatementError> {
+    let TagEntry { revision, standing, root, author, transaction, height, created, .. } =
+        codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
+    let Disclosed { content, documents, lacks } = Disclosed::of(fields, disclosed, (&author, &root))?;
+    let destroyed = standing == Standing::Purged;
+    let action = if destroyed { Action::Purge } else { Action::of(revision, standing == Standing::Cancelled) };
+    let name = Some(scope.record(tag).to_string());
+    let records = vec![Record { action, name, revision: Some(revision), content, before: None }];
+    let private = Some(Privacy { holders: scope.holders.clone(), destroyed, lacks });
+    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private })
+}

@@ -1,0 +1,211 @@
+//! Statements: proof that these are *all* records of a type that concern an organisation in a period, or all revisions of
+//! one record. `protocol/docs/statements.md` has the format.
+//!
+//! ```text
+//! excerpts → postings → tally ─┐
+//! revisions ───────────────────┴→ path → root of the records → ICS-23 proof → header.state_root   header ← certificate
+//! ```
+//!
+//! A statement is written and read in [`Part`]s, so neither needs memory for all of it.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `writer` | makes one from a ledger |
+//! | `verifier` | divides one into parts, and checks its headers |
+//! | `period`, `history` | check the parts of each kind |
+//! | `entry`, `summary` | what one says of each transaction, and as a whole |
+
+mod entry;
+mod history;
+mod period;
+mod summary;
+mod verifier;
+mod writer;
+
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use thiserror::Error;
+
+pub use self::{
+    entry::{Action, Entry, Privacy, Record},
+    summary::{Counts, Subject, Summary},
+    verifier::Verifier,
+    writer::{CertifiedHead, Source, WriteError, Writer},
+};
+use crate::{
+    certified::CertifiedHeader,
+    disclosure::{DisclosedField, DisclosureError},
+    proven::ProvenEntry,
+    receipt::MAX_RECEIPT_BYTES,
+    state_proof::StateProofError,
+    validator_history::ValidatorSetChange,
+};
+use minidlt_core::{
+    codec::{self, CodecError},
+    types::{Hash, Height, Name, Timestamp},
+};
+use minidlt_rules::{
+    keyed::{Moment, RecordId},
+    tally::{Posting, Tally},
+};
+use minidlt_state::RecordPath;
+
+/// What a statement begins with.
+pub const MAGIC: &[u8] = b"minidlt statement 1\n";
+/// Limit: most bytes of one part of a statement. A statement may have any number of parts.
+pub const MAX_STATEMENT_PART_BYTES: usize = MAX_RECEIPT_BYTES;
+/// Limit: most fields that one statement discloses.
+pub const MAX_DISCLOSED_FIELDS: usize = 128;
+/// Limit: most bytes of their names together.
+pub const MAX_DISCLOSED_NAMES_BYTES: usize = 4 << 10;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Part {
+    /// The first part. It comes again if the node has meanwhile pruned the state that it certifies.
+    Anchor(Box<Anchor>),
+    /// The second part is one of these two.
+    Period(Box<Period>),
+    History(Box<History>),
+    /// Begins a posting.
+    Block {
+        height: Height,
+        created: Timestamp,
+    },
+    Excerpt {
+        bytes: ByteBuf,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        fields: Vec<DisclosedField>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        purge: Option<ProvenEntry>,
+    },
+    /// An encoded revision, or the entry of a private one with its proof.
+    Revision {
+        bytes: ByteBuf,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        fields: Vec<DisclosedField>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        path: Option<Path>,
+    },
+    End,
+}
+
+impl Part {
+    /// As a file has it: its size in four bytes, big-endian, and its encoding.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let encoded = codec::encode(self);
+        [&u32::try_from(encoded.len()).unwrap_or(u32::MAX).to_be_bytes(), encoded.as_slice()].concat()
+    }
+}
+
+/// The header whose state the parts after it are proven against.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Anchor {
+    pub network: Hash,
+    pub voter_changes: Vec<ValidatorSetChange>,
+    pub header: CertifiedHeader,
+    /// The root of the tree of records.
+    pub records: ProvenEntry,
+}
+
+/// The moment whose state a header certifies.
+pub fn certified_by(CertifiedHeader { header, .. }: &CertifiedHeader) -> Moment {
+    Moment { created: header.created, height: header.height.previous().unwrap_or_default() }
+}
+
+/// The postings of one tally from `since` to just before `until`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Period {
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    pub organisation: Name,
+    pub since: Timestamp,
+    pub until: Timestamp,
+    pub disclosed: Vec<String>,
+    /// The type, which says since when it has a tally.
+    pub definition: ProvenEntry,
+    /// The organisation. Of a name that only looks like a member's, "there were none" would always be true.
+    pub member: ProvenEntry,
+    pub tally: Tally,
+    pub path: Path,
+    /// The last posting before the period, and the first one after it.
+    pub previous: Option<Neighbour>,
+    pub next: Option<Neighbour>,
+}
+
+/// A posting beside a period, and the roots of the subtrees beyond it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Neighbour {
+    /// The first posting has the number 0.
+    pub number: u64,
+    pub posting: Posting,
+    pub beyond: Vec<Hash>,
+}
+
+/// All revisions of one record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct History {
+    pub record: RecordName,
+    pub disclosed: Vec<String>,
+    /// The way to the last revision of a public record; of a private one, to where the next would be.
+    pub path: Path,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum RecordName {
+    Public(RecordId),
+    Private {
+        #[serde(rename = "type")]
+        record_type: Name,
+        holders: Vec<Name>,
+        tag: Hash,
+    },
+}
+
+/// A [`RecordPath`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Path {
+    pub beside: Vec<Hash>,
+    pub other: Option<[Hash; 2]>,
+}
+
+impl Path {
+    fn leads(self, key: &[u8], value: Option<&[u8]>, root: &Hash) -> bool {
+        RecordPath { beside: self.beside, other: self.other }.root(key, value) == Some(*root)
+    }
+}
+
+/// Why a statement is refused.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum StatementError {
+    #[error("not a statement that this release reads; if it was mailed or edited, ask for the original")]
+    Magic,
+    #[error("it is cut off")]
+    CutOff,
+    #[error("a part cannot be read: {0}")]
+    Malformed(#[from] CodecError),
+    #[error(transparent)]
+    State(#[from] StateProofError),
+    #[error(transparent)]
+    Field(#[from] DisclosureError),
+    #[error("its records are not those that the ledger has counted: one is left out, added, changed or moved")]
+    Records,
+    #[error("{0}")]
+    Part(&'static str),
+}
+
+fn may_disclose(names: &[String]) -> bool {
+    names.len() <= MAX_DISCLOSED_FIELDS && names.iter().map(String::len).sum::<usize>() <= MAX_DISCLOSED_NAMES_BYTES
+}
+
+const OUT_OF_PLACE: StatementError = StatementError::Part("a part is out of place");
+
+fn ensure(holds: bool, otherwise: &'static str) -> Result<(), StatementError> {
+    holds.then_some(()).ok_or(StatementError::Part(otherwise))
+}

@@ -1,0 +1,200 @@
+//! Checks the statement of a period. Times never go back in a tally. So if the posting before the first one is too early,
+//! and the one after the last too late, all of the period lie between them.
+
+use std::collections::BTreeSet;
+
+use serde::Deserialize;
+
+use super::{
+    Action, Entry, Neighbour, OUT_OF_PLACE, Part, Period, Privacy, Record, StatementError, Subject, ensure,
+    entry::Disclosed, verifier::Roots,
+};
+use crate::{disclosure::DisclosedField, proven::ProvenEntry};
+use minidlt_core::{
+    codec,
+    content::Content,
+    frontier::Frontier,
+    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_FRAME_BYTES},
+    merkle,
+    types::{Hash, Height, Name, Timestamp},
+};
+use minidlt_rules::{
+    keyed::Edit,
+    private::{PrivateEdit, PrivateRecord},
+    registry::{EntryKey, KeyRules, Policy},
+    tagged::Scope,
+    tally::{Account, Excerpt, Posting, PostingDigest, Tally, purge_key},
+    transaction::Operation,
+};
+
+/// An author may leave out the names of fields, which an excerpt has.
+const EXCERPT_BYTES: usize = 3 * MAX_BULK_TRANSACTION_BYTES;
+
+/// Not a `RecordType`, which takes the engine for schemas.
+#[derive(Deserialize)]
+pub(super) struct Definition {
+    policy: Option<Policy>,
+    keyed: Option<KeyRules>,
+    pub tally_since: Option<Timestamp>,
+}
+
+pub(super) struct PeriodCheck {
+    organisation: Name,
+    since: Timestamp,
+    until: Timestamp,
+    tally_since: Timestamp,
+    parties: Vec<String>,
+    keyed: Option<KeyRules>,
+    tally: Tally,
+    next: Option<Neighbour>,
+    opening: Hash,
+    frontier: Frontier,
+    /// The posting whose excerpts are being read.
+    block: Option<(Height, Timestamp, PostingDigest)>,
+}
+
+impl PeriodCheck {
+    pub fn new(period: Period, roots: &Roots) -> Result<Self, StatementError> {
+        let Period { record_type, organisation, since, until, definition, member, tally, path, previous, next, .. } =
+            period;
+        let definition = roots.value(&EntryKey::RecordType(record_type.clone()).to_string(), &definition)?;
+        let Definition { policy, keyed, tally_since } =
+            codec::decode(definition.ok_or(StatementError::Part("there is no such type"))?, MAX_FRAME_BYTES)?;
+        let member = roots.value(&EntryKey::Organisation(organisation.clone()).to_string(), &member)?;
+        ensure(member.is_some(), "there is no such organisation")?;
+        let key = Account { record_type, organisation: organisation.clone() }.key();
+        let is_proven = path.leads(&key, tally.value().as_deref(), &roots.records);
+        ensure(is_proven, "its tally is not that of this type and organisation")?;
+
+        let tally_since = tally_since.filter(|begun| *begun <= since);
+        let tally_since = tally_since.ok_or(StatementError::Part("the type had no tally when the period began"))?;
+        ensure(since < until, "the period ends before it begins")?;
+        ensure(until <= roots.moment.created, "the period ends after the header that proves it")?;
+        let is_left_out = previous.as_ref().is_some_and(|one| one.posting.created >= since)
+            || next.as_ref().is_some_and(|one| one.posting.created < until);
+        ensure(!is_left_out, "records of the period are left out")?;
+
+        let mut frontier = Frontier::default();
+        if let Some(Neighbour { number, posting, beyond }) = previous {
+            frontier = frontier.extended(number, &beyond).ok_or(StatementError::Records)?;
+            frontier.push(posting.leaf());
+        }
+        let opening = frontier.root();
+        let pointers = policy.iter().chain(keyed.iter().flat_map(KeyRules::policies)).flat_map(Policy::pointers);
+        let parties = BTreeSet::from_iter(pointers).into_iter().map(String::from).collect();
+        Ok(Self {
+            organisation,
+            since,
+            until,
+            tally_since,
+            parties,
+            keyed,
+            tally,
+            next,
+            opening,
+            frontier,
+            block: None,
+        })
+    }
+
+    pub fn add(&mut self, part: Part, disclosed: &[String], roots: &Roots) -> Result<Option<Entry>, StatementError> {
+        match (part, &mut self.block) {
+            (Part::Block { height, created }, _) => {
+                ensure((self.since..self.until).contains(&created), "a block is outside of the period")?;
+                self.end_block();
+                self.block = Some((height, created, PostingDigest::default()));
+                Ok(None)
+            }
+            (Part::Excerpt { bytes, fields, purge }, Some((height, created, digest))) => {
+                digest.add(&merkle::leaf_hash(&bytes));
+                let Excerpt { transaction, author, endorsers, operation } = codec::decode(&bytes, EXCERPT_BYTES)?;
+                let mut entry = Entry {
+                    transaction,
+                    height: *height,
+                    created: *created,
+                    author,
+                    endorsers: Some(endorsers),
+                    records: vec![],
+                    documents: operation.documents(),
+                    private: None,
+                };
+                match operation {
+                    Operation::Private(private) => {
+                        add_private(&mut entry, *private, (fields, purge), disclosed, roots)?
+                    }
+                    _ if !fields.is_empty() || purge.is_some() => return Err(OUT_OF_PLACE),
+                    Operation::Record { contents, .. } => entry.records = contents.into_iter().map(unkeyed).collect(),
+                    Operation::Revise(edits) => {
+                        let record =
+                            |edit| self.record(edit, &entry.author.organisation).ok_or(StatementError::Records);
+                        entry.records = edits.into_iter().map(record).collect::<Result<_, _>>()?;
+                    }
+                    _ => return Err(StatementError::Records),
+                }
+                // Whoever is given an entry may show it before the end.
+                let contents = entry.records.iter().flat_map(|record| record.before.iter().chain([&record.content]));
+                contents.into_iter().try_for_each(|content| content.in_place().map(drop))?;
+                Ok(Some(entry))
+            }
+            _ => Err(OUT_OF_PLACE),
+        }
+    }
+
+    fn record(&self, edit: Edit, author: &Name) -> Option<Record> {
+        let name = Some(edit.id(self.keyed.as_ref()?, author).ok()?.name());
+        let revision = edit.replaces.unwrap_or_default().checked_add(1)?;
+        let action = Action::of(revision, edit.content.is_none());
+        let (content, before) = match edit.content {
+            Some(content) => (content, edit.before),
+            None => (edit.before?, None),
+        };
+        Some(Record { action, name, revision: Some(revision), content, before })
+    }
+
+    fn end_block(&mut self) {
+        if let Some((height, created, digest)) = self.block.take() {
+            self.frontier.push(Posting { height, created, digest: digest.finish() }.leaf());
+        }
+    }
+
+    pub fn end(mut self) -> Result<Subject, StatementError> {
+        self.end_block();
+        let Self { organisation, since, until, tally_since, parties, tally, next, opening, mut frontier, .. } = self;
+        let closing = frontier.root();
+        if let Some(Neighbour { number, posting, beyond }) = next {
+            let is_next = number == frontier.count();
+            frontier.push(posting.leaf());
+            frontier = frontier.extended(tally.count, &beyond).filter(|_| is_next).ok_or(StatementError::Records)?;
+        }
+        if Tally::of(&frontier) != tally {
+            return Err(StatementError::Records);
+        }
+        Ok(Subject::Period { organisation, since, until, tally_since, parties, opening, closing })
+    }
+}
+
+fn unkeyed(content: Content) -> Record {
+    Record { action: Action::Create, name: None, revision: None, content, before: None }
+}
+
+fn add_private(
+    entry: &mut Entry,
+    private: PrivateRecord,
+    (fields, purge): (Vec<DisclosedField>, Option<ProvenEntry>),
+    disclosed: &[String],
+    roots: &Roots,
+) -> Result<(), StatementError> {
+    if let Some(purge) = &purge {
+        let purged = roots.value(&purge_key(&entry.transaction, &private), purge)?;
+        ensure(purged.is_some(), "a record is called purged, and is not")?;
+    }
+    let destroyed = purge.is_some() || private.until.is_some_and(|until| until < roots.moment.created);
+    let Disclosed { content, documents, lacks } = Disclosed::of(fields, disclosed, (&entry.author, &private.root))?;
+    let revision = private.keyed.map(|keyed| keyed.revision());
+    let action = Action::of(revision.unwrap_or(1), matches!(private.keyed, Some(PrivateEdit::Cancel { .. })));
+    let name = Scope::record_of(&private).map(|record| record.to_string());
+    entry.records = vec![Record { action, name, revision, content, before: None }];
+    entry.documents = documents;
+    entry.private = Some(Privacy { holders: private.holders, destroyed, lacks });
+    Ok(())
+}

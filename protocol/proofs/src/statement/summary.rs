@@ -1,0 +1,201 @@
+//! What a sound statement proves, as figures and in words. All verifiers use these words.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use super::{Action, Entry};
+use minidlt_core::{
+    calendar::rfc3339,
+    types::{Hash, Height, Name, Timestamp},
+};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Summary {
+    pub network: Hash,
+    /// The block after which it was so.
+    pub height: Height,
+    /// The time of the next block, until which it stayed so.
+    pub created: Timestamp,
+    #[serde(rename = "type")]
+    pub record_type: Name,
+    #[serde(flatten)]
+    pub subject: Subject,
+    /// The fields of private records that it shows.
+    pub disclosed: Vec<String>,
+    pub counts: Counts,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(tag = "subject", rename_all = "lowercase")]
+pub enum Subject {
+    Period {
+        organisation: Name,
+        since: Timestamp,
+        /// Not included.
+        until: Timestamp,
+        /// Since when the type has a tally; 0 if it always had.
+        tally_since: Timestamp,
+        /// Where the type's policies look for organisations in a record, as of the statement: JSON pointers.
+        parties: Vec<String>,
+        /// The roots of the tally at both ends.
+        opening: Hash,
+        closing: Hash,
+    },
+    Record {
+        /// As in a [`super::Record`].
+        name: String,
+        /// The organisation that created it.
+        owner: Name,
+        /// Empty if it is public.
+        holders: Vec<Name>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Counts {
+    pub transactions: u64,
+    /// New records.
+    pub records: u64,
+    pub amendments: u64,
+    pub cancellations: u64,
+    /// Those of all three that are private. The next ones are among these.
+    pub private: u64,
+    pub destroyed: u64,
+    /// Not destroyed, and without a field that the statement discloses.
+    pub lacking: u64,
+    /// With fields that are shown, and only one holder.
+    pub unchecked: u64,
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, entry: &Entry, disclosed: usize) {
+        self.transactions += 1;
+        for record in &entry.records {
+            *match record.action {
+                Action::Create => &mut self.records,
+                Action::Amend => &mut self.amendments,
+                Action::Cancel => &mut self.cancellations,
+                // A purge is the last entry, and covers all before it.
+                Action::Purge => return (self.destroyed, self.lacking) = (self.private, 0),
+            } += 1;
+        }
+        if let Some(private) = &entry.private {
+            self.private += 1;
+            self.destroyed += u64::from(private.destroyed);
+            self.lacking += u64::from(!private.destroyed && !private.lacks.is_empty());
+            self.unchecked += u64::from(private.holders.len() == 1 && private.lacks.len() < disclosed);
+        }
+    }
+}
+
+impl Summary {
+    /// Whether no record lies between that period and this later one, and none is in both. `None` unless both are periods
+    /// of one tally.
+    pub fn follows(&self, earlier: &Self) -> Option<bool> {
+        let (
+            Subject::Period { organisation, since, opening, .. },
+            Subject::Period { organisation: theirs, until, closing, .. },
+        ) = (&self.subject, &earlier.subject)
+        else {
+            return None;
+        };
+        let is_same_tally = (&self.record_type, organisation) == (&earlier.record_type, theirs);
+        is_same_tally.then_some(until <= since && closing == opening)
+    }
+
+    /// What is not shown or not proven, in sentences.
+    pub fn caveats(&self) -> Vec<String> {
+        let Counts { private, destroyed, lacking, unchecked, .. } = self.counts;
+        let are = |count| if count == 1 { "is" } else { "are" };
+        let shown = match self.disclosed.is_empty() || destroyed == private {
+            true => "no field is shown".into(),
+            false => format!("only {} can be seen", quoted(&self.disclosed)),
+        };
+        let of_private = [
+            (private, format!("{} private: {shown}.", are(private))),
+            (
+                destroyed,
+                format!("of these {} purged, or past the term: the content had to be destroyed.", are(destroyed)),
+            ),
+            (lacking, format!("of these {} without some of those fields: absent, or withheld.", are(lacking))),
+            (
+                unchecked,
+                format!("of these {} held by the author alone: nobody else checked the values.", are(unchecked)),
+            ),
+        ];
+        let of_private = of_private.into_iter().filter(|(count, _)| *count > 0);
+        let of_subject: Vec<String> = match &self.subject {
+            Subject::Period { organisation, tally_since, since, parties, .. } => {
+                let begun = (tally_since.millis() > 0 && since == tally_since)
+                    .then(|| format!("The tally began at {}: earlier records are in no statement.", time(*since)));
+                let concern = format!(
+                    "A public record concerns {organisation} if that submitted or owns it, or the type's policies named it \
+                     then; a private one only if it was a holder from the start."
+                );
+                let parties = match parties.as_slice() {
+                    [] => format!(
+                        "Today the policies look into no field, so a record does not count just for naming {organisation}."
+                    ),
+                    some => format!("Today the policies look for parties at {}.", quoted(some)),
+                };
+                let unknown = "What was never submitted, or under another type, is in no statement.".into();
+                let times = "Times are those of blocks, in UTC, without the period's end.".into();
+                begun.into_iter().chain([concern, parties, times, unknown]).collect()
+            }
+            Subject::Record { holders, .. } => {
+                let others = "Later revisions, and other records with the same key, are not in it.";
+                let which = holders.first().map(|_| "Only a key that is shown tells which private record this is.");
+                [others].into_iter().chain(which).map(String::from).collect()
+            }
+        };
+        of_private.map(|(count, words)| format!("{} {words}", number(count))).chain(of_subject).collect()
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Counts { records, amendments, cancellations, .. }, of) = (self.counts, &self.record_type);
+        match &self.subject {
+            Subject::Period { organisation, since, until, .. } => {
+                let since = if since.millis() == 0 { "the beginning".into() } else { time(*since) };
+                let which = format!("of type {of} that concern {organisation} from {since} to {}", time(*until));
+                let kinds = [(records, "record"), (amendments, "amendment"), (cancellations, "cancellation")];
+                let kinds: Vec<_> = kinds.into_iter().filter(|(count, _)| *count > 0).map(counted).collect();
+                match kinds.as_slice() {
+                    [] => write!(f, "there are no records {which}"),
+                    [only] => write!(f, "all {only} {which}; none is missing"),
+                    [first @ .., last] => write!(f, "all {} and {last} {which}; none is missing", first.join(", ")),
+                }
+            }
+            Subject::Record { name, owner, holders } => {
+                let holders: Vec<&str> = holders.iter().map(Name::as_str).collect();
+                let record = match holders.as_slice() {
+                    [] if name.bytes().all(|byte| byte.is_ascii_graphic()) => format!("{of} {name}"),
+                    // A key may have characters that cannot be seen, or words like these.
+                    [] => format!("{of} {name:?}"),
+                    holders => format!("a private {of} of {owner}, held by {},", holders.join(", ")),
+                };
+                let (all, until) = (counted((records + amendments + cancellations, "revision")), time(self.created));
+                write!(f, "all {all} of {record} before {until}; none is missing")
+            }
+        }
+    }
+}
+
+fn quoted(names: &[String]) -> String {
+    names.iter().map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", ")
+}
+
+fn counted((count, what): (u64, &str)) -> String {
+    format!("{} {what}{}", number(count), if count == 1 { "" } else { "s" })
+}
+
+fn number(count: u64) -> String {
+    if count < 1_000 { count.to_string() } else { format!("{},{:03}", number(count / 1_000), count % 1_000) }
+}
+
+/// Midnight is a date alone.
+fn time(time: Timestamp) -> String {
+    rfc3339(time).trim_end_matches("T00:00:00.000Z").into()
+}

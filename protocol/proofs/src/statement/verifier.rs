@@ -1,0 +1,185 @@
+//! Reads a statement piece by piece, in the memory of one part.
+
+use std::mem;
+
+use super::{
+    Anchor, Counts, Entry, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, StatementError, Subject, Summary,
+    certified_by, ensure, history::HistoryCheck, may_disclose, period::PeriodCheck,
+};
+use crate::{
+    genesis::Genesis,
+    proven::ProvenEntry,
+    record_proof::records_root,
+    state_proof::{STATE_PROOF_VERSION, StateProof, StateProofError},
+};
+use minidlt_core::{
+    codec::{self, CodecError},
+    types::{Hash, Name},
+};
+use minidlt_rules::keyed::Moment;
+
+/// What a sound [`Anchor`] certifies.
+#[derive(Clone, Copy)]
+pub(super) struct Roots {
+    network: Hash,
+    pub moment: Moment,
+    state: Hash,
+    pub records: Hash,
+}
+
+impl Roots {
+    fn of(
+        Anchor { network, voter_changes, header, records }: Anchor,
+        genesis: &Genesis,
+    ) -> Result<Self, StatementError> {
+        let (moment, state) = (certified_by(&header), header.header.state_root);
+        let proof =
+            StateProof { minidlt_state_proof: STATE_PROOF_VERSION, network, voter_changes, proven: records, header };
+        proof.verify(genesis)?;
+        let records = records_root(&proof.proven).ok_or(StatementError::Part("records: it is another entry"))?;
+        Ok(Self { network, moment, state, records })
+    }
+
+    /// The value that the state has under this key.
+    pub fn value<'a>(&self, key: &str, proven: &'a ProvenEntry) -> Result<Option<&'a [u8]>, StatementError> {
+        ensure(proven.key == key, "an entry of the state is that of another type, organisation or record")?;
+        proven.verify(&self.state).map_err(StateProofError::from)?;
+        Ok(proven.value.as_ref().map(|value| value.0.as_slice()))
+    }
+}
+
+enum Check {
+    Period(PeriodCheck),
+    History(HistoryCheck),
+}
+
+struct Body {
+    /// The statement is as of the first anchor. Later ones prove only what never changes.
+    first: Roots,
+    last: Roots,
+    record_type: Name,
+    disclosed: Vec<String>,
+    counts: Counts,
+    check: Check,
+}
+
+enum Stage {
+    Magic,
+    Anchor,
+    Subject(Roots),
+    Body(Box<Body>),
+    Ended(Box<Summary>),
+    Refused(StatementError),
+}
+
+pub struct Verifier {
+    genesis: Genesis,
+    /// The beginning of a part.
+    rest: Vec<u8>,
+    stage: Stage,
+}
+
+impl Verifier {
+    pub fn new(genesis: Genesis) -> Self {
+        Self { genesis, rest: Vec::new(), stage: Stage::Magic }
+    }
+
+    /// Reads the next bytes, and gives `take` the entries in them. **These are proven only once [`Self::finish`] has
+    /// succeeded.** Who cannot keep them until then reads the statement twice.
+    pub fn read(&mut self, bytes: &[u8], mut take: impl FnMut(Entry)) -> Result<(), StatementError> {
+        let mut all = mem::take(&mut self.rest);
+        all.extend_from_slice(bytes);
+        let mut rest = all.as_slice();
+        let read = self.parts(&mut rest, &mut take).inspect_err(|error| self.stage = Stage::Refused(error.clone()));
+        all.drain(..all.len() - rest.len());
+        read.map(|()| self.rest = all)
+    }
+
+    pub fn finish(self) -> Result<Summary, StatementError> {
+        match self.stage {
+            Stage::Ended(summary) => Ok(*summary),
+            Stage::Refused(error) => Err(error),
+            Stage::Magic => Err(StatementError::Magic),
+            _ => Err(StatementError::CutOff),
+        }
+    }
+
+    /// Takes all whole parts from `rest`.
+    fn parts(&mut self, rest: &mut &[u8], take: &mut impl FnMut(Entry)) -> Result<(), StatementError> {
+        loop {
+            match &self.stage {
+                Stage::Refused(error) => return Err(error.clone()),
+                Stage::Ended(_) => return ensure(rest.is_empty(), "it goes on after its end"),
+                Stage::Magic if rest.len() < MAGIC.len() => return Ok(()),
+                Stage::Magic => {
+                    *rest = rest.strip_prefix(MAGIC).ok_or(StatementError::Magic)?;
+                    self.stage = Stage::Anchor;
+                }
+                _ => {}
+            }
+            let Some((size, after)) = rest.split_first_chunk() else { return Ok(()) };
+            let (size, limit) = (u32::from_be_bytes(*size) as usize, MAX_STATEMENT_PART_BYTES);
+            if size > limit {
+                return Err(CodecError::Oversized { size, limit }.into());
+            }
+            let Some((part, after)) = after.split_at_checked(size) else { return Ok(()) };
+            *rest = after;
+            let stage = mem::replace(&mut self.stage, Stage::Anchor);
+            self.stage = self.next(stage, codec::decode_canonical(part, limit)?, take)?;
+        }
+    }
+
+    fn next(&self, stage: Stage, part: Part, take: &mut impl FnMut(Entry)) -> Result<Stage, StatementError> {
+        Ok(match (stage, part) {
+            (Stage::Anchor, Part::Anchor(anchor)) => Stage::Subject(Roots::of(*anchor, &self.genesis)?),
+            (Stage::Subject(roots), part) => Stage::Body(Body::new(roots, part)?.into()),
+            (Stage::Body(body), Part::End) => Stage::Ended(body.end()?.into()),
+            (Stage::Body(mut body), part) => {
+                match part {
+                    Part::Anchor(anchor) => body.last = Roots::of(*anchor, &self.genesis)?,
+                    part => body.add(part)?.into_iter().for_each(take),
+                }
+                Stage::Body(body)
+            }
+            _ => return Err(OUT_OF_PLACE),
+        })
+    }
+}
+
+impl Body {
+    fn new(roots: Roots, part: Part) -> Result<Self, StatementError> {
+        let (record_type, disclosed, check) = match part {
+            Part::Period(mut period) => {
+                let (record_type, disclosed) = (period.record_type.clone(), mem::take(&mut period.disclosed));
+                (record_type, disclosed, Check::Period(PeriodCheck::new(*period, &roots)?))
+            }
+            Part::History(mut history) => {
+                let disclosed = mem::take(&mut history.disclosed);
+                let check = HistoryCheck::new(*history, roots)?;
+                (check.record_type().clone(), disclosed, Check::History(check))
+            }
+            _ => return Err(OUT_OF_PLACE),
+        };
+        let is_listed = may_disclose(&disclosed) && disclosed.is_sorted_by(|one, next| one < next);
+        ensure(is_listed, "disclosed: too many names, or not in order")?;
+        Ok(Self { first: roots, last: roots, record_type, disclosed, counts: Counts::default(), check })
+    }
+
+    fn add(&mut self, part: Part) -> Result<Option<Entry>, StatementError> {
+        let entry = match &mut self.check {
+            Check::Period(check) => check.add(part, &self.disclosed, &self.last)?,
+            Check::History(check) => Some(check.add(part, &self.disclosed, &self.last)?),
+        };
+        entry.iter().for_each(|entry| self.counts.add(entry, self.disclosed.len()));
+        Ok(entry)
+    }
+
+    fn end(self) -> Result<Summary, StatementError> {
+        let Self { first: Roots { network, moment, .. }, record_type, disclosed, counts, check, .. } = self;
+        let subject: Subject = match check {
+            Check::Period(check) => check.end()?,
+            Check::History(check) => check.end()?,
+        };
+        Ok(Summary { network, height: moment.height, created: moment.created, record_type, subject, disclosed, counts })
+    }
+}

@@ -1,0 +1,277 @@
+//! Makes a statement, piece by piece. Its first parts fix what is in it; all that they cover never changes.
+
+use std::{collections::BTreeSet, mem, ops::Range, vec};
+
+use thiserror::Error;
+
+use super::{
+    Anchor, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES, Neighbour, Part, Path, Period, RecordName,
+    certified_by, may_disclose, period::Definition,
+};
+use crate::{
+    certified::CertifiedHeader, disclosure::DisclosedField, proven::ProvenEntry, validator_history::ValidatorSetChange,
+};
+use minidlt_core::{
+    calendar::rfc3339,
+    codec,
+    limits::MAX_FRAME_BYTES,
+    private::PrivateContent,
+    types::{Hash, Height, Name, Timestamp},
+};
+use minidlt_rules::{
+    keyed::{Moment, RecordId, RecordTable, Revision},
+    private::PrivateRecord,
+    registry::EntryKey,
+    tagged::{Scope, TagTable},
+    tally::{Account, Excerpt, Place, Tally, purge_key},
+    transaction::{Operation, TransactionBytes, id_of, open},
+};
+use minidlt_state::{self as state, RECORDS_ROOT, RecordPath, StateError, StateReader};
+
+/// A ledger, as one reader sees it.
+pub trait Source {
+    fn state(&self) -> &dyn StateReader;
+    /// `None` before the first block.
+    fn head(&self) -> Result<Option<CertifiedHead>, StateError>;
+    fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError>;
+    /// The content of the private record in a transaction, if the reader may see it.
+    fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError>;
+}
+
+/// The latest header, and what leads to it from the genesis.
+pub struct CertifiedHead {
+    pub network: Hash,
+    pub voter_changes: Vec<ValidatorSetChange>,
+    pub header: CertifiedHeader,
+    /// The version of the state whose root it has.
+    pub version: u64,
+}
+
+/// Why there is no such statement.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum WriteError {
+    #[error(transparent)]
+    State(#[from] StateError),
+    #[error("there is no block yet")]
+    NoBlock,
+    #[error("there is no {0}")]
+    Unknown(String),
+    #[error("record type '{0}' has no tally; the members can give it one: minidlt record-type set {0} --keep --tally")]
+    NoTally(Name),
+    #[error("the tally of record type '{0}' began at {time}; ask for a later period", time = rfc3339(*.1))]
+    BeforeTally(Name, Timestamp),
+    #[error(
+        "the last block is of {time}, and nothing can be proven of the time after it; end the period there, or ask \
+         again when any later transaction is committed",
+        time = rfc3339(*.0)
+    )]
+    AfterHead(Timestamp),
+    #[error("the period must begin before it ends; its end is not included, so a day ends with the date of the next")]
+    Empty,
+    #[error("at most {MAX_DISCLOSED_FIELDS} fields can be disclosed, with {MAX_DISCLOSED_NAMES_BYTES} bytes of names")]
+    Fields,
+}
+
+enum Work {
+    /// The numbers of the postings that are left, and the places of the one that is begun.
+    Period(Account, Range<u64>, (Height, vec::IntoIter<Place>)),
+    /// The numbers of the replaced revisions that are left, and the last revision.
+    Public(RecordId, Range<u64>, Option<Box<Revision>>),
+    Private(Scope, Hash, Range<u64>),
+    Done,
+}
+
+pub struct Writer {
+    /// What is not taken yet.
+    written: Vec<u8>,
+    /// That of the last anchor.
+    version: u64,
+    disclosed: Vec<String>,
+    work: Work,
+}
+
+impl Writer {
+    fn new(source: &impl Source, disclose: &[String]) -> Result<(Self, Moment), WriteError> {
+        let disclosed = Vec::from_iter(BTreeSet::from_iter(disclose.iter().cloned()));
+        if !may_disclose(&disclosed) {
+            return Err(WriteError::Fields);
+        }
+        let mut writer = Self { written: MAGIC.to_vec(), version: 0, disclosed, work: Work::Done };
+        let moment = writer.anchor(source)?;
+        Ok((writer, moment))
+    }
+
+    /// The period begins with the tally at the earliest, and ends with the last block unless `until` is given.
+    pub fn period(
+        source: &impl Source,
+        account: Account,
+        (since, until): (Option<Timestamp>, Option<Timestamp>),
+        disclose: &[String],
+    ) -> Result<Self, WriteError> {
+        let (mut writer, Moment { created: latest, height }) = Self::new(source, disclose)?;
+        let (reader, Account { record_type, organisation }) = (source.state(), account.clone());
+        let present = |key: EntryKey| {
+            let proven = ProvenEntry::of(reader, writer.version, &key.to_string())?;
+            let value = proven.value.clone().ok_or_else(|| WriteError::Unknown(key.to_string().replace('/', " ")))?;
+            Ok::<_, WriteError>((proven, value.0))
+        };
+        let (definition, value) = present(EntryKey::RecordType(record_type.clone()))?;
+        let (member, _) = present(EntryKey::Organisation(organisation.clone()))?;
+        let begun = codec::decode::<Definition>(&value, MAX_FRAME_BYTES).ok().and_then(|found| found.tally_since);
+        let begun = begun.ok_or_else(|| WriteError::NoTally(record_type.clone()))?;
+        let (since, until) = match (since.map_or(begun, |since| since.max(begun)), until) {
+            (_, Some(until)) if since.is_some_and(|since| until <= since) => return Err(WriteError::Empty),
+            (_, Some(until)) if until <= begun => return Err(WriteError::BeforeTally(record_type, begun)),
+            (since, until) if since >= latest || until > Some(latest) => return Err(WriteError::AfterHead(latest)),
+            (since, until) => (since, until.unwrap_or(latest)),
+        };
+        let tally = Tally::of(&account.frontier(reader, height)?);
+        let (count, path) = (tally.count, path(reader, writer.version, &account.key())?);
+        let before = |time| account.count_while(reader, count, |posting| posting.created < time);
+        let postings = before(since)?..before(until)?;
+        let neighbour = |number, from, to| {
+            let (posting, beyond) = (account.posting(reader, number)?, account.roots(reader, from, to)?);
+            Ok::<_, StateError>(Neighbour { number, posting, beyond })
+        };
+        let previous = postings.start.checked_sub(1).map(|number| neighbour(number, 0, number)).transpose()?;
+        let next = (postings.end < count).then(|| neighbour(postings.end, postings.end + 1, count)).transpose()?;
+        let disclosed = writer.disclosed.clone();
+        let period = Period {
+            record_type,
+            organisation,
+            since,
+            until,
+            disclosed,
+            definition,
+            member,
+            tally,
+            path,
+            previous,
+            next,
+        };
+        writer.write(&Part::Period(period.into()));
+        Ok(Self { work: Work::Period(account, postings, Default::default()), ..writer })
+    }
+
+    pub fn history(source: &impl Source, record: RecordName, disclose: &[String]) -> Result<Self, WriteError> {
+        let ((mut writer, moment), reader) = (Self::new(source, disclose)?, source.state());
+        let unknown = || WriteError::Unknown("such record in a block that is certified yet".into());
+        let (key, work) = match record.clone() {
+            RecordName::Public(id) => {
+                let last = RecordTable::at(reader, moment).get(&id)?.ok_or_else(unknown)?;
+                (id.state_key(), Work::Public(id, 1..last.revision, Some(last.into())))
+            }
+            RecordName::Private { record_type, holders, tag } => {
+                let scope = Scope { record_type, holders };
+                let next = TagTable::at(reader, moment).last(&scope, Some(&tag))?.ok_or_else(unknown)?.revision + 1;
+                (scope.state_key(Some(&tag), next), Work::Private(scope, tag, 1..next))
+            }
+        };
+        let history =
+            History { record, disclosed: writer.disclosed.clone(), path: path(reader, writer.version, &key)? };
+        writer.write(&Part::History(history.into()));
+        Ok(Self { work, ..writer })
+    }
+
+    /// The next piece: whole parts, until they have so many bytes. Empty after the last one.
+    pub fn next(&mut self, source: &impl Source, bytes: usize) -> Result<Vec<u8>, WriteError> {
+        let mut work = mem::replace(&mut self.work, Work::Done);
+        while self.written.len() < bytes && !matches!(work, Work::Done) {
+            let part = self.part(source, &mut work)?.unwrap_or_else(|| {
+                work = Work::Done;
+                Part::End
+            });
+            self.write(&part);
+        }
+        self.work = work;
+        Ok(mem::take(&mut self.written))
+    }
+
+    fn part(&mut self, source: &impl Source, work: &mut Work) -> Result<Option<Part>, WriteError> {
+        let reader = source.state();
+        Ok(match work {
+            Work::Period(account, postings, (height, places)) => match places.next() {
+                Some(place) => Some(self.excerpt(source, &account.record_type, *height, place)?),
+                None => {
+                    let Some(number) = postings.next() else { return Ok(None) };
+                    let (posting, all) = account.places(reader, number)?;
+                    (*height, *places) = (posting.height, all.into_iter());
+                    Some(Part::Block { height: posting.height, created: posting.created })
+                }
+            },
+            Work::Public(id, replaced, last) => {
+                let replaced =
+                    replaced.next().map(|number| RecordTable::at(reader, Moment::LATEST).replaced(id, number));
+                let revision = replaced.transpose()?.or_else(|| last.take().map(|last| *last));
+                revision.map(|one| Part::Revision { bytes: codec::encode(&one).into(), fields: vec![], path: None })
+            }
+            Work::Private(scope, tag, numbers) => {
+                let Some(number) = numbers.next() else { return Ok(None) };
+                let entry = TagTable::at(reader, Moment::LATEST).get(scope, Some(tag), number)?;
+                let entry = entry.ok_or_else(|| StateError(format!("revision {number} of a record is missing")))?;
+                let key = scope.state_key(Some(tag), number);
+                let path = Some(self.prove(source, |version| path(reader, version, &key))?);
+                let private = PrivateRecord::new(entry.root, scope.holders.clone());
+                let fields = self.fields(source, &entry.transaction, &private)?;
+                Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
+            }
+            Work::Done => None,
+        })
+    }
+
+    fn excerpt(
+        &mut self,
+        source: &impl Source,
+        record_type: &Name,
+        height: Height,
+        Place(position, records): Place,
+    ) -> Result<Part, WriteError> {
+        let found = source.transaction(height, position)?.and_then(|bytes| open(bytes.as_slice()).ok());
+        let (signed, body) = found.ok_or_else(|| StateError(format!("block {height} lacks transaction {position}")))?;
+        let id = id_of(&body.network, &signed.body);
+        let (mut fields, mut purge) = (vec![], None);
+        if let Operation::Private(private) = &body.operation {
+            let (reader, key) = (source.state(), purge_key(&id, private));
+            if state::value(reader, u64::MAX, key.as_bytes())?.is_none() {
+                fields = self.fields(source, &id, private)?;
+            } else {
+                // A purge after the anchor cannot be proven by it.
+                let proven = self.prove(source, |version| ProvenEntry::of(reader, version, &key))?;
+                purge = Some(proven).filter(|proven| proven.value.is_some());
+            }
+        }
+        let bytes = codec::encode(&Excerpt::new(id, (&body, &signed.endorsements), record_type, &records)).into();
+        Ok(Part::Excerpt { bytes, fields, purge })
+    }
+
+    fn fields(&self, source: &impl Source, id: &Hash, of: &PrivateRecord) -> Result<Vec<DisclosedField>, StateError> {
+        let content = self.disclosed.first().map(|_| source.content(id, of)).transpose()?.flatten();
+        let fields = content.map(|content| DisclosedField::of(&content, &self.disclosed)).transpose();
+        // The error might quote the content.
+        Ok(fields.map_err(|_| StateError(format!("the private record of {id} has no fields")))?.unwrap_or_default())
+    }
+
+    /// A slow reader outlasts the version of the anchor, which is then pruned.
+    fn prove<T>(&mut self, source: &impl Source, by: impl Fn(u64) -> Result<T, StateError>) -> Result<T, WriteError> {
+        by(self.version).or_else(|_| {
+            self.anchor(source)?;
+            Ok(by(self.version)?)
+        })
+    }
+
+    fn anchor(&mut self, source: &impl Source) -> Result<Moment, WriteError> {
+        let CertifiedHead { network, voter_changes, header, version } = source.head()?.ok_or(WriteError::NoBlock)?;
+        let (moment, records) = (certified_by(&header), ProvenEntry::of(source.state(), version, RECORDS_ROOT)?);
+        self.version = version;
+        self.write(&Part::Anchor(Anchor { network, voter_changes, header, records }.into()));
+        Ok(moment)
+    }
+
+    fn write(&mut self, part: &Part) {
+        self.written.extend(part.to_bytes());
+    }
+}
+
+fn path(reader: &dyn StateReader, version: u64, key: &[u8]) -> Result<Path, StateError> {
+    RecordPath::of(reader, version, key).map(|RecordPath { beside, other }| Path { beside, other })
+}

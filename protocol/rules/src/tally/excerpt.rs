@@ -1,0 +1,102 @@
+//! Whom a record concerns, and what they are shown of its transaction. One transaction may hold a whole sheet, with the
+//! business of many parties. So each organisation gets an excerpt with its own records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    keyed::Edit,
+    registry::{Policy, RecordType, Registry, name_at},
+    transaction::{Body, Endorsement, Operation},
+};
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Identity, Name},
+};
+
+/// A committed transaction, with those of its records that are of one type and concern one organisation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Excerpt {
+    pub transaction: Hash,
+    pub author: Identity,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub endorsers: Vec<Identity>,
+    pub operation: Operation,
+}
+
+/// What an excerpt is made of: the position of a transaction in its block, and those of its records. Without these, all
+/// its records of the type.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Place(pub u32, pub Vec<u32>);
+
+impl Excerpt {
+    /// `records` are those of a [`Place`].
+    pub fn new(id: Hash, (body, endorsements): (&Body, &[Endorsement]), of: &Name, records: &[u32]) -> Self {
+        fn chosen<T: Clone>(all: &[T], records: &[u32], is_of_type: impl Fn(&&T) -> bool) -> Vec<T> {
+            match records {
+                [] => all.iter().filter(is_of_type).cloned().collect(),
+                some => some.iter().filter_map(|at| all.get(*at as usize)).cloned().collect(),
+            }
+        }
+        let operation = match &body.operation {
+            Operation::Record { record_type, contents, documents } => Operation::Record {
+                record_type: record_type.clone(),
+                contents: chosen(contents, records, |_| true),
+                documents: documents.clone(),
+            },
+            Operation::Revise(edits) => Operation::Revise(chosen(edits, records, |edit| edit.record_type == *of)),
+            whole => whole.clone(),
+        };
+        let endorsers = endorsements.iter().map(|one| one.endorser.clone()).collect();
+        Self { transaction: id, author: body.author.clone(), endorsers, operation }
+    }
+}
+
+/// The members that the policies of a type name, and where they look for more.
+pub(super) struct Parties<'a> {
+    registry: &'a Registry,
+    name: &'a Name,
+    named: BTreeSet<&'a Name>,
+    pointers: BTreeSet<&'a str>,
+}
+
+impl<'a> Parties<'a> {
+    pub fn of((name, record_type): (&'a Name, &'a RecordType), registry: &'a Registry) -> Self {
+        let named = record_type.policies().flat_map(Policy::organisations);
+        let named = named.filter(|one| registry.organisations.contains_key(*one)).collect();
+        Self { registry, name, named, pointers: record_type.policies().flat_map(Policy::pointers).collect() }
+    }
+
+    /// The organisations that a transaction's records of this type concern, each with its records as in a [`Place`].
+    pub fn concerned(&self, Body { author, operation, .. }: &Body) -> BTreeMap<Name, Vec<u32>> {
+        let mut concerned: BTreeMap<Name, Vec<u32>> = BTreeMap::new();
+        let mut add = |at: u32, parties: BTreeSet<Name>| {
+            parties.into_iter().for_each(|party| concerned.entry(party).or_default().push(at));
+        };
+        match operation {
+            Operation::Private(private) => return private.holders.iter().map(|one| (one.clone(), vec![])).collect(),
+            Operation::Record { contents, .. } => {
+                contents.iter().zip(0..).for_each(|(content, at)| add(at, self.named_in(content)));
+            }
+            Operation::Revise(edits) => {
+                for (Edit { owner, before, content, .. }, at) in
+                    edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name)
+                {
+                    let named = before.iter().chain(content).flat_map(|content| self.named_in(content));
+                    add(at, named.chain(owner.clone()).collect());
+                }
+            }
+            _ => {}
+        }
+        concerned.extend(self.named.iter().copied().chain([&author.organisation]).map(|one| (one.clone(), vec![])));
+        concerned
+    }
+
+    fn named_in(&self, content: &Content) -> BTreeSet<Name> {
+        let Some(content) = self.pointers.first().and_then(|_| content.to_json().ok()) else { return BTreeSet::new() };
+        let named = self.pointers.iter().filter_map(|pointer| name_at(&content, pointer));
+        named.filter(|one| self.registry.organisations.contains_key(one)).collect()
+    }
+}

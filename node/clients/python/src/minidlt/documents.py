@@ -4,11 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from hashlib import sha256
+from pathlib import Path
 from typing import Any
 
 from . import api
 from .encoding import Attachment
 from .operations import signed_form
+from .values import text
+
+
+def attachment_of(path: Path) -> Attachment:
+    """Return the name, size and SHA-256 of a file."""
+    hasher = sha256()
+    with path.open("rb") as file:
+        while chunk := file.read(1 << 20):
+            hasher.update(chunk)
+        return Attachment(text(path.name, "attachments"), file.tell(), hasher.hexdigest())
 
 
 def with_documents(operation: Mapping[str, Any], files: Sequence[Attachment]) -> Mapping[str, Any]:

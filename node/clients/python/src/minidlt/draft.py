@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -18,6 +17,7 @@ from . import api
 from .documents import documents_in
 from .encoding import Attachment, Json, PrivateContent, Signed, message_of, parts_of, sign
 from .errors import BadDraft
+from .files import replacement_of
 from .model import moment
 from .operations import signed_form
 from .proofs import network_of
@@ -164,17 +164,7 @@ def read_draft(path: str | Path, genesis: str) -> Draft:
 def write_draft(draft: Draft, path: str | Path) -> None:
     """Write it to a file, for others to endorse. If this fails, a file that exists stays as it is."""
     path = Path(path)
-    part = path.with_name(f".{path.name}.part-{os.getpid()}")
     # A file that exists keeps its mode. A new one with a private record is its owner's alone.
     mode = S_IMODE(path.stat().st_mode) if path.exists() else 0o600 if "private" in draft.operation else None
-    try:
-        descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o666 if mode is None else mode)
-        with os.fdopen(descriptor, "w", encoding="utf-8", newline="") as file:
-            if mode is not None:
-                part.chmod(mode)
-            file.write(draft.text)
-            file.flush()
-            os.fsync(file.fileno())
-        part.replace(path)
-    finally:
-        part.unlink(missing_ok=True)
+    with replacement_of(path, mode) as file:
+        file.write(draft.text.encode())

@@ -19,9 +19,9 @@ from typing import Any
 import cbor2
 
 from .. import api
-from ..documents import documents_in, with_documents
+from ..documents import attachment_of, documents_in, with_documents
 from ..draft import Draft
-from ..encoding import Attachment, Json, PrivateContent, Signed, content, sign, to_json
+from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import Unanswered
 from ..keys import Key
 from ..lists import check_records
@@ -160,7 +160,7 @@ class Ledger:
         endorsers: Sequence[User] = (),
     ) -> Submission:
         """Sign an operation that has its signed form, with these files as documents."""
-        operation = with_documents(operation, [_attachment(path) for path in files])
+        operation = with_documents(operation, [attachment_of(path) for path in files])
         signed = sign(self.user, self._network_id(), operation, lifetime or self._lifetime, endorsers)
         return Submission(self, signed, record, files=files)
 
@@ -429,7 +429,7 @@ class Ledger:
         files: Sequence[Path] = (),
         endorsers: Sequence[User] = (),
     ) -> Submission:
-        attached = tuple(_attachment(path) for path in files)
+        attached = tuple(attachment_of(path) for path in files)
         held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
         operation = signed_form({"private": {"root": held.root(), **terms}})
         lifetime = self._lifetime if lifetime is None else lifetime
@@ -723,14 +723,6 @@ def _parameter(value: object, name: str) -> str:
 def _record(record: Json, record_type: str | None, place: str = "") -> dict[str, Any]:
     typed = {} if record_type is None else {"type": text(record_type, "record_type")}
     return {"record": {**typed, "contents": [content(record, place)]}}
-
-
-def _attachment(path: Path) -> Attachment:
-    hasher = sha256()
-    with path.open("rb") as file:
-        while chunk := file.read(1 << 20):
-            hasher.update(chunk)
-        return Attachment(text(path.name, "attachments"), file.tell(), hasher.hexdigest())
 
 
 def _certified(page: bytes, first: int) -> list[dict[str, Any]]:

@@ -9,8 +9,11 @@ import time
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest.mock import Mock
 
-from minidlt import AsyncLedger, BadRows, Ledger, LedgerError, changes_of, refusals, verify_note
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
+
+from minidlt import AsyncLedger, BadRows, Ledger, LedgerError, TokenKey, changes_of, refusals, verify_note
 
 USERS = Path(sys.argv.pop())
 ORDER, HANDOVER = (f"{name}-{time.time_ns()}" for name in ("order", "handover"))
@@ -60,11 +63,17 @@ class Agreement(unittest.TestCase):
         self.assertEqual((before.record, third.proposal_attachment(before, "order.pdf")), (order, b"ten"))
         self.assertRaises(refusals.NotFound, self.second.proposal, first)
 
-        third.remark(first, "Zu früh?")
+        # A user whose key is in a token has only the public key, and a function that signs.
+        public = load_pem_private_key((USERS / "admin-Org03/user.key").read_bytes(), None).public_key()
+        Path("token.pem").write_bytes(public.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo))
+        sign = Mock(wraps=third.user.key.sign)
+        token = Ledger.open(USERS / "admin-Org03", key=TokenKey("token.pem", sign))
+        self.addCleanup(token.close)
+        token.remark(first, "Zu früh?")
         self.assertRaises(refusals.BadNote, third.remark, first, "x" * 1001)
         self.assertRaises(refusals.BadNote, self.admin.decline, first, "not asked")
-        third.decline(first, "too dear")
-        self.assertEqual(outcomes(ledger, first), ["declined"])
+        token.decline(first, "too dear")
+        self.assertEqual((outcomes(ledger, first), sign.call_count), (["declined"], 2))
         notes = ledger.whole_proposal(first, ended=True)[0]["notes"]
         self.assertEqual([one["note"]["text"] for one in notes], ["Zu früh?", "too dear"])
         [public_key] = [one["public_key"] for one in ledger.entries("users") if one["name"] == "admin-Org03"]

@@ -15,9 +15,10 @@ from itertools import islice
 from pathlib import Path
 
 from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, Refused, edits, refusals, verify_record
+from minidlt import is_document_of, verify_statement
 
 USERS = Path(sys.argv.pop())
-LOT, SHIPMENT, MEMO = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo"))
+LOT, SHIPMENT, MEMO, DEAL = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal"))
 SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
 
 
@@ -42,6 +43,9 @@ class Keyed(unittest.TestCase):
         admin.records(SHIPMENT).define({"schema": SCHEMA, "keyed": keyed}, endorsers=endorsers)
         policy = {"organisation_in": "/to", "role": "admin"}
         admin.records(MEMO).define({"schema": {}, "policy": policy}, endorsers=endorsers)
+        admin.records(DEAL).define({"schema": {}, "keyed": {"key": ["number"]}, "tally": True}, endorsers=endorsers)
+        [shown] = [one for one in admin.entries("record-types") if one["name"] == DEAL]
+        admin.records(DEAL).define(shown | {"schema": SCHEMA}, endorsers=endorsers)
 
     def refusal(self, records, rows, kinds: list[str], **options) -> str:
         with self.assertRaises(BadRows) as caught:
@@ -152,6 +156,31 @@ class Keyed(unittest.TestCase):
         # That another organisation has none does not answer the question for the user's own.
         other = self.lots.prove("E-1@Org02")
         self.assertRaisesRegex(BadProof, "E-1@Org02, not about", replace(proof, text=other.text).verify)
+
+    def test_statements_show_that_nothing_is_left_out(self) -> None:
+        ledger, deals, own = self.ledger, self.ledger.records(DEAL), self.ledger.records(DEAL, private_to=["Org03"])
+        (report := Path("report.txt")).write_text("No residues")
+        (note := Path("note, signed.txt")).write_text("Sold as is.")
+        [public] = deals.load([{"number": "D-1", "kg": 5, "_author": "nobody"}], attachments=[report]).transactions
+        first = ledger.statement(DEAL, "first.statement")
+        [held] = own.load([{"number": "D-2", "kg": 7, "price": 9}], attachments=[note]).transactions
+        deals.set("D-1", {"kg": 6})
+        since = datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=first.details["until"])
+        ledger.statement(DEAL, "second.statement", since=since, disclose=["kg", note.name])
+        second = verify_statement("second.statement", ledger.user.genesis)
+        self.assertRegex(second.says, "^all 1 record and 1 amendment of type .* that concern Org01")
+        self.assertTrue(second.follows(first))
+        rows = [(one["kg"], one.get("price"), one["_action"], one["_author"]) for one in second.records()]
+        self.assertEqual(rows, [(7, None, "create", "trader@Org01"), (6, None, "amend", "trader@Org01")])
+
+        self.assertEqual([one["kg"] for one in deals.statement("D-1", "public.statement").records()], [5, 6])
+        [row] = own.statement("D-2", "private.statement", disclose=["price"]).records()
+        self.assertEqual((row["number"], row["price"], row["_holders"]), ("D-2", 9, ["Org01", "Org03"]))
+        self.assertRaisesRegex(Refused, "has no tally", ledger.statement, LOT, "none.statement")
+        proofs = ledger.receipt(public), deals.prove("D-1"), ledger.disclose(held, [note.name])
+        proven = first, *(proof.verify() for proof in proofs), second
+        named = [[file for file in (report, note) if is_document_of(file, one)] for one in proven]
+        self.assertEqual(named, [[report]] * 3 + [[note]] * 2)
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

@@ -31,7 +31,7 @@ WORDS = [
     (r"__anext__", "__next__"),
     (r"\bAsync([A-Z]\w*)", r"\1"),
     (r"__a(enter|exit)__", r"__\1__"),
-    (r"\.aclose\(", ".close("),
+    (r"\.a(close|read|iter_bytes)\(", r".\1("),
     (r"  # noqa: ASYNC\d+.*", ""),
 ]
 

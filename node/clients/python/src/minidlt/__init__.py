@@ -16,6 +16,7 @@ from ._sync.ledger import Ledger
 from ._sync.records import KeyedRecords
 from ._sync.submission import Committed, Submission
 from .changes import changes_of
+from .documents import is_document_of
 from .draft import Draft, read_draft, write_draft
 from .errors import (
     BadDraft,
@@ -37,6 +38,7 @@ from .model import Block, Event, Found, Parties, PrivateRecord, ProposalResult, 
 from .notes import verify_note
 from .proofs import Proof, Proven, ProvenRecord, RecordProof, verify, verify_record
 from .sheet import LoadReport
+from .statements import Statement, verify_statement
 from .user import Identity, User
 
 __all__ = [
@@ -74,6 +76,7 @@ __all__ = [
     "RevisionEvent",
     "RowFault",
     "RowsResult",
+    "Statement",
     "Submission",
     "TokenKey",
     "Transaction",
@@ -83,6 +86,7 @@ __all__ = [
     "changes_of",
     "edits",
     "hide",
+    "is_document_of",
     "keep_in",
     "read_draft",
     "read_key",
@@ -90,5 +94,6 @@ __all__ = [
     "verify_note",
     "verify_opening",
     "verify_record",
+    "verify_statement",
     "write_draft",
 ]

@@ -27,6 +27,10 @@ def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
 
 
 def _member(name: str, value: Any, path: str, depth: int) -> Any:
+    if name == "set_record_type" and isinstance(value, Mapping):
+        # The API shows since when a type has a tally. Signed is only `true`.
+        tally = value.get("tally", value.get("tally_since") is not None)
+        value = {**value, "tally_since": None, "tally": None if tally is False else tally}
     if name in _READERS:
         return _READERS[name](value, path)
     if name in _BYTES and isinstance(value, str):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime, timedelta, timezone
 
 from .encoding import sought
@@ -13,6 +14,13 @@ def condition(name: str, test: str, value: Json) -> str:
     """Write a condition of a search."""
     name = text(name, "the field of a condition")
     return f"{name}:{text(test, name)}:{sought(value, name)}"
+
+
+def field_names(given: Iterable[str], path: str) -> list[str]:
+    """Return the names of fields. A single text is refused: each of its letters would be a name."""
+    if isinstance(given, str):
+        raise TypeError(f"{path}: a list of names is expected")
+    return [text(name, path) for name in given]
 
 
 def millis(time: datetime | None) -> str | None:

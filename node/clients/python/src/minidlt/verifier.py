@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Callable
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from importlib.resources import files
 from threading import Lock
 from typing import Any
@@ -58,12 +59,22 @@ def _verifier() -> _Verifier:
 def ask(question: dict[str, Any], wrong: type[Exception] = BadProof) -> Any:
     """Return the answer to a question of `node/clients/wasm/verifier`. Raise the given error if there is none."""
     with _LOCK:
-        try:
-            answer = _verifier().ask(question)
-        except wasmtime.Trap as error:
-            # It cannot be used any more: the next question gets a new one.
-            _verifier.cache_clear()
-            raise wrong(f"the verifier broke off: {str(error).splitlines()[0]}") from error
+        return _answer(_verifier(), wrong, question)
+
+
+def own_verifier() -> Callable[[dict[str, Any]], Any]:
+    """Return an `ask` that shares nothing. What it keeps of a statement is freed with it, however the reading ends."""
+    with _LOCK:
+        return partial(_answer, _Verifier(), BadProof)
+
+
+def _answer(verifier: _Verifier, wrong: type[Exception], question: dict[str, Any]) -> Any:
+    try:
+        answer = verifier.ask(question)
+    except wasmtime.Trap as error:
+        # It cannot be used any more: the next question gets a new one.
+        _verifier.cache_clear()
+        raise wrong(f"the verifier broke off: {str(error).splitlines()[0]}") from error
     if "error" in answer:
         raise wrong(answer["error"])
     return answer["ok"]

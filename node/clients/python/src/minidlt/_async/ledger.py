@@ -18,7 +18,7 @@ from typing import Any
 import cbor2
 
 from .. import api
-from ..documents import attachment_of, documents_in, with_documents
+from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import Unanswered
@@ -30,6 +30,7 @@ from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
 from ..sheet import Per
+from ..statements import Statement
 from ..user import User
 from ..values import plain, text
 from .batch import Progress
@@ -41,6 +42,7 @@ from .parties import AsyncProposer, parties_of
 from .proposals import AsyncProposals, for_all
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
+from .statements import fetch_period
 from .stream import AsyncStream, BlockFrame
 from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
 from .table import AsyncTable
@@ -477,8 +479,7 @@ class AsyncLedger:
 
     async def documents(self, transaction: str) -> list[api.Attachment]:
         """Return the name, size and SHA-256 of each document of a committed transaction, as its receipt proves them."""
-        proven = (await aside((await self.receipt(transaction)).verify)).details
-        return [] if proven["result"]["status"] == "failed" else documents_in(proven["transaction"]["operation"])
+        return list(documents_of(await aside((await self.receipt(transaction)).verify)))
 
     async def document(self, transaction: str, name: str) -> bytes:
         """Return one of them. A node that gives other bytes than were signed is passed over."""
@@ -591,6 +592,29 @@ class AsyncLedger:
     async def receipt(self, transaction: str) -> Proof:
         """Return the proof that a transaction was committed, and with which result."""
         return await fetch_receipt(self, transaction, ReceiptNotReady)
+
+    async def statement(
+        self,
+        record_type: str,
+        path: str | Path,
+        *,
+        since: datetime | None = None,
+        until: datetime | None = None,
+        organisation: str | None = None,
+        disclose: Iterable[str] = (),
+    ) -> Statement:
+        """Write all records of a type that concern an organisation to a file, with the proof that none is missing.
+
+        The type needs a tally. The period begins with it, or at `since` if that is later, and ends just before `until`,
+        or the last block. The organisation is the user's unless one is named. Of private records, it shows only the
+        fields and attachments in `disclose`.
+
+        The file appears complete and verified, or not at all, and only its owner can read it.
+        """
+        table = self._table(record_type, None)
+        return await fetch_period(
+            table, Path(path), organisation=organisation, since=since, until=until, disclose=disclose
+        )
 
     async def entries(self, kind: str) -> list[dict[str, Any]]:
         """Return all ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types`` or ``contracts``."""

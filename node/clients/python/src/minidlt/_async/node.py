@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import ssl
-from collections.abc import AsyncIterator, Collection, Mapping
+from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
@@ -70,10 +70,12 @@ class AsyncNode:
         content: bytes | Path | None = None,
         headers: Mapping[str, str] | None = None,
         timeout: float | None = None,
+        take: Callable[[bytes], None] | None = None,
     ) -> httpx.Response:
         """Ask once. Raise `Unreachable` if no answer comes, and `Refused` if the answer is a refusal.
 
-        Without a timeout, the node has as long as the user has patience, and for files an hour.
+        Without a timeout, the node has as long as the user has patience, and for files an hour. With `take`, it has so
+        long for each piece of the answer, which `take` gets in place of the caller.
         """
         await self._require_proof()
         body = _chunks(content) if isinstance(content, Path) else content
@@ -84,7 +86,13 @@ class AsyncNode:
         pool, tls = await self._pool(), self._tls
         client = pool.client(tls)
         try:
-            answer = await client.request(method, path, params=params, content=body, headers=headers, timeout=limits)
+            request = client.stream(method, path, params=params, content=body, headers=headers, timeout=limits)
+            async with request as answer:
+                if take and answer.is_success:
+                    async for piece in answer.aiter_bytes(_CHUNK):
+                        await aside(take, piece)
+                else:
+                    await answer.aread()
         except (httpx.RequestError, ssl.SSLError) as error:
             if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | ssl.SSLError):
                 pool.after_failed_handshake(tls)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 import ssl
-from collections.abc import Iterator, Collection, Mapping
+from collections.abc import Iterator, Callable, Collection, Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
@@ -71,10 +71,12 @@ class Node:
         content: bytes | Path | None = None,
         headers: Mapping[str, str] | None = None,
         timeout: float | None = None,
+        take: Callable[[bytes], None] | None = None,
     ) -> httpx.Response:
         """Ask once. Raise `Unreachable` if no answer comes, and `Refused` if the answer is a refusal.
 
-        Without a timeout, the node has as long as the user has patience, and for files an hour.
+        Without a timeout, the node has as long as the user has patience, and for files an hour. With `take`, it has so
+        long for each piece of the answer, which `take` gets in place of the caller.
         """
         self._require_proof()
         body = _chunks(content) if isinstance(content, Path) else content
@@ -85,7 +87,13 @@ class Node:
         pool, tls = self._pool(), self._tls
         client = pool.client(tls)
         try:
-            answer = client.request(method, path, params=params, content=body, headers=headers, timeout=limits)
+            request = client.stream(method, path, params=params, content=body, headers=headers, timeout=limits)
+            with request as answer:
+                if take and answer.is_success:
+                    for piece in answer.iter_bytes(_CHUNK):
+                        aside(take, piece)
+                else:
+                    answer.read()
         except (httpx.RequestError, ssl.SSLError) as error:
             if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | ssl.SSLError):
                 pool.after_failed_handshake(tls)

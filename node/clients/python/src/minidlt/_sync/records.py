@@ -11,13 +11,15 @@ from typing import Any, Literal
 
 from .. import api
 from ..model import RevisionEvent
-from ..parameters import condition, millis
+from ..parameters import condition, field_names, millis
 from ..proofs import RecordProof
 from ..sheet import LoadReport, Per, edit_of, read_rows
+from ..statements import Statement
 from ..user import User
 from ..values import Json, plain, text
 from .connection import route
 from .load import Load
+from .statements import fetch_history
 from .submission import Committed
 from .table import Sender, Table
 
@@ -31,7 +33,7 @@ class KeyedRecords:
     this key. ``L-0042@Farm`` names the owner. The fields of a key have ``/`` between them. With a `height` or a `time`,
     records are as they were then.
 
-    Private records cannot be listed, linked, proven or followed.
+    Private records cannot be listed, linked or followed, and only a `statement` proves one.
     """
 
     def __init__(self, table: Table) -> None:
@@ -39,7 +41,10 @@ class KeyedRecords:
         self._table = table
 
     def define(self, definition: Mapping[str, Json], *, endorsers: Sequence[User] = ()) -> Committed:
-        """Set the type, or replace all of it, such as ``define({"schema": schema, "keyed": {"key": ["number"]}})``."""
+        """Set the type, or replace all of it, such as ``define({"schema": schema, "keyed": {"key": ["number"]}})``.
+
+        With ``"tally": True``, statements can be made of its periods. A tally never ends.
+        """
         ledger = self._table.ledger
         listed: api.RecordTypes = ledger.connection.json(route("record-types"))
         revision = next((one["revision"] for one in listed["record_types"] if one["name"] == self.record_type), None)
@@ -154,6 +159,13 @@ class KeyedRecords:
         about = {"type": self.record_type, "name": name, "own": ledger.user.identity.organisation}
         return RecordProof(answer.text, ledger.user.genesis, about)
 
+    def statement(self, name: str, path: str | Path, *, disclose: Iterable[str] = ()) -> Statement:
+        """Write all revisions of a record to a file, with the proof that none is missing: see `Ledger.statement`.
+
+        It needs no tally. Of a private record it shows the key, and the fields and attachments in `disclose`.
+        """
+        return fetch_history(self._table, self._path(name, "statement"), text(name, "name"), Path(path), disclose)
+
     def follow(self, start: int | None = None) -> Iterator[RevisionEvent]:
         """Yield the revisions that took effect, each once, from this height on, and then new ones as they come.
 
@@ -193,9 +205,7 @@ class KeyedRecords:
 
 
 def _names(fields: Iterable[str] | None) -> list[str] | None:
-    if isinstance(fields, str):
-        raise TypeError("fields: a list of names is expected")
-    return None if fields is None else [text(field, "fields") for field in fields]
+    return None if fields is None else field_names(fields, "fields")
 
 
 def _revisions(frames: Iterator[api.RecordEvents]) -> Iterator[RevisionEvent]:

@@ -3,15 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { csv } from "minidlt";
+
 import { bundled } from "./bundled.mjs";
 
-const { Writer, lineOf } = await bundled(`
-  export { lineOf } from "./formats/csv.js";
-  export { Writer } from "./screens/ledger/export.js";
-`);
+const { Writer } = await bundled(`export { Writer } from "./screens/ledger/export.js";`);
 
 test("no cell is a formula, whatever separates cells", () => {
-  assert.equal(lineOf(["=1", "a;=1", "a\n=1", 'a;"=1', "a=1-2"]), `'=1,a;'=1,"a\n'=1","a;""'=1",a=1-2\n`);
+  assert.equal(csv.lineOf(["=1", "a;=1", "a\n=1", 'a;"=1', "a=1-2"]), `'=1,a;'=1,"a\n'=1","a;""'=1",a=1-2\n`);
 });
 
 test("a record without the fields of the table is exported whole", () => {

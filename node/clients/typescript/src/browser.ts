@@ -3,6 +3,7 @@
 export type * as api from "./api.js";
 export { fromBase64, toBase64, toHex } from "./encoding/bytes.js";
 export { encodeJson } from "./encoding/cbor.js";
+export * as csv from "./encoding/csv.js";
 export { documentsIn } from "./encoding/documents.js";
 export { type Identity, parseIdentity } from "./encoding/identity.js";
 export { parseJson, writeJson } from "./encoding/json.js";

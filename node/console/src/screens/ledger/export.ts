@@ -1,8 +1,7 @@
 /** Writes what was found as the command line exports it: the same columns, and the same members of each line of JSON. */
 
-import { type Found, writeJson } from "minidlt/browser";
+import { type Found, csv, writeJson } from "minidlt/browser";
 
-import { headingOf, lineOf } from "../../formats/csv.js";
 import { nameOf } from "../../formats/words.js";
 import { rowsOf, valueAt } from "./rows.js";
 
@@ -25,11 +24,11 @@ export class Writer {
   /** Returns what stands before everything else. */
   get heading(): string {
     if (this.format === "jsonl") return "";
-    if (this.what === "transactions") return headingOf(OF_TRANSACTION);
+    if (this.what === "transactions") return csv.headingOf(OF_TRANSACTION);
     const whole = this.isWhole ? ["content"] : [];
     const taken = [...OF_RECORD, ...whole];
     const fields = this.columns.map((name) => (taken.includes(name) ? `content.${name}` : name));
-    return headingOf([...OF_RECORD, ...fields, ...whole]);
+    return csv.headingOf([...OF_RECORD, ...fields, ...whole]);
   }
 
   /** Returns the lines of a transaction. Those of its records are none if it has none that this user sees. */
@@ -44,7 +43,7 @@ export class Writer {
       delete body.result;
       if (this.format === "jsonl") return [`${writeJson({ height, position, created, result, transaction: body })}\n`];
       const [kind = ""] = Object.keys(operation);
-      return [lineOf([height, position, created, id, name, kind, result.status, writeJson(body)])];
+      return [csv.lineOf([height, position, created, id, name, kind, result.status, writeJson(body)])];
     }
     return rowsOf(found)
       .filter(({ record }) => record !== undefined)
@@ -54,7 +53,7 @@ export class Writer {
         if (this.format === "jsonl") return `${writeJson(row)}\n`;
         const fields = this.columns.map((column) => valueAt(content, column));
         if (this.isWhole) fields.push(writeJson(content));
-        return lineOf([height, position, index, created, id, name, type, result.status, ...fields]);
+        return csv.lineOf([height, position, index, created, id, name, type, result.status, ...fields]);
       });
   }
 }

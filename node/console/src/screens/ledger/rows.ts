@@ -1,8 +1,7 @@
 /** The rows and columns of the table of what was found. */
 
-import type { Found, api } from "minidlt/browser";
+import { type Found, type api, csv } from "minidlt/browser";
 
-import { cellOf } from "../../formats/csv.js";
 import { isObject } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 
@@ -96,7 +95,7 @@ export function sorted(rows: readonly Row[], { column, isFalling }: Order): read
   });
   const compare = (one: unknown, other: unknown) => {
     if (typeof one === "string" || typeof other === "string" || typeof one === "object" || typeof other === "object") {
-      return rank(one) - rank(other) || cellOf(one).localeCompare(cellOf(other));
+      return rank(one) - rank(other) || csv.cellOf(one).localeCompare(csv.cellOf(other));
     }
     return (one as number) < (other as number) ? -1 : Number((one as number) > (other as number));
   };

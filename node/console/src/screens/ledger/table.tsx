@@ -1,8 +1,7 @@
-import type { Found } from "minidlt/browser";
+import { type Found, csv } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
-import { cellOf } from "../../formats/csv.js";
 import { clipped } from "../../formats/json.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { typesOf } from "../../operations/edit-titles.js";
@@ -165,7 +164,7 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
                 </td>
               )
             )}
-            {columns.some((column) => cellOf(valueAt(record, column)) !== "") ? (
+            {columns.some((column) => csv.cellOf(valueAt(record, column)) !== "") ? (
               columns.map((column) => <Cell key={column} value={valueAt(record, column)} />)
             ) : (
               // It has none of these fields.
@@ -195,7 +194,7 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
 }
 
 function Cell({ value }: { readonly value: unknown }) {
-  const text = cellOf(value);
+  const text = csv.cellOf(value);
   const shown = /^[0-9a-f]{64}$/.test(text) ? SHOWN_OF_HASH : LONGEST_CELL;
   const isNumber = typeof value === "number" || typeof value === "bigint";
   const form = isNumber ? "amount" : text.includes(" ") ? "words" : "";

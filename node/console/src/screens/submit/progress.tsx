@@ -1,9 +1,8 @@
 /** How far the records are, and what became of them. */
 
-import type { Committed } from "minidlt/browser";
+import { type Committed, csv } from "minidlt/browser";
 
 import { save } from "../../browser/download.js";
-import { headingOf, lineOf } from "../../formats/csv.js";
 import { clipped, textOf } from "../../formats/json.js";
 import { Action } from "../../ui/action.js";
 import { Notice } from "../../ui/notice.js";
@@ -137,6 +136,6 @@ function Receipt({ of: committed }: { readonly of: Committed }) {
 }
 
 function saveList(committed: readonly Committed[]): void {
-  const lines = committed.map(({ id, height, record }) => lineOf([id, height, textOf(record)]));
-  save("transactions.csv", [headingOf(["transaction", "block", "record"]), ...lines].join(""));
+  const lines = committed.map(({ id, height, record }) => csv.lineOf([id, height, textOf(record)]));
+  save("transactions.csv", [csv.headingOf(["transaction", "block", "record"]), ...lines].join(""));
 }

@@ -1,4 +1,6 @@
-import { writeJson } from "minidlt/browser";
+/** Tables for spreadsheets. */
+
+import { writeJson } from "./json.js";
 
 /** How formulas begin. Spreadsheets run some of them without asking, with whatever the record's author wrote. */
 const FORMULA = /^[=+\-@\t\r＝＋－＠]/;

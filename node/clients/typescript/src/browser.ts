@@ -44,10 +44,20 @@ export type {
   SubmitOptions,
 } from "./options.js";
 export type { Attachable, User } from "./platform.js";
+export type { Evidence, FoundDocument } from "./proofs/documents.js";
 export { type Explanation, adviceFor, explain, visible } from "./proofs/explanation.js";
 export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpening } from "./proofs/openings.js";
 export { Proof, networkOf, verify } from "./proofs/proof.js";
 export { type RecordProof, verifyRecord } from "./proofs/record-proof.js";
+export type {
+  HistorySummary,
+  PeriodSummary,
+  Statement,
+  StatementEntry,
+  StatementRecord,
+  StatementSummary,
+} from "./proofs/statement.js";
+export { type ReadOptions, findDocuments, verifyStatement } from "./proofs/statement-file.js";
 export type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./proofs/verifier.js";
 export { type DraftChange, changesOf } from "./proposals/changes.js";
 export { verifyNote } from "./proposals/note.js";
@@ -55,6 +65,7 @@ export type { Parties, ProposeAllOptions, RowsResult } from "./proposals/parties
 export type { Folder, ProposalResult, ProposalsQuery, ProposeOptions } from "./proposals/proposals.js";
 export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transaction } from "./queries/model.js";
 export type { Condition, Search } from "./queries/search.js";
+export type { PeriodOptions, StatementOptions } from "./queries/statements.js";
 export * as refusals from "./refusals.js";
 export type { SubmitAllOptions } from "./submissions/bulk.js";
 export type { Custody, Kept } from "./submissions/checkpoint.js";

@@ -1,15 +1,16 @@
 /** Files of drafts and of openings, with Node.js. */
 
-import { open, readFile, rename, rm, stat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { open, readFile, stat } from "node:fs/promises";
+import { dirname } from "node:path";
 
 import type { Keep } from "./proofs/openings.js";
 import { Draft } from "./submissions/draft.js";
+import { writeWhole } from "./support/whole-file.js";
 
 /** Has openings added to a file, which only its owner can read. */
 export function keepIn(path: string): Keep {
   return async (lines) => {
-    await write(path, "a", ((await isTorn(path)) ? "\n" : "") + lines, 0o600);
+    await append(path, ((await isTorn(path)) ? "\n" : "") + lines);
     if (process.platform === "win32") return;
     // Else a crash could take the name of a new file.
     await using folder = await open(dirname(path));
@@ -34,22 +35,17 @@ export async function readDraft(path: string, genesis: string): Promise<Draft> {
 
 /** Writes it to a file, for others to endorse. If this fails, a file that exists stays as it is. */
 export async function writeDraft(draft: Draft, path: string): Promise<void> {
-  const part = join(dirname(path), `.${basename(path)}.part-${process.pid}`);
   // A file that exists keeps its mode. A new one with a private record is its owner's alone.
   const found = await stat(path).catch(() => undefined);
-  try {
-    await write(part, "w", draft.text, found ? found.mode & 0o777 : draft.operation.private && 0o600);
-    await rename(part, path);
-  } finally {
-    await rm(part, { force: true });
-  }
+  const mode = found ? found.mode & 0o777 : draft.operation.private && 0o600;
+  await writeWhole(path, mode, (file) => file.writeFile(draft.text));
 }
 
-/** Writes text that is on the disk when this returns. */
-async function write(path: string, how: "a" | "w", text: string, mode?: number): Promise<void> {
-  await using file = await open(path, how, mode);
+/** Adds text that is on the disk when this returns. */
+async function append(path: string, text: string): Promise<void> {
+  await using file = await open(path, "a", 0o600);
   // It may have been there with other permissions.
-  if (mode !== undefined) await file.chmod(mode);
+  await file.chmod(0o600);
   await file.writeFile(text);
   await file.sync();
 }

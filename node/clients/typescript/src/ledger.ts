@@ -34,6 +34,7 @@ import {
 } from "./options.js";
 import type { Attachable, Node, User } from "./platform.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
+import type { Statement } from "./proofs/statement.js";
 import {
   PROPOSE_ALL_OPTIONS,
   type Parties,
@@ -59,6 +60,7 @@ import {
 } from "./queries/model.js";
 import { networkCheck } from "./queries/network-check.js";
 import { type Search, conditionsOf, find } from "./queries/search.js";
+import { type PeriodOptions, fetchPeriod } from "./queries/statements.js";
 import { type StreamOptions, follow } from "./queries/stream.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
 import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
@@ -578,6 +580,16 @@ export class Ledger {
         await pause(RECEIPT_PAUSE_MS, this.#connection.closing);
       }
     }
+  }
+
+  /**
+   * Returns all records of a type that concern an organisation in a period, with the proof that none is missing. The type
+   * needs a `tally`. Throws `BadProof` if the node's answer does not hold, or is about something else.
+   */
+  statement(type: string, options?: PeriodOptions & { readonly out?: never }): Promise<Statement<Blob>>;
+  statement(type: string, options: PeriodOptions): Promise<Statement<Blob | string>>;
+  statement(type: string, options: PeriodOptions = {}): Promise<Statement<Blob | string>> {
+    return fetchPeriod({ user: this.user, connection: this.#connection }, type, options);
   }
 
   /** Returns all entries of a kind. */

@@ -7,6 +7,10 @@ export const platform: Platform = {
     if (typeof file === "string") throw new TypeError(`${file}: web pages attach a File, not a path`);
     return attachmentOf(file);
   },
+  read: (path) => {
+    throw new TypeError(`${path}: web pages read a Blob or a File, not a path`);
+  },
+  write: (path) => Promise.reject(new TypeError(`${path}: web pages get a Blob; leave out the path`)),
   verifierCode: async () => {
     // It stands beside this file. A script that is no module does not know where that is: then beside the page.
     const response = await fetch(import.meta.url ? new URL("./verifier.wasm", import.meta.url) : "verifier.wasm");

@@ -1,22 +1,39 @@
 import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { createReadStream } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { lstat, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 
 import { attachmentOf } from "./encoding/attachment.js";
 import type { Attachment } from "./encoding/private-content.js";
 import { LedgerError } from "./errors.js";
-import type { Platform } from "./platform.js";
+import type { Platform, Receive } from "./platform.js";
+import { PIECE_BYTES } from "./proofs/statement.js";
+import { writeWhole } from "./support/whole-file.js";
 
 export const platform: Platform = {
   attachmentOf: (file) => (typeof file === "string" ? attachmentAt(file) : attachmentOf(file)),
+  read: (path) => createReadStream(path, { highWaterMark: PIECE_BYTES }),
+  write,
   verifierCode,
   turn: () => setImmediate(),
   expectListeners: (signals) => setMaxListeners(0, ...signals),
   warn: (text) => process.emitWarning(text),
 };
+
+async function write<Result>(path: string, fill: (keep: Receive) => Promise<Result>): Promise<Result> {
+  const found = await lstat(path).catch(() => undefined);
+  if (found && !found.isFile()) throw new TypeError(`${path} is no ordinary file: name one`);
+  return writeWhole(path, 0o600, (file) =>
+    fill(async (piece, at) => {
+      if (at === 0) await file.truncate();
+      for (let done = 0; done < piece.length;) {
+        done += (await file.write(piece, done, piece.length - done, at + done)).bytesWritten;
+      }
+    }),
+  );
+}
 
 /** It stands beside this file, or beside the bundle that has this file. */
 async function verifierCode(): Promise<Uint8Array<ArrayBuffer>> {

@@ -10,6 +10,10 @@ import type { Member } from "./encoding/transaction.js";
 export interface Platform {
   /** Reads how large a file is, and its hash. */
   attachmentOf(file: Attachable): Promise<Attachment>;
+  /** Yields a file in pieces. */
+  read(path: string): AsyncIterable<Uint8Array>;
+  /** Makes a file that only its owner can read. It appears only if `fill` succeeds. */
+  write<Result>(path: string, fill: (keep: Receive) => Promise<Result>): Promise<Result>;
   /** Returns the code of the verifier. */
   verifierCode(): Promise<Uint8Array<ArrayBuffer>>;
   /** Lets connections have their turn during long work. */
@@ -34,6 +38,9 @@ export interface User extends Member {
 /** A file. Only Node.js can read one by its path. */
 export type Attachable = File | string;
 
+/** Takes the piece of a file that begins at a place. At 0, the file begins anew. */
+export type Receive = (piece: Uint8Array, at: number) => Promise<void> | void;
+
 /** One node of the network, and the connections with it. Whatever breaks them is thrown as a `LedgerError`. */
 export interface Node {
   /** Its address. */
@@ -56,6 +63,8 @@ export interface Question {
   readonly body?: Uint8Array | string | undefined;
   /** A file to send as the body. */
   readonly file?: Attachable | undefined;
+  /** Takes the body of a good answer, which may then have any size. */
+  readonly receive?: Receive | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -75,9 +84,9 @@ export const CONNECT_TIMEOUT_MS = 5000;
 // A node waits for a commit for 20 s at most before it answers.
 export const ANSWER_TIMEOUT_MS = 35_000;
 /** How long an answer may take to begin. Before a file, a node may have to send or take others. */
-export const answerTimeoutOf = (path: string): number =>
-  path.includes("/attachments/") ? 3_600_000 : ANSWER_TIMEOUT_MS;
-// The largest answer is an attachment. The largest block as JSON is smaller.
+export const answerTimeoutOf = ({ path, receive }: Question): number =>
+  receive || path.includes("/attachments/") ? 3_600_000 : ANSWER_TIMEOUT_MS;
+// The largest answer that is kept in memory is an attachment. The largest block as JSON is smaller.
 export const MAX_ANSWER_BYTES = 512 << 20;
 // A node sends a frame or a ping at least every 20 s.
 export const QUIET_MS = 60_000;

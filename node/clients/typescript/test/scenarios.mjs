@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { parseJson, refusals, writeJson } from "minidlt/browser";
+import { findDocuments, parseJson, refusals, writeJson } from "minidlt/browser";
 
 /** Of a user who may submit records. */
 export const trader = {
@@ -122,6 +122,25 @@ export const admin = {
     await assert.rejects(ledger.submit({ price: 0.1 }, { recordType: name }), refusals.RecordDoesNotFit);
     for await (const change of ledger.history("record-types", name)) assert.equal(change.id, committed.id);
     assert.deepEqual((await ledger.entry("record-types", name)).value.schema, schema);
+  },
+
+  async "gives a type a tally, and gets statements of a period and of a record"(ledger, endorsers) {
+    if ((await ledger.status()).rules.version < 3) return "the network has no tallies yet";
+    const lots = ledger.records(`tallied-${Date.now()}`);
+    await lots.define({ schema: {}, keyed: { key: ["number"] }, tally: true }, { endorsers });
+    const [lot, report] = [{ number: "L-1", large: 2n ** 63n + 1n }, new File(["No residues"], "report.txt")];
+    await lots.load([lot], { attachments: [report] });
+    await (await lots.set("L-1", { kg: 0.1 })).receipt();
+    const statements = [await ledger.statement(lots.type), await lots.statement("L-1")];
+    for (const statement of statements) {
+      const contents = [];
+      for await (const { records } of statement.entries()) contents.push(...records.map(({ content }) => content));
+      assert.deepEqual(contents, [lot, { ...lot, kg: 0.1 }]);
+    }
+    for (const proof of [...statements, await (await lots.prove("L-1")).verify()]) {
+      const found = await findDocuments([report, new File(["No residueS"], report.name)], [proof]);
+      assert.deepEqual([found[0].isSame, found[1].isSame], [true, false]);
+    }
   },
 
   async "names a user, and erases the name"(ledger) {

@@ -16,7 +16,7 @@ try() (
     local copy="$work/$1/node/clients/typescript" node tools
     mkdir -p "$copy" "$work/$1/protocol/tests" "$work/$1/runtime"
     cp -r "$client"/{dist,scripts,test,package.json} "$copy"
-    cp "$client/../../../protocol/tests/vectors.json" "$work/$1/protocol/tests"
+    cp "$client/../../../protocol/tests"/{vectors,statements}.json "$work/$1/protocol/tests"
     cp "$client/../proxy-cases.json" "$copy/.."
     cd "$copy"
     npm pkg delete devDependencies scripts.prepare

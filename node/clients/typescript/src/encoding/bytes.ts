@@ -9,7 +9,12 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
 
 /** Writes base64. */
 export function toBase64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+  let text = "";
+  // A call takes only so many arguments.
+  for (let at = 0; at < bytes.length; at += 8192) {
+    text += String.fromCharCode.apply(undefined, bytes.subarray(at, at + 8192) as unknown as number[]);
+  }
+  return btoa(text);
 }
 
 /** Encodes an unsigned integer in 8 bytes, big-endian. */

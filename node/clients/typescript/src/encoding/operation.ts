@@ -44,10 +44,12 @@ const namesOf: Reader = (value, path, depth) => {
   return members ? Object.fromEntries(members) : structure(value, path, depth);
 };
 
-/** Members that the API shows as `null` or `[]`, and that are signed only with a value. */
-const OPTIONAL = new Set(["before", "content", "indexes", "keyed"]);
+/** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
+const OPTIONAL = new Set(["before", "content", "indexes", "keyed", "tally"]);
 const isLeftOut = ([name, member]: [string, unknown]) =>
-  OPTIONAL.has(name) && (member === null || (name === "indexes" && Array.isArray(member) && member.length === 0));
+  (OPTIONAL.has(name) && member === null) ||
+  (name === "indexes" && Array.isArray(member) && member.length === 0) ||
+  (name === "tally" && member === false);
 
 /** How members are encoded that JSON shows in another form. */
 const READERS: Readonly<Record<string, Reader>> = {

@@ -3,8 +3,10 @@
 import type * as api from "../api.js";
 import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOptions } from "../options.js";
 import { RecordProof } from "../proofs/record-proof.js";
+import type { Statement } from "../proofs/statement.js";
 import { PROPOSE_OPTIONS } from "../proposals/proposals.js";
 import { type Condition, conditionsOf, timeOf } from "../queries/search.js";
+import { type StatementOptions, fetchHistory } from "../queries/statements.js";
 import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Query, route } from "../transport/connection.js";
@@ -69,7 +71,7 @@ const LOAD: Names<LoadOptions> = {
  * A record's name is its key, such as `L-0042`: that of the user's organisation, or else of the only one that has this
  * key. `L-0042@Farm` names the owner. The fields of a key have `/` between them.
  *
- * Private records cannot be listed, linked, proven or followed.
+ * Private records cannot be listed, linked or followed, and are proven only by a `statement`.
  */
 export class KeyedRecords<Content extends object = Fields> {
   readonly type: string;
@@ -167,6 +169,17 @@ export class KeyedRecords<Content extends object = Fields> {
     const { connection, user } = this.#public("proofs");
     const answer = await connection.send("GET", `${this.#path(name)}/proof`);
     return new RecordProof(textOf(answer), user.genesis, { type: this.type, name, own: user.identity.organisation });
+  }
+
+  /**
+   * Returns all revisions of a record, with the proof that none is missing. That of a private one shows its key, and what is
+   * named in `disclose`. Throws `BadProof` if the node's answer does not hold, or is about something else.
+   */
+  statement(name: string, options?: StatementOptions & { readonly out?: never }): Promise<Statement<Blob>>;
+  statement(name: string, options: StatementOptions): Promise<Statement<Blob | string>>;
+  async statement(name: string, options: StatementOptions = {}): Promise<Statement<Blob | string>> {
+    const { session, type, holders } = this.#table;
+    return fetchHistory(session, { type, name, holders }, `${this.#path(name)}/statement`, options);
   }
 
   /**

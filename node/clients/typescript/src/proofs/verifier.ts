@@ -137,12 +137,23 @@ export class Verifier {
     return this.#askText(writeJson(question), wrong);
   }
 
-  async #askText(question: string, wrong: ErrorClass = BadProof): Promise<unknown> {
+  async #askText(question: string, wrong?: ErrorClass): Promise<unknown> {
     // A new instance for each question takes 2 ms, keeps no memory, and does not depend on what was asked before.
+    return (await this.instance(wrong))(question);
+  }
+
+  /**
+   * Returns a function that answers questions in JSON, and remembers a statement between them.
+   *
+   * @internal
+   */
+  async instance(wrong: ErrorClass = BadProof): Promise<(question: string) => unknown> {
     const { exports } = await WebAssembly.instantiate(this.#module);
-    const answer = parseJson(exchange(exports as unknown as Exports, question)) as { ok?: unknown; error?: string };
-    if (answer.error !== undefined) throw new wrong(answer.error);
-    return answer.ok;
+    return (question) => {
+      const answer = parseJson(exchange(exports as unknown as Exports, question)) as { ok?: unknown; error?: string };
+      if (answer.error !== undefined) throw new wrong(answer.error);
+      return answer.ok;
+    };
   }
 }
 

@@ -16,7 +16,7 @@ const LONGEST_PAUSE_MS = 5000;
 /** Parameters of a request. Those that are `undefined` are left out, and a list stands once for each of its items. */
 export type Query = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
-export interface Request extends Pick<Question, "type" | "body" | "file"> {
+export interface Request extends Pick<Question, "type" | "body" | "file" | "receive"> {
   readonly query?: Query | undefined;
   /** Ask only nodes of these organisations. */
   readonly only?: readonly string[] | undefined;
@@ -86,8 +86,8 @@ export class Connection {
       for (const node of this.nodes) {
         try {
           if (request.only && !request.only.includes(await node.owner(signal))) continue;
-          const { query = {}, type, body, file } = request;
-          const question = { method, path: pathWith(path, query), type, body, file, signal };
+          const { query = {}, type, body, file, receive } = request;
+          const question = { method, path: pathWith(path, query), type, body, file, receive, signal };
           return understood(accepted(await node.ask(question)), read);
         } catch (error) {
           // Whoever ends the waiting does not learn what the node did.

@@ -18,7 +18,6 @@ import {
   answerTimeoutOf,
   type Answer,
   CONNECT_TIMEOUT_MS,
-  MAX_ANSWER_BYTES,
   SUPERSEDED_HEADER,
   type Node,
   type Question,
@@ -27,6 +26,7 @@ import {
 import { visible } from "../proofs/explanation.js";
 import { type User, withCertificateOfFiles } from "../user/directory.js";
 import { isIssued, isProven } from "./authority.js";
+import { bodyOf } from "./body.js";
 import { Tunnel } from "./proxy.js";
 import { framesOf } from "./tls-frames.js";
 
@@ -107,7 +107,6 @@ class TlsNode implements Node {
       connections: MAX_CONNECTIONS,
       headersTimeout: ANSWER_TIMEOUT_MS,
       bodyTimeout: ANSWER_TIMEOUT_MS,
-      maxResponseSize: MAX_ANSWER_BYTES,
     });
     return { user, tls, connect, pool };
   }
@@ -125,7 +124,8 @@ class TlsNode implements Node {
     }
   }
 
-  async #send({ method, path, type, signal }: Question, body: Uint8Array | string | Readable | null): Promise<Answer> {
+  async #send(question: Question, body: Uint8Array | string | Readable | null): Promise<Answer> {
+    const { method, path, type, receive, signal } = question;
     const headers = type === undefined ? {} : { "content-type": type };
     try {
       const answer = await this.#access.pool.request({
@@ -134,7 +134,7 @@ class TlsNode implements Node {
         headers,
         body,
         signal,
-        headersTimeout: answerTimeoutOf(path),
+        headersTimeout: answerTimeoutOf(question),
       });
       const after = Number(answer.headers["retry-after"]);
       return {
@@ -142,7 +142,7 @@ class TlsNode implements Node {
         status: answer.statusCode,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
         superseded: Number(answer.headers[SUPERSEDED_HEADER] ?? 0),
-        body: await answer.body.bytes(),
+        body: await bodyOf(this.url, answer.body, answer.statusCode === 200 ? receive : undefined),
       };
     } catch (error) {
       signal.throwIfAborted();

@@ -7,13 +7,13 @@ import {
   answerTimeoutOf,
   type Answer,
   type Attachable,
-  MAX_ANSWER_BYTES,
   type Node,
   type Question,
   SUPERSEDED_HEADER,
   type User,
 } from "../platform.js";
 import { Watchdog } from "../support/watchdog.js";
+import { bodyOf } from "./body.js";
 import { refusalOf } from "./problems.js";
 import { statusOf } from "./status.js";
 import { framesOf } from "./web-frames.js";
@@ -33,10 +33,11 @@ class WebNode implements Node {
       throw new TypeError(`${url}: an address such as https://localhost:3401 is expected`);
   }
 
-  async ask({ method, path, type, body, file, signal }: Question): Promise<Answer> {
+  async ask(question: Question): Promise<Answer> {
+    const { method, path, type, body, file, receive, signal } = question;
     const end = new AbortController();
     const watchdog = new Watchdog(() => end.abort(new Unanswered(`${this.url}: no answer came in time`)));
-    watchdog.expect(answerTimeoutOf(path) + sizeOf(file) / SLOWEST_BYTES_PER_MS);
+    watchdog.expect(answerTimeoutOf(question) + sizeOf(file) / SLOWEST_BYTES_PER_MS);
     try {
       const response = await fetch(new URL(path, this.url), {
         method,
@@ -52,7 +53,7 @@ class WebNode implements Node {
         status: response.status,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
         superseded: Number(response.headers.get(SUPERSEDED_HEADER)),
-        body: await this.#read(response, watchdog),
+        body: await bodyOf(this.url, watched(response, watchdog), response.status === 200 ? receive : undefined),
       };
     } catch (error) {
       signal.throwIfAborted();
@@ -66,20 +67,6 @@ class WebNode implements Node {
     } finally {
       watchdog.stop();
     }
-  }
-
-  async #read(response: Response, watchdog: Watchdog): Promise<Uint8Array> {
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    for await (const chunk of chunksOf(response.body ?? new Blob().stream())) {
-      watchdog.expect(ANSWER_TIMEOUT_MS);
-      bytes += chunk.length;
-      if (bytes > MAX_ANSWER_BYTES) throw new Unanswered(`${this.url}: the answer is too large`);
-      chunks.push(chunk);
-    }
-    const body = new Uint8Array(bytes);
-    for (const chunk of chunks.reverse()) body.set(chunk, (bytes -= chunk.length));
-    return body;
   }
 
   /** No page can see a node's certificate, so this is what the node says. */
@@ -105,6 +92,13 @@ class WebNode implements Node {
 
   async close(): Promise<void> {
     // The browser keeps the connections.
+  }
+}
+
+async function* watched({ body }: Response, watchdog: Watchdog): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of chunksOf(body ?? new Blob().stream())) {
+    watchdog.expect(ANSWER_TIMEOUT_MS);
+    yield chunk;
   }
 }
 

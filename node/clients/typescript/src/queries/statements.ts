@@ -1,0 +1,115 @@
+/** Fetches statements. One is handed out only if it verifies, and answers what was asked. */
+
+import { platform } from "#platform";
+
+import { BadProof, LedgerError, lost } from "../errors.js";
+import type { Receive, User } from "../platform.js";
+import type { Pass, Statement, StatementSummary } from "../proofs/statement.js";
+import { READ_OPTIONS, type ReadOptions, passWith, statementOf } from "../proofs/statement-file.js";
+import { type Names, known } from "../support/option-names.js";
+import { type Connection, type Query, route } from "../transport/connection.js";
+import { timeOf } from "./search.js";
+
+export interface StatementOptions extends ReadOptions {
+  /** The fields and attachments of private records to show. The others stay secret. */
+  readonly disclose?: readonly string[];
+  /** In Node.js: the path of the file, which only its owner can read. Without it, the file is a `Blob`. */
+  readonly out?: string;
+}
+
+export interface PeriodOptions extends StatementOptions {
+  /** Whom the records concern. Default: the user's organisation. */
+  readonly organisation?: string;
+  /** The period begins at this time, or with the tally if that is later. */
+  readonly since?: Date;
+  /** It ends just before this time, which must not be after that of the last block. That is the default. */
+  readonly until?: Date;
+}
+
+const STATEMENT: Names<StatementOptions> = { ...READ_OPTIONS, disclose: true, out: true };
+const PERIOD: Names<PeriodOptions> = { ...STATEMENT, organisation: true, since: true, until: true };
+
+interface Asker {
+  readonly user: User;
+  readonly connection: Connection;
+}
+
+interface Question {
+  readonly type: string;
+  readonly path: string;
+  readonly query: Query;
+  readonly isAnswered: (summary: StatementSummary) => boolean;
+}
+
+export async function fetchPeriod(asker: Asker, type: string, options: PeriodOptions) {
+  const { organisation = asker.user.identity.organisation } = known(options, PERIOD);
+  const [since, until] = [timeOf(options.since, "since"), timeOf(options.until, "until")];
+  const isAnswered = (summary: StatementSummary) =>
+    summary.subject === "period" &&
+    summary.organisation === organisation &&
+    summary.since.getTime() === Math.max(since ?? 0, summary.tally_since.getTime()) &&
+    (until === undefined || summary.until.getTime() === until);
+  const path = route`/v1/record-types/${type}/statement`;
+  return fetchStatement(asker, { type, path, query: { organisation, since, until }, isAnswered }, options);
+}
+
+/** A private record has `holders`. */
+export async function fetchHistory(
+  asker: Asker,
+  record: { readonly type: string; readonly name: string; readonly holders: readonly string[] | undefined },
+  path: string,
+  options: StatementOptions,
+) {
+  const { type, name, holders } = record;
+  if (known(options, STATEMENT).disclose?.length && !holders) {
+    throw new TypeError("disclose: all fields of a public record are shown; for a private one, give privateTo");
+  }
+  const isAnswered = (summary: StatementSummary) =>
+    summary.subject === "record" &&
+    summary.holders.join() === (holders ?? []).join() &&
+    // The name of a private record is a hash, which only its holders' nodes can make.
+    (holders !== undefined || [summary.name, summary.name.replace(/@[^@]*$/, "")].includes(name));
+  return fetchStatement(asker, { type, path, query: { holders: holders?.join() }, isAnswered }, options);
+}
+
+async function fetchStatement(
+  { user, connection }: Asker,
+  { type, path, query, isAnswered }: Question,
+  { disclose = [], out, onProgress, signal }: StatementOptions,
+): Promise<Statement<Blob | string>> {
+  const names = disclose.map((name) => name.replaceAll(",", "\\,")).join() || undefined;
+  // No other node may learn the keys and the names of fields.
+  const only = (names ?? query["holders"]) === undefined ? undefined : [user.identity.organisation];
+  const download = async (keep: Receive) => {
+    let pass: Pass = await passWith(user.genesis);
+    const receive: Receive = async (piece, at) => {
+      try {
+        if (at === 0) pass = await passWith(user.genesis);
+        pass.read(piece, false);
+        await keep(piece, at);
+        onProgress?.(at + piece.length);
+      } catch (error) {
+        // No other node helps against a full disk.
+        throw lost(out ?? "the statement", error, LedgerError);
+      }
+    };
+    const { node } = await connection.send("GET", path, {
+      query: { ...query, disclose: names },
+      only,
+      receive,
+      signal,
+    });
+    const summary = pass.end();
+    const showsAll = disclose.every((name) => summary.disclosed.includes(name));
+    if (summary.type === type && showsAll && isAnswered(summary)) return summary;
+    throw new BadProof(`${node}: its statement is about something else than was asked: ${summary.says}`);
+  };
+  if (out !== undefined) return statementOf(await platform.write(out, download), out, user.genesis);
+  // A browser may move these to its disk.
+  const pieces: Blob[] = [];
+  const summary = await download((piece, at) => {
+    if (at === 0) pieces.length = 0;
+    pieces.push(new Blob([piece as Uint8Array<ArrayBuffer>]));
+  });
+  return statementOf(summary, new Blob(pieces), user.genesis);
+}

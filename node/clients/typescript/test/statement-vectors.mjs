@@ -1,0 +1,12 @@
+// The statements on which all verifiers must agree.
+
+import { readFileSync } from "node:fs";
+
+const vectors = JSON.parse(
+  readFileSync(new URL("../../../../protocol/tests/statements.json", import.meta.url), "utf8"),
+);
+const fileOf = (parts) => Buffer.concat(parts.split(" ").map((at) => Buffer.from(vectors.parts[at], "base64")));
+
+export const { genesis } = vectors;
+export const sound = vectors.sound.map((one) => ({ ...one, file: fileOf(one.parts) }));
+export const forged = vectors.false.map((line) => ({ line, file: fileOf(line.split(": ")[1]) }));

@@ -47,8 +47,11 @@ export const template = parts.reduce((page, [reference, content]) => {
   return page.replace(reference, () => content);
 }, read("verify.html").toString());
 
+export function wholePage() {
+  return template.replace("{verifier}", gzipSync(read("../../wasm/verifier.wasm"), { level: 9 }).toString("base64"));
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const verifier = gzipSync(read("../../wasm/verifier.wasm"), { level: 9 }).toString("base64");
   mkdirSync(new URL("dist", import.meta.url), { recursive: true });
-  writeFileSync(new URL("dist/verify.html", import.meta.url), template.replace("{verifier}", verifier));
+  writeFileSync(new URL("dist/verify.html", import.meta.url), wholePage());
 }

@@ -1,8 +1,14 @@
-/** Takes files, and shows what each of them proves. Texts of others are only ever set as text. */
+/** Takes files, and shows what each of them proves. */
 
+import { attachmentOf } from "../src/encoding/attachment.js";
 import { fromBase64 } from "../src/encoding/bytes.js";
-import { adviceFor, explain } from "../src/proofs/explanation.js";
+import type { Attachment } from "../src/encoding/private-content.js";
+import { type Evidence, compareDocuments } from "../src/proofs/documents.js";
+import { adviceFor, explain, visible } from "../src/proofs/explanation.js";
+import type { Statement } from "../src/proofs/statement.js";
 import { Verifier } from "../src/proofs/verifier.js";
+import { create, element } from "./dom.js";
+import { checkStatement, isStatement, showSeams, showStatement } from "./statements.js";
 
 // A receipt has some kilobytes, and a recovery genesis some megabytes.
 const MAX_FILE_BYTES = 64 << 20;
@@ -18,10 +24,29 @@ interface Genesis {
   readonly network: { readonly id: string; readonly name: string };
 }
 
-const element = (id: string) => document.getElementById(id) as HTMLElement;
+/** What a proof that holds shows. */
+interface Finding {
+  readonly shown: readonly HTMLElement[];
+  /** Unless it is known to name no documents. */
+  readonly evidence?: Evidence;
+  readonly statement?: Statement<File>;
+}
+
+interface Result extends Partial<Finding> {
+  readonly item: HTMLElement;
+}
+
+interface Proof {
+  readonly name: string;
+  readonly verify: (genesis: Genesis) => Promise<Finding>;
+}
+
 const verifier = load();
-/** Names of the files, by the texts of the proofs: two members may give files of one name. */
-const proofs = new Map<string, string>();
+/** Not by their names alone: two members may give files of one name. */
+const proofs = new Map<string, Proof>();
+const documents = new Map<string, Attachment>();
+/** By the present genesis file. A statement may take long. */
+let results = new WeakMap<Proof, Result>();
 let genesis: Genesis | undefined;
 let work: Promise<void> = Promise.resolve();
 
@@ -40,83 +65,122 @@ function take(files: Iterable<File>): void {
 }
 
 async function check(files: readonly File[]): Promise<void> {
-  say("Checking …");
   const remarks: string[] = [];
   for (const file of files) {
-    if (!(await add(file))) remarks.push(`${file.name} is neither a proof nor a genesis file: it was left out.`);
+    say(`Reading ${file.name} …`);
+    if (await add(file)) continue;
+    const hashed = await attachmentOf(file);
+    documents.set(`${hashed.sha256} ${hashed.name}`, hashed);
+    remarks.push(`${file.name} is neither a proof nor a genesis file: it is taken for a document.`);
   }
   if (genesis === undefined) {
-    remarks.push("Now choose the genesis file of the network, genesis.yaml. Every member of the network has it.");
+    say(...remarks, "Now choose the genesis file of the network, genesis.yaml. Every member of the network has it.");
   } else if (proofs.size === 0) {
-    remarks.push("Now choose the proofs: the .json files that you were given.");
+    say(...remarks, "Now choose the proofs: the .json or .statement files that you were given.");
   } else {
-    remarks.push(`${await showProofs(genesis)} of ${proofs.size} proofs hold.`);
+    say(...(await showAll(genesis)));
   }
-  say(remarks.join(" "));
 }
 
 /** Returns whether it is a proof or a genesis file. */
 async function add(file: File): Promise<boolean> {
-  if (file.size > MAX_FILE_BYTES) return false;
+  const { name, size, lastModified } = file;
+  if (await isStatement(file)) {
+    proofs.set(`${size} ${lastModified} ${name}`, { name, verify: (genesis) => verifyStatement(file, genesis) });
+    return true;
+  }
+  if (size > MAX_FILE_BYTES) return false;
   const text = await file.text();
   if (PROOF.test(text)) {
-    proofs.set(text, file.name);
+    proofs.set(text, { name, verify: (genesis) => verifyProof(text, genesis) });
     return true;
   }
   const network = await (await verifier).network(text).catch(() => undefined);
   if (network === undefined) return false;
-  genesis = { text, network };
-  element("network-name").textContent = `${network.name}, from ${file.name}`;
+  [genesis, results] = [{ text, network }, new WeakMap()];
+  for (const id of ["results", "seams", "documents"]) list(id, []);
+  element("network-name").textContent = `${network.name}, from ${name}`;
   element("network-id").textContent = network.id;
   element("network").hidden = false;
   return true;
 }
 
-/** Returns how many of them hold. */
-async function showProofs(genesis: Genesis): Promise<number> {
-  const items: HTMLElement[] = [];
-  for (const [text, name] of proofs) items.push(await showProof(name, text, genesis));
-  element("results").replaceChildren(...items);
-  element("proofs").hidden = false;
-  return items.filter((item) => item.className === "good").length;
+/** Returns what to say of it. */
+async function showAll(genesis: Genesis): Promise<string[]> {
+  const all: Result[] = [];
+  for (const proof of proofs.values()) {
+    say(`Checking ${proof.name} …`);
+    const result = results.get(proof) ?? (await resultOf(proof, genesis));
+    results.set(proof, result);
+    all.push(result);
+  }
+  const items = all.map(({ item }) => item);
+  const seams = showSeams(all.flatMap(({ statement }) => statement ?? []));
+  list("results", items);
+  list("seams", seams);
+  list("documents", []);
+  const compared = await showDocuments(all.flatMap(({ evidence }) => evidence ?? []));
+  list("documents", compared);
+  const good = (of: readonly HTMLElement[]) => `${of.filter((one) => one.className === "good").length} of ${of.length}`;
+  return [
+    `${good(items)} proofs hold.`,
+    ...(seams.length > 0 ? [`${good(seams)} periods follow the one before.`] : []),
+    ...(compared.length > 0 ? [`${good(compared)} other files are documents that they name.`] : []),
+  ];
 }
 
-async function showProof(file: string, text: string, { text: from, network }: Genesis): Promise<HTMLElement> {
-  const item = document.createElement("li");
-  item.append(create("h3", file));
+async function resultOf({ name, verify }: Proof, genesis: Genesis): Promise<Result> {
+  const item = (className: string, verdict: string, shown: readonly HTMLElement[]) =>
+    create("li", [create("h3", name), create("p", verdict, "verdict"), ...shown], className);
   try {
-    const proven = await (await verifier)[text.includes(RECORD_PROOF) ? "verifyRecord" : "verify"](text, from);
-    const { summary, rows, basis, limits } = explain(proven, network.name);
-    const list = document.createElement("dl");
-    for (const [name, value] of rows) {
-      const shown = document.createElement("dd");
-      shown.append(create("pre", value));
-      list.append(create("dt", name), shown);
-    }
-    list.append(create("dt", "Proven by"), create("dd", basis), create("dt", "Not proven"), create("dd", limits));
-    item.append(create("p", "✓ This proof holds", "verdict"), create("p", summary), list);
-    item.className = "good";
+    const finding = await verify(genesis);
+    return { ...finding, item: item("good", "✓ This proof holds", finding.shown) };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    item.append(
-      create("p", "✗ This proof does not hold", "verdict"),
-      create("p", adviceFor(reason)),
-      create("pre", reason),
-    );
-    item.className = "bad";
+    return { item: item("bad", "✗ This proof does not hold", [create("p", adviceFor(reason)), create("pre", reason)]) };
   }
-  return item;
 }
 
-function create(name: string, text: string, className = ""): HTMLElement {
-  const created = document.createElement(name);
-  created.textContent = text;
-  created.className = className;
-  return created;
+async function verifyProof(text: string, { text: from, network }: Genesis): Promise<Finding> {
+  const proven = await (await verifier)[text.includes(RECORD_PROOF) ? "verifyRecord" : "verify"](text, from);
+  const { summary, rows, basis, limits } = explain(proven, network.name);
+  const facts = document.createElement("dl");
+  for (const [name, value] of rows) facts.append(create("dt", name), create("dd", [create("pre", value)]));
+  facts.append(create("dt", "Proven by"), create("dd", basis), create("dt", "Not proven"), create("dd", limits));
+  return { shown: [create("p", summary), facts], evidence: proven };
 }
 
-function say(text: string): void {
-  element("status").textContent = text;
+async function verifyStatement(file: File, { text, network }: Genesis): Promise<Finding> {
+  const [statement, sheet] = await checkStatement(file, await verifier, text);
+  const shown = showStatement(statement, sheet, network.name);
+  return { shown, statement, ...(sheet.hasDocuments && { evidence: statement }) };
+}
+
+async function showDocuments(evidence: readonly Evidence[]): Promise<HTMLElement[]> {
+  if (documents.size === 0) return [];
+  say("Comparing the documents …");
+  const files = [...documents.values()];
+  const found = await compareDocuments(files, evidence);
+  return files.map(({ name, sha256 }, at) => {
+    const named = found[at];
+    const verdict = named?.isSame
+      ? `✓ This is the very document ${visible(named.name)} of transaction ${named.transaction}`
+      : named
+        ? `✗ This differs from the document of that name in transaction ${named.transaction}`
+        : "✗ No proof that holds here has this document";
+    const parts = [create("h3", name), create("p", verdict, "verdict"), create("pre", `SHA-256 ${sha256}`)];
+    return create("li", parts, named?.isSame ? "good" : "bad");
+  });
+}
+
+/** Fills a list. Its section is shown if it has items. */
+function list(id: string, items: readonly HTMLElement[]): void {
+  element(id).replaceChildren(...items);
+  (element(id).parentElement as HTMLElement).hidden = items.length === 0;
+}
+
+function say(...sentences: readonly string[]): void {
+  element("status").textContent = sentences.join(" ");
 }
 
 const input = element("files") as HTMLInputElement;

@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
 
 import { launch, skip } from "./browser.mjs";
+import { forged, genesis, sound } from "./statement-vectors.mjs";
 
 const vectors = JSON.parse(readFileSync(new URL("../../../../protocol/tests/vectors.json", import.meta.url), "utf8"));
 const files = {
@@ -21,7 +22,11 @@ const files = {
   "other lot.json": vectors["record proof"].replace("L-1", "L-2"),
   "no lot.json": vectors["record proof, of absence"],
   "<img src=x onerror=alert(1)>.txt": "hello",
+  "books.yaml": genesis,
+  ...Object.fromEntries(sound.map(({ file }, at) => [`${at}.statement`, file])),
+  "deal.pdf": "abc",
 };
+const { TEST_STATEMENT, TEST_GENESIS } = process.env;
 
 describe("the page", { skip }, () => {
   let folder, browser, page, devices;
@@ -44,11 +49,13 @@ describe("the page", { skip }, () => {
 
   /** Drops files as the mouse does, and waits until they are checked. */
   async function drop(...names) {
-    const data = { items: [], files: names.map((name) => join(folder, name)), dragOperationsMask: 1 };
+    const data = { items: [], files: names.map((name) => resolve(folder, name)), dragOperationsMask: 1 };
+    await page.locator("#status").evaluate((status) => status.replaceChildren());
     for (const type of ["dragEnter", "dragOver", "drop"]) {
       await devices.send("Input.dispatchDragEvent", { type, x: 100, y: 100, data });
     }
-    await page.waitForFunction(() => /\.$/.test(document.getElementById("status").textContent));
+    const isDone = () => /\.$/.test(document.getElementById("status").textContent);
+    await page.waitForFunction(isDone, undefined, { timeout: TEST_STATEMENT ? 600_000 : 60_000 });
   }
   const text = (selector) => page.locator(selector).innerText();
 
@@ -88,6 +95,61 @@ describe("the page", { skip }, () => {
   test("says what to do with a proof from another network", async () => {
     await drop("genesis.yaml", "other.json");
     assert.match(await text("#results .bad"), /Choose the genesis file of its network/);
+  });
+
+  test("says what sound statements prove and what not, and whether their periods fit", async () => {
+    await drop("books.yaml", ...sound.map((_, at) => `${at}.statement`));
+    assert.match(await text("#status"), /^8 of 8 proofs hold\./);
+    const results = await page.locator("#results > li").allInnerTexts();
+    for (const [at, { says }] of sound.entries()) assert.ok(results[at].includes(says.slice(1)), results[at]);
+    assert.match(results[0], /Not shown or not proven.*purged.*What was never submitted/s);
+    assert.match(
+      await text("#seams"),
+      /^✗ The periods of 0.statement and 3.statement overlap\.\s+✗ Records are missing between 3/,
+    );
+    await page.reload();
+    await drop("4.statement", "0.statement", "books.yaml", "deal.pdf");
+    assert.match(await text("#seams"), /^✓ 4.statement follows 0.statement: /);
+    assert.match(await text("#documents"), /^deal.pdf\s+✗ This differs from the document of that name/);
+    await drop("genesis.yaml");
+    assert.equal(await text("#status"), "0 of 2 proofs hold. 0 of 1 other files are documents that they name.");
+    assert.match(await text("#results"), /Choose the genesis file of its network/);
+  });
+
+  test("adds up the last revision of each record, unless that cancels it", async () => {
+    await drop("books.yaml", "1.statement");
+    const rows = (name) => page.getByRole("group", { name }).locator("tbody tr").allInnerTexts();
+    // L-1 went from 500 to 480 and was cancelled, L-2 has 300, and the private one went from 7 to 8.
+    assert.deepEqual(await rows("Totals"), ["kg\t308\t2\t0"]);
+    assert.equal((await rows("Records")).length, sound[1].entries.flatMap(({ records }) => records).length);
+  });
+
+  test("refuses false statements of all kinds, and shows none of their records", async () => {
+    const names = [];
+    for (const { file } of forged.filter((_, at) => at % 10 === 0)) {
+      await writeFile(join(folder, `false ${names.length}`), file);
+      names.push(`false ${names.length}`);
+    }
+    await drop("books.yaml", ...names);
+    assert.equal(await text("#status"), "0 of 100 proofs hold.");
+    assert.equal(await page.locator("table").count(), 0);
+  });
+
+  const untimed = !TEST_STATEMENT && "TEST_STATEMENT and TEST_GENESIS must name a large statement and its genesis";
+  test("shows a given statement, and goes on drawing meanwhile", { skip: untimed }, async () => {
+    await drop(resolve(TEST_GENESIS));
+    await page.evaluate(() => {
+      globalThis.tasks = [0];
+      const note = (list) => globalThis.tasks.push(...list.getEntries().map(({ duration }) => duration));
+      new PerformanceObserver(note).observe({ type: "longtask" });
+    });
+    const start = performance.now();
+    await drop(resolve(TEST_STATEMENT));
+    console.log(`statement_shown_ms ${Math.round(performance.now() - start)}`);
+    assert.equal(await text("#status"), "1 of 1 proofs hold.");
+    const longest = await page.evaluate(() => Math.max(...globalThis.tasks));
+    console.log(`longest_task_ms ${longest}`);
+    assert.ok(longest < 2000, "the page froze");
   });
 
   test("says what to do after a wrong file, and shows its name as text", async () => {

@@ -1,0 +1,64 @@
+/** The records of a statement as a table. */
+
+import type { StatementEntry, StatementRecord } from "../src/proofs/statement.js";
+import { type Numbers, Totals } from "./totals.js";
+
+/** Limit: most records that are kept to be shown. The export has all. */
+const MAX_ROWS = 200;
+/** Limit: most fields with a column and a total. Further ones stand together in the column `other`. */
+export const MAX_FIELDS = 100;
+
+const BEFORE = ["time", "action", "name", "revision"];
+const AFTER = ["other", "documents", "holders", "destroyed", "author", "block", "transaction"];
+
+export class Sheet {
+  count = 0;
+  hasDocuments = false;
+  hasMoreFields = false;
+  readonly first: (readonly [StatementEntry, StatementRecord])[] = [];
+  readonly totals = new Totals();
+  readonly #fields = new Set<string>();
+
+  add(entry: StatementEntry): void {
+    this.hasDocuments ||= entry.documents.length > 0;
+    for (const record of entry.records) {
+      if (this.count++ < MAX_ROWS) this.first.push([entry, record]);
+      const fields = fieldsOf(record.content) ?? [];
+      for (const [field] of fields) {
+        if (this.#fields.size < MAX_FIELDS) this.#fields.add(field);
+        else this.hasMoreFields ||= !this.#fields.has(field);
+      }
+      const numbers = fields.filter(([field, value]) => this.#fields.has(field) && isNumber(value)) as Numbers;
+      this.totals.add(record.name, record.action === "cancel" || record.action === "purge" ? undefined : numbers);
+    }
+  }
+
+  get columns(): string[] {
+    const isTaken = (field: string) => BEFORE.includes(field) || AFTER.includes(field);
+    return [...BEFORE, ...[...this.#fields].map((field) => (isTaken(field) ? `content.${field}` : field)), ...AFTER];
+  }
+
+  /** Returns a value for each of the columns. */
+  row(entry: StatementEntry, { action, name, revision, content }: StatementRecord): unknown[] {
+    const { created, documents, private: privacy, author, height, transaction } = entry;
+    const fields = fieldsOf(content);
+    const [values, others] = [new Map(fields), fields?.filter(([field]) => !this.#fields.has(field))];
+    return [
+      ...[created.toISOString(), action, name, revision],
+      ...[...this.#fields].map((field) => values.get(field)),
+      others === undefined ? content : others.length > 0 ? Object.fromEntries(others) : null,
+      documents.length > 0 ? documents : null,
+      ...[privacy?.holders.join(" "), privacy?.destroyed, `${author.name}@${author.organisation}`, height, transaction],
+    ];
+  }
+}
+
+/** A public record may be any JSON. */
+function fieldsOf(content: unknown): [string, unknown][] | undefined {
+  const isObject = typeof content === "object" && content !== null && !Array.isArray(content);
+  return isObject ? Object.entries(content) : undefined;
+}
+
+function isNumber(value: unknown): boolean {
+  return typeof value === "number" || typeof value === "bigint";
+}

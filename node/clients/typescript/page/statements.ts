@@ -1,0 +1,148 @@
+/** Checks a statement, and shows what it proves: in words, as totals, and as a table. */
+
+import { cellOf, headingOf, lineOf } from "../src/encoding/csv.js";
+import { visible } from "../src/proofs/explanation.js";
+import { type PeriodSummary, Statement, beginPass, piecesOf } from "../src/proofs/statement.js";
+import type { Verifier } from "../src/proofs/verifier.js";
+import { create, element } from "./dom.js";
+import { MAX_FIELDS, Sheet } from "./sheet.js";
+
+/** How statements of all versions begin. */
+const BEGINNING = "minidlt statement ";
+/** Limit: most characters that the table shows of a value. */
+const CELL_CHARACTERS = 200;
+const LINES_AT_ONCE = 1000;
+
+const number = (count: number) => count.toLocaleString("en");
+
+export async function isStatement(file: File): Promise<boolean> {
+  return (await file.slice(0, BEGINNING.length).text()) === BEGINNING;
+}
+
+/** Reads it once. What is gathered on the way is returned only if all of it holds. */
+export async function checkStatement(
+  file: File,
+  verifier: Verifier,
+  genesis: string,
+): Promise<[Statement<File>, Sheet]> {
+  const begin = () => beginPass(verifier, genesis);
+  const [pass, sheet] = [await begin(), new Sheet()];
+  for await (const piece of withProgress(file)) for (const entry of pass.read(piece, true)) sheet.add(entry);
+  return [new Statement(pass.end(), file, begin, () => withProgress(file)), sheet];
+}
+
+/** The browser draws the page while it reads the next piece. */
+async function* withProgress(file: File): AsyncGenerator<Uint8Array, void> {
+  const progress = element("progress") as HTMLProgressElement;
+  let bytes = 0;
+  try {
+    for await (const piece of piecesOf(file)) {
+      progress.hidden = false;
+      progress.value = bytes / file.size;
+      yield piece;
+      bytes += piece.length;
+    }
+  } finally {
+    progress.hidden = true;
+  }
+}
+
+export function showStatement(statement: Statement<File>, sheet: Sheet, network: string): HTMLElement[] {
+  const { says, caveats, network: id } = statement.summary;
+  const limits = [...caveats, "It is not proven that what the records say is true."];
+  const facts = create("dl", [
+    create("dt", "Proven by"),
+    create("dd", `The signatures of the validators of ${network}, checked from its genesis on: ${id}`),
+    create("dt", "Not shown or not proven"),
+    create(
+      "dd",
+      limits.map((sentence) => create("p", visible(sentence))),
+    ),
+  ]);
+  const proven = create("p", visible(`${says.charAt(0).toUpperCase()}${says.slice(1)}.`));
+  return [proven, facts, ...(sheet.count > 0 ? [...showTotals(sheet), ...showRecords(statement, sheet)] : [])];
+}
+
+function showTotals({ totals, hasMoreFields }: Sheet): HTMLElement[] {
+  const heading = create("h4", "Totals");
+  if (!totals.areWhole) return [heading, create("p", "It has too many records to add up here: export them.")];
+  if (totals.byField.size === 0) return [];
+  const rows = [...totals.byField].map(([field, total]) => {
+    return [field, total.toString(), number(total.count), number(totals.count - total.count)];
+  });
+  const how =
+    "Each record counts once: one with a key by its last revision in this statement, and not at all if that " +
+    "cancels or purges it. A field that is absent, not disclosed or a text is no number.";
+  const more = hasMoreFields ? ` Only the first ${MAX_FIELDS} fields are added up.` : "";
+  const columns = ["field", "total", "records with a number", "records without"];
+  return [heading, table("Totals", columns, rows), create("p", how + more, "hint")];
+}
+
+function showRecords(statement: Statement<File>, sheet: Sheet): HTMLElement[] {
+  const clipped = (text: string) => (text.length > CELL_CHARACTERS ? `${text.slice(0, CELL_CHARACTERS)} …` : text);
+  const rows = sheet.first.map(([entry, record]) => sheet.row(entry, record).map((value) => clipped(cellOf(value))));
+  const isUsed = (_: unknown, at: number) => rows.some((row) => row[at] !== "");
+  const shown = rows.map((row) => row.filter(isUsed));
+  const part = `These are the first ${rows.length} of ${number(sheet.count)}. The export has all.`;
+  const said = create("p", rows.length < sheet.count ? part : "", "hint");
+  const [button, outcome] = [create("button", "Export as CSV"), create("span", "")];
+  outcome.role = "status";
+  button.addEventListener("click", () => {
+    if (button.ariaDisabled === "true") return;
+    [button.ariaDisabled, outcome.textContent] = ["true", "Exporting …"];
+    void save(statement, sheet)
+      .catch((error: unknown) => `This did not work: ${String(error)}`)
+      .then((text) => ([button.ariaDisabled, outcome.textContent] = ["false", text]));
+  });
+  const records = table("Records", sheet.columns.filter(isUsed), shown);
+  return [create("h4", "Records"), records, said, create("p", [button, outcome])];
+}
+
+function table(label: string, columns: readonly string[], rows: readonly (readonly string[])[]): HTMLElement {
+  const line = (name: string, texts: readonly string[]) => {
+    const cells = texts.map((text) => create(name, visible(text)));
+    return create("tr", cells);
+  };
+  const lines = rows.map((row) => line("td", row));
+  const whole = create("table", [create("thead", [line("th", columns)]), create("tbody", lines)]);
+  // So that keyboards can scroll it.
+  return Object.assign(create("div", [whole], "table"), { role: "group", ariaLabel: label, tabIndex: 0 });
+}
+
+/** The file is given only after the statement has held once more. Returns what to say of it. */
+async function save(statement: Statement<File>, sheet: Sheet): Promise<string> {
+  // A browser may move these to its disk.
+  const parts: Blob[] = [];
+  const lines = [headingOf(sheet.columns)];
+  for await (const entry of statement.entries()) {
+    for (const record of entry.records) lines.push(lineOf(sheet.row(entry, record)));
+    if (lines.length >= LINES_AT_ONCE) parts.push(new Blob([lines.splice(0).join("")]));
+  }
+  const [download, href] = [`${statement.file.name}.csv`, URL.createObjectURL(new Blob([...parts, ...lines]))];
+  Object.assign(document.createElement("a"), { download, href }).click();
+  // The browser has begun to read it by then.
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  return `${download} has all records. A text that a spreadsheet would run as a formula has an apostrophe before it.`;
+}
+
+/** Tells of each two periods of one tally that stand next to each other whether they fit. */
+export function showSeams(statements: readonly Statement<File>[]): HTMLElement[] {
+  const placeOf = ({ summary }: Statement<File>) => {
+    const { type, organisation, since, until } = summary as PeriodSummary;
+    return `${type} ${organisation} ${since.toISOString()} ${until.toISOString()}`;
+  };
+  const periods = statements.filter(({ summary }) => summary.subject === "period");
+  periods.sort((one, other) => (placeOf(one) < placeOf(other) ? -1 : 1));
+  return periods.flatMap((later, at) => {
+    const earlier = periods[at - 1];
+    const fits = earlier && later.follows(earlier);
+    if (earlier === undefined || fits === undefined) return [];
+    const [one, other] = [earlier.file.name, later.file.name];
+    const said = fits
+      ? `✓ ${other} follows ${one}: no record lies between them.`
+      : (later.summary as PeriodSummary).since < (earlier.summary as PeriodSummary).until
+        ? `✗ The periods of ${one} and ${other} overlap.`
+        : `✗ Records are missing between ${one} and ${other}: ask for a statement of that time.`;
+    return create("li", [create("p", visible(said), "verdict")], fits ? "good" : "bad");
+  });
+}

@@ -41,6 +41,11 @@ fn console_attaches_files_for_all_members() {
 }
 
 #[test]
+fn console_makes_statements_that_the_page_for_auditors_shows() {
+    run(&mut tests(&network(), &["statements"], "trader"));
+}
+
+#[test]
 fn console_lets_admins_agree_by_the_inbox_alone() {
     run(&mut tests(&network(), &["members", "rules"], "trader"));
 }

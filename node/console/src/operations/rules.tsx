@@ -5,9 +5,12 @@ import { type api, writeJson } from "minidlt/browser";
 import { counted } from "../formats/words.js";
 import { type KeyedType, KeyFacts, keyFacts } from "../registry/key-rules.js";
 import { PolicyTree } from "../registry/policy-tree.js";
+import { hasTally } from "../registry/record-type.js";
 import { SchemaTable } from "../registry/schema-table.js";
 import { More } from "../ui/more.js";
 import type { Row } from "./rows.js";
+
+const TALLY = "The ledger counts its records from then on and for ever, so that statements can be made.";
 
 export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): Row {
   return {
@@ -30,6 +33,8 @@ export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordTyp
     ...(now ? [] : [{ what: "Fields", then: <SchemaTable schema={schema} /> }]),
     ...(now && writeJson(policy) === writeJson(before) ? [] : [signers]),
     ...keyRows(set, now),
+    // No change takes it away.
+    ...(hasTally(set) && !hasTally(now) ? [{ what: "Tally", ...(now && { now: "none" }), then: TALLY }] : []),
   ];
 }
 

@@ -8,6 +8,7 @@ import { counted, enumerate, nameOf } from "../formats/words.js";
 import { keyFacts } from "../registry/key-rules.js";
 import { type Keys, NO_KEYS } from "../registry/keys.js";
 import { CONSENT, rulesVersion } from "../registry/policy.js";
+import { type Tallied, hasTally } from "../registry/record-type.js";
 import { roleName } from "../registry/roles.js";
 import { editsTitle } from "./edit-titles.js";
 
@@ -41,9 +42,8 @@ type ContractChange = api.ContractChange | api.ToldContractChange;
 export type Operation = Omit<api.SignedOperation, "contract"> & { readonly contract?: ContractChange };
 
 /** What a change of a record type sets. The type before it has the same. */
-type RecordType = Pick<api.SetRecordType, "schema" | "standing" | "keyed" | "indexes"> & {
-  readonly policy?: api.Policy | null;
-};
+type RecordType = Pick<api.SetRecordType, "schema" | "standing" | "keyed" | "indexes"> &
+  Tallied & { readonly policy?: api.Policy | null };
 
 /** What an operation does not say by itself. */
 interface Context {
@@ -126,6 +126,7 @@ function recordTypeTitle(set: api.SetRecordType, before: RecordType | undefined)
     !isSameSchema(schema, before.schema) && "other fields",
     writeJson(policy) !== writeJson(before.policy ?? null) && "other signers",
     ...facts.map(({ topic, text }, at) => text !== earlier[at]?.text && `other ${topic}`),
+    hasTally(set) && !hasTally(before) && "a tally",
   ].filter((part) => part !== false);
   return `${verb} record type ${name}${others.length > 0 ? `: ${enumerate([...new Set(others)])}` : ""}`;
 }

@@ -25,9 +25,16 @@ export function useRecordType(name: string, revision: number | undefined) {
   return useResource(load, [name, revision, found.current === revision ? 0 : blocks[0]?.height]);
 }
 
-type Definition = Omit<api.SetRecordType, "name" | "policy"> & { readonly policy?: api.Policy | undefined };
+/** A type, or a change of one. */
+export type Tallied = Pick<api.SetRecordType, "tally"> & Pick<api.ListedRecordType, "tally_since">;
 
-/** The change that makes a type so. It replaces all of the type: what it does not name is lost. */
+export function hasTally(type: Tallied | undefined): boolean {
+  return type?.tally === true || typeof type?.tally_since === "number";
+}
+
+type Definition = Omit<api.SetRecordType, "name" | "policy"> & Tallied & { readonly policy?: api.Policy | undefined };
+
+/** The change that makes a type so. It replaces all of the type: what it does not name is lost, except a tally. */
 export function changeOf(name: string, type: Definition): api.SetRecordType {
   const { revision, schema, policy, keyed, indexes = [], standing } = type;
   return {
@@ -37,6 +44,7 @@ export function changeOf(name: string, type: Definition): api.SetRecordType {
     ...(policy && { policy }),
     ...(keyed && { keyed }),
     ...(indexes.length > 0 && { indexes }),
+    ...(hasTally(type) && { tally: true }),
     ...(standing === "suspended" && { standing }),
   };
 }

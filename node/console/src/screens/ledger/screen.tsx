@@ -6,6 +6,7 @@ import { type Path, type ScreenProps, href } from "../../browser/router.js";
 import { counted } from "../../formats/words.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { useNodeStatus } from "../../ledger/status.js";
+import { PeriodStatement } from "../../statements/period.js";
 import { BlockFacts } from "./block-facts.js";
 import { Columns } from "./columns.js";
 import { ExportDialog } from "./export-dialog.js";
@@ -65,6 +66,7 @@ export function LedgerScreen({ path }: ScreenProps) {
           <button disabled={found.length === 0} onClick={() => setExporting(true)}>
             Export
           </button>
+          {query.recordType !== undefined && <PeriodStatement key={query.recordType} type={query.recordType} />}
         </div>
       </div>
       {!isBlock && <NewestBlocks />}

@@ -9,8 +9,10 @@ import { changeOf, useRecordType } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { SchemaTable } from "../../registry/schema-table.js";
 import { useSigning } from "../../signing/provider.js";
+import { PeriodStatement } from "../../statements/period.js";
 import { type Opener, useEditor } from "../../ui/editor.js";
 import { ResourceView, Notice } from "../../ui/notice.js";
+import { Time } from "../../ui/time.js";
 import { Json } from "../../ui/values.js";
 import { SetRecordType } from "./form.js";
 
@@ -57,7 +59,7 @@ interface FactsProps {
 }
 
 function Facts({ name, type, edit }: FactsProps) {
-  const { schema, policy, keyed, standing = "active" } = type;
+  const { schema, policy, keyed, tally_since, standing = "active" } = type;
   const maySet = hasRole(useSession(), "policyinvoker");
   const isActive = standing === "active";
   const sign = useSigning();
@@ -68,8 +70,9 @@ function Facts({ name, type, edit }: FactsProps) {
   };
   return (
     <section class="card" aria-label="Record type">
-      <div>
+      <div class="head">
         <StandingMark of={standing} />
+        <PeriodStatement type={name} />
       </div>
       <SchemaTable schema={schema} />
       <h2>Who has to sign a {keyed && "new "}record</h2>
@@ -78,6 +81,12 @@ function Facts({ name, type, edit }: FactsProps) {
         <>
           <h2>{keyed ? "Key and revisions" : "Searches"}</h2>
           <KeyFacts of={facts} />
+        </>
+      )}
+      {typeof tally_since === "number" && (
+        <>
+          <h2>Tally</h2>
+          <p>The ledger counts its records since {tally_since === 0 ? "it was made" : <Time ms={tally_since} />}.</p>
         </>
       )}
       <details>

@@ -6,7 +6,7 @@ import { useNodeStatus } from "../../ledger/status.js";
 import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { isMeetable } from "../../registry/policy.js";
 import { PolicyBuilder } from "../../registry/policy-builder.js";
-import { changeOf } from "../../registry/record-type.js";
+import { changeOf, hasTally } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
 import { JsonField } from "../../ui/json-field.js";
@@ -19,8 +19,8 @@ interface SetRecordTypeProps {
   readonly close: () => void;
 }
 
-/** The version of the rules that allows `x-order`. */
-const ORDER_RULES = 3;
+/** The version of the rules that allows `x-order` and tallies. */
+const LATER_RULES = 3;
 
 const NEW_FIELD: Field = { name: "", isRequired: true, schema: KINDS.text.schema };
 
@@ -31,6 +31,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const given = entry?.schema ?? { type: "object" };
   const [edited, setEdited] = useState(() => fieldsOf(typeof given === "boolean" ? {} : given));
   const [policy, setPolicy] = useState<api.Policy | undefined>(entry?.policy);
+  const [tally, setTally] = useState(hasTally(entry));
   const { fields, rest } = edited;
   const setFields = (fields: readonly Field[]) => setEdited({ fields, rest });
   const isTaken = entry === undefined && registry.recordTypes.some((other) => other.name === name);
@@ -40,10 +41,12 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const isSame =
     entry !== undefined &&
     isSameSchema(schemaOf(edited), entry.schema) &&
-    writeJson(policy) === writeJson(entry.policy);
+    writeJson(policy) === writeJson(entry.policy) &&
+    tally === hasTally(entry);
   const canBeSigned = policy === undefined || isMeetable(policy, "record-type", registry);
-  const schema = (status?.rules.version ?? 0) >= ORDER_RULES ? orderedSchemaOf(edited) : schemaOf(edited);
-  const set_record_type = changeOf(name, { ...entry, schema, policy });
+  const hasLaterRules = (status?.rules.version ?? 0) >= LATER_RULES;
+  const schema = hasLaterRules ? orderedSchemaOf(edited) : schemaOf(edited);
+  const set_record_type = changeOf(name, { ...entry, schema, policy, tally });
   const kept = keyFacts(entry ?? {});
   return (
     <Form
@@ -105,6 +108,17 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
         Each record needs certain signatures; its author's counts, too
       </label>
       {policy && <PolicyBuilder label="Who has to sign" use="record-type" value={policy} set={setPolicy} />}
+      {hasLaterRules && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={tally}
+            disabled={hasTally(entry)}
+            onChange={({ currentTarget: { checked } }) => setTally(checked)}
+          />
+          Keep a tally, so that statements can prove that no record is left out; it never ends
+        </label>
+      )}
       {kept.some(({ isSaid }) => isSaid) && (
         <fieldset>
           <legend>This stays as it is</legend>

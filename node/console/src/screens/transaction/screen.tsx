@@ -9,6 +9,7 @@ import { useSession } from "../../ledger/session.js";
 import { typesOf } from "../../operations/edit-titles.js";
 import { titleOf } from "../../operations/titles.js";
 import { useKeys } from "../../registry/keys.js";
+import { HistoryStatement } from "../../statements/history.js";
 import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { ResourceView, Mark, Notice } from "../../ui/notice.js";
@@ -99,6 +100,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
       ) : (
         <Receipt transaction={transaction} />
       )}
+      <HistoryStatement transaction={transaction} />
       <section class="card" aria-label="JSON">
         <More title="All of it as JSON">
           {() => <Json value={result === undefined ? json : { ...json, result }} />}

@@ -1,0 +1,105 @@
+/** What all statements have: a button, a dialog, a choice of fields, and a file. */
+
+import { type Statement, type StatementOptions, visible } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+
+import { save } from "../browser/download.js";
+import { sizeInWords } from "../formats/words.js";
+import { useSession } from "../ledger/session.js";
+import { Action } from "../ui/action.js";
+import { Notice } from "../ui/notice.js";
+
+export function StatementButton({ title, children }: { readonly title: string; readonly children: ComponentChildren }) {
+  const [isOpen, setOpen] = useState(false);
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), [isOpen]);
+  return (
+    <>
+      <button onClick={() => setOpen(true)}>Statement</button>
+      {isOpen && (
+        <dialog ref={dialog} aria-labelledby="statement" onClose={() => setOpen(false)}>
+          <h2 id="statement">{title}</h2>
+          {children}
+          <div>
+            <button onClick={() => dialog.current?.close()}>Close</button>
+          </div>
+        </dialog>
+      )}
+    </>
+  );
+}
+
+interface FormProps {
+  /** Of the file, without its ending. */
+  readonly name: string;
+  /** What can be disclosed. Left out if nothing is private. */
+  readonly fields?: readonly string[] | undefined;
+  readonly fetch: (options: Omit<StatementOptions, "out">, given: FormData) => Promise<Statement<Blob>>;
+  /** Inputs, whose values `fetch` is given. */
+  readonly children?: ComponentChildren;
+}
+
+export function StatementForm({ name, fields, fetch, children }: FormProps) {
+  const { genesis } = useSession();
+  const form = useRef<HTMLFormElement>(null);
+  const [end] = useState(() => new AbortController());
+  const [bytes, onProgress] = useState(0);
+  const [made, setMade] = useState<Statement<Blob>>();
+  useEffect(() => () => end.abort(), []);
+  const download = async () => {
+    setMade(undefined);
+    onProgress(0);
+    // A day that is typed in part would be taken for none.
+    if (!form.current?.reportValidity()) return;
+    const given = new FormData(form.current);
+    const others = ((given.get("others") ?? "") as string).split(",").map((other) => other.trim());
+    const disclose = [...(given.getAll("field") as string[]), ...others].filter(Boolean);
+    const statement = await fetch({ disclose, onProgress, signal: end.signal }, given);
+    save(`${name}.statement`, statement.file);
+    setMade(statement);
+  };
+  return (
+    <form ref={form} class="stack" onSubmit={(event) => event.preventDefault()}>
+      {children}
+      {fields && (
+        <fieldset>
+          <legend>What to show of private records; all else stays secret</legend>
+          <div class="row">
+            {fields.map((field) => (
+              <label class="check" key={field}>
+                <input type="checkbox" name="field" value={field} />
+                <bdi>{field}</bdi>
+              </label>
+            ))}
+          </div>
+          <label>
+            Other fields and attachments, with commas between them
+            <input name="others" />
+          </label>
+        </fieldset>
+      )}
+      <div class="row">
+        <Action class="main" run={download} working={`Checking … ${sizeInWords(bytes)}`}>
+          Download statement
+        </Action>
+      </div>
+      {made && (
+        <>
+          <Notice tone="good">✓ It holds, by the genesis that this node gave: {visible(made.summary.says)}.</Notice>
+          <ul class="bare quiet small">
+            {made.summary.caveats.map((caveat) => (
+              <li key={caveat}>{visible(caveat)}</li>
+            ))}
+          </ul>
+          <div class="row">
+            <button type="button" onClick={() => save("genesis.yaml", genesis)}>
+              Download genesis file
+            </button>
+            <a href="/console/verify.html">Download page for auditors</a>
+          </div>
+        </>
+      )}
+    </form>
+  );
+}

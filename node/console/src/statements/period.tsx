@@ -1,0 +1,73 @@
+/** The proof that these are all records of a type that concern the person's organisation in a period. */
+
+import { href } from "../browser/router.js";
+import { fieldsOf } from "../formats/schema.js";
+import { useSession } from "../ledger/session.js";
+import { hasTally } from "../registry/record-type.js";
+import { useResource } from "../ui/load.js";
+import { Notice, ResourceView } from "../ui/notice.js";
+import { StatementButton, StatementForm } from "./dialog.js";
+
+const DAY_MS = 86_400_000;
+
+export function PeriodStatement({ type }: { readonly type: string }) {
+  return (
+    <StatementButton title={`Statement of ${type}`}>
+      <Period type={type} />
+    </StatementButton>
+  );
+}
+
+function Period({ type }: { readonly type: string }) {
+  const { ledger, me } = useSession();
+  const [entry, again] = useResource(() => ledger.entry("record-types", type), [type]);
+  if (entry.state !== "ready") {
+    return (
+      <ResourceView of={entry} again={again}>
+        {() => null}
+      </ResourceView>
+    );
+  }
+  const { value } = entry.value;
+  if (!hasTally(value)) {
+    return (
+      <Notice>
+        This type has no tally, so nothing proves that none of its records is left out. From version 3 of the rules on,
+        the members can give it one: <a href={href("record-types", type)}>change the type</a>, and choose “Keep a
+        tally”. Statements then have the records from that time on.
+      </Notice>
+    );
+  }
+  return (
+    <StatementForm
+      name={type}
+      fields={fieldsOf(value.schema).flatMap(({ path }) => (path.length === 1 ? path : []))}
+      fetch={(options, given) => {
+        const [first, last] = [Date.parse(given.get("first") as string), Date.parse(given.get("last") as string)];
+        const period = {
+          ...(first > 0 && { since: new Date(first) }),
+          ...(last >= 0 && { until: new Date(last + DAY_MS) }),
+        };
+        return ledger.statement(type, { ...options, ...period });
+      }}
+    >
+      <p>
+        One file with all records of this type that concern {me.identity.organisation}, and the proof that none is
+        missing. Whoever has the genesis file can check it.
+      </p>
+      <div class="row">
+        <label>
+          First day, in UTC
+          <input name="first" type="date" min="1970-01-01" max="9999-12-31" />
+        </label>
+        <label>
+          Last day, in UTC
+          <input name="last" type="date" min="1970-01-01" max="9999-12-31" />
+        </label>
+      </div>
+      <p class="quiet small">
+        Without a first day, it begins with the tally. Without a last one, it ends with the last block.
+      </p>
+    </StatementForm>
+  );
+}

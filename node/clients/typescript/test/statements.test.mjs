@@ -85,8 +85,8 @@ describe("what a node gives", () => {
   const giving = (body, organisation) =>
     node(({ path }) => (path === "/v1/status" ? status() : { body }), organisation);
   const period = async () => {
-    const { organisation, since, until } = (await verifyStatement(trades.file, genesis)).summary;
-    return { organisation, since, until };
+    const { organisation, since, until, disclosed } = (await verifyStatement(trades.file, genesis)).summary;
+    return { organisation, since, until, disclose: disclosed };
   };
 
   test("is kept only if it holds, and is about what was asked", async () => {
@@ -128,8 +128,10 @@ describe("what a node gives", () => {
   test("of private records is asked only of the user's organisation", async () => {
     const stranger = await giving(trades.file, "Org02");
     const ledger = at(stranger, await giving(trades.file, "Org01"));
-    await ledger.statement("trade", { ...(await period()), disclose: ["price"] });
-    await assert.rejects(ledger.statement("trade", { ...(await period()), disclose: ["note"] }), BadProof);
+    await ledger.statement("trade", await period());
+    for (const disclose of [["price"], ["deal.pdf", "note", "price"]]) {
+      await assert.rejects(ledger.statement("trade", { ...(await period()), disclose }), BadProof);
+    }
     const holder = at(stranger, await giving(privateLot.file, "Org01"));
     await holder.records("lot", { privateTo: ["Org03"] }).statement("P-1");
     await assert.rejects(holder.records("lot", { privateTo: ["Org02"] }).statement("P-1"), BadProof);

@@ -39,9 +39,9 @@ async function* documentsOf(proof: Evidence): AsyncGenerator<api.Document, void>
     }
   } else if (proof.kind === "record_proof") {
     yield* proof.record?.documents ?? [];
-  } else if (proof.kind === "receipt") {
+  } else if (proof.kind === "receipt" && proof.result.status !== "failed") {
     yield* documentsIn(proof.transaction.operation).map((one) => ({ ...one, transaction: proof.id }));
-  } else if (proof.kind === "disclosure") {
+  } else if (proof.kind === "disclosure" && proof.result.status !== "failed") {
     for (const name of proof.attachments) {
       const { bytes, sha256 } = proof.fields[name] as Attachment;
       yield { name, bytes, sha256, transaction: proof.id };

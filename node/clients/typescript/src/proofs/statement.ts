@@ -42,6 +42,8 @@ export interface PeriodSummary extends SummaryFacts {
   readonly until: Date;
   /** Earlier records are in no statement. The beginning of 1970 if the type always had a tally. */
   readonly tally_since: Date;
+  /** Where the type's policies look for organisations in a record: JSON pointers. */
+  readonly parties: readonly string[];
   /** The roots of the tally at both ends. */
   readonly opening: string;
   readonly closing: string;

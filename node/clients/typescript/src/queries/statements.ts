@@ -47,6 +47,8 @@ export async function fetchPeriod(asker: Asker, type: string, options: PeriodOpt
   const isAnswered = (summary: StatementSummary) =>
     summary.subject === "period" &&
     summary.organisation === organisation &&
+    // With more fields than were asked for, the user would hand out secrets.
+    summary.disclosed.every((name) => options.disclose?.includes(name)) &&
     summary.since.getTime() === Math.max(since ?? 0, summary.tally_since.getTime()) &&
     (until === undefined || summary.until.getTime() === until);
   const path = route`/v1/record-types/${type}/statement`;

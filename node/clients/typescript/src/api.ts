@@ -5211,15 +5211,6 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `wrong-operation`. */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
             429: components["responses"]["Busy"];
             default: components["responses"]["Problem"];
         };
@@ -5675,6 +5666,15 @@ export interface operations {
                     "application/octet-stream": string;
                 };
             };
+            /** @description Such as `bad-request`. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Such as `not-found`. */
             404: {
                 headers: {
@@ -5686,15 +5686,6 @@ export interface operations {
             };
             /** @description Such as `ambiguous-key`, `nothing-certified`. */
             409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Such as `wrong-operation`. */
-            422: {
                 headers: {
                     [name: string]: unknown;
                 };

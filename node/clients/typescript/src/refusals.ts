@@ -257,7 +257,7 @@ export class RecordDoesNotFit extends Refused {
   static override readonly kind = "record-does-not-fit";
 }
 
-/** Records with a key take the operation `revise`, and only they do; a statement takes a type with a tally. See `minidlt record-type show NAME`. */
+/** Records with a key take the operation `revise`, and only they do. See `minidlt record-type show NAME`. */
 export class WrongOperation extends Refused {
   static override readonly kind = "wrong-operation";
 }

@@ -364,7 +364,7 @@ class RecordDoesNotFit(Refused, kind="record-does-not-fit"):
 
 
 class WrongOperation(Refused, kind="wrong-operation"):
-    """Records with a key take the operation `revise`, and only they do; a statement takes a type with a tally.
+    """Records with a key take the operation `revise`, and only they do.
 
     See `minidlt record-type show NAME`.
     """

@@ -90,7 +90,7 @@ describe("what a node gives", () => {
   };
 
   test("is kept only if it holds, and is about what was asked", async () => {
-    const [asked, ledger] = [await period(), at(await giving(trades.file))];
+    const [asked, ledger] = [await period(), at(await giving(trades.file, "Org01"))];
     const moved = (time) => new Date(time.getTime() + 1);
     await writeFile(out, "earlier");
     for (const other of [{ organisation: "Org01" }, { since: moved(asked.since) }, { until: moved(asked.until) }]) {
@@ -98,7 +98,8 @@ describe("what a node gives", () => {
     }
     await assert.rejects(ledger.statement("lot", { ...asked, out }), /about something else/);
     await assert.rejects(ledger.records("trade").statement("L-1", { out }), /about something else/);
-    await assert.rejects(at(await giving(trades.file.subarray(0, -1))).statement("trade", { ...asked, out }), BadProof);
+    const cut = at(await giving(trades.file.subarray(0, -1), "Org01"));
+    await assert.rejects(cut.statement("trade", { ...asked, out }), BadProof);
     await assert.rejects(at(await giving(Buffer.alloc(1 << 20))).statement("trade", { out }), /not a statement/);
     const lacking = await node(() => problem("wrong-operation", 422));
     await assert.rejects(at(lacking).statement("trade", { out }), refusals.WrongOperation);

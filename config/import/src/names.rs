@@ -16,6 +16,11 @@ pub fn split(list: &str) -> Vec<String> {
     names
 }
 
+/// The names in a parameter that may be left out, without empty ones.
+pub fn of_parameter(list: Option<&str>) -> Vec<String> {
+    list.into_iter().flat_map(split).filter(|name| !name.is_empty()).collect()
+}
+
 /// A list as it is typed in a shell.
 pub(crate) fn typed(names: &[impl AsRef<str>]) -> String {
     let list = names.iter().map(|name| name.as_ref().replace(',', r"\,")).collect::<Vec<_>>().join(",");

@@ -22,8 +22,7 @@ use minidlt_protocol::{
     codec,
     draft::Draft,
     genesis::Genesis,
-    keyed::Document,
-    private::{Attachment, DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES},
+    private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES},
     receipt::Receipt,
     record_proof::{ProvenRecord, RecordProof},
     registry::EntryKey,
@@ -350,9 +349,9 @@ fn record_proof(text: &str, genesis: &Genesis, show: bool, documents: &mut Docum
                 let (author, time) = (&revision.author, rfc3339(revision.created));
                 more += &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
             }
-            for Document { name, bytes, sha256, transaction } in revision.documents.iter().cloned() {
-                more.extend(show.then(|| format!("\n    {}", document(&name, bytes, &sha256))));
-                documents.compare(&Attachment { name, bytes, sha256 }, transaction);
+            for one in &revision.documents {
+                more.extend(show.then(|| format!("\n    {}", document(&one.name, one.bytes, &one.sha256))));
+                documents.compare(&one.attachment(), one.transaction);
             }
             let how = if revision.cancelled { ", and cancelled the record" } else { "" };
             format!(

@@ -162,7 +162,7 @@ impl RecordProof {
         let value = entry.as_deref();
         let follow = |OwnerPath { owner, beside, other }: &OwnerPath| {
             let id = RecordId { record_type: self.record_type.clone(), key: self.key.clone(), owner: owner.clone() };
-            let leads = RecordPath { beside: beside.clone(), other: *other }.root(&id.state_key(), value) == Some(root);
+            let leads = RecordPath { beside: beside.clone(), other: *other }.leads(&id.state_key(), value, &root);
             leads.then_some(id).ok_or(RecordProofError::Part("paths: one does not lead from the record to the root"))
         };
         let ids = self.paths.iter().map(follow).collect::<Result<_, _>>()?;

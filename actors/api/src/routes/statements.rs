@@ -8,7 +8,7 @@ use actix_web::{
     web::{self, Bytes},
 };
 use futures_util::stream;
-use minidlt_import::names::split;
+use minidlt_import::names;
 use minidlt_protocol::{
     contract::SharedReader,
     private::{PrivateContent, PrivateRecord},
@@ -46,7 +46,8 @@ pub async fn of_period(
 ) -> Result<HttpResponse, Problem> {
     let (record_type, caller): (Name, _) = (part("name", &name)?, &caller.identity);
     let organisation = organisation.unwrap_or_else(|| caller.organisation.clone());
-    let (account, disclose) = (Account { record_type: record_type.clone(), organisation }, names(disclose));
+    let (account, disclose) =
+        (Account { record_type: record_type.clone(), organisation }, names::of_parameter(disclose.as_deref()));
     let view = View::new(&state, caller, !disclose.is_empty())?;
     respond(view, caller, &record_type, move |view| Ok(Writer::period(view, account, (since, until), &disclose)?)).await
 }
@@ -65,14 +66,11 @@ pub async fn of_record(
     }
     respond(view, caller, &record_type, move |view| {
         let (record, key) = target.for_statement(&view.node)?;
-        let disclose = if holders.is_some() { [key, names(disclose)].concat() } else { vec![] };
+        let disclose =
+            if holders.is_some() { [key, names::of_parameter(disclose.as_deref())].concat() } else { vec![] };
         Ok(Writer::history(view, record, &disclose)?)
     })
     .await
-}
-
-fn names(list: Option<String>) -> Vec<String> {
-    list.iter().flat_map(|list| split(list)).filter(|name| !name.is_empty()).collect()
 }
 
 async fn respond(

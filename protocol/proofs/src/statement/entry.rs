@@ -71,13 +71,13 @@ pub struct Privacy {
 }
 
 /// What is shown of a private record.
-pub(super) struct Disclosed {
+pub(super) struct Selection {
     pub content: Content,
     pub documents: Vec<Attachment>,
     pub lacks: Vec<String>,
 }
 
-impl Disclosed {
+impl Selection {
     /// Checks fields against the root of a record. `names` are those that the statement discloses.
     pub fn of(
         fields: Vec<DisclosedField>,

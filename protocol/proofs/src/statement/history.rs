@@ -4,20 +4,20 @@
 use serde_bytes::ByteBuf;
 
 use super::{
-    Action, Entry, History, OUT_OF_PLACE, Part, Path, Privacy, Record, RecordName, StatementError, Subject, ensure,
-    entry::Disclosed, verifier::Roots,
+    Action, Entry, History, OUT_OF_PLACE, Part, Privacy, Record, RecordName, StatementError, Subject, ensure,
+    entry::Selection, verifier::Roots,
 };
 use crate::disclosure::DisclosedField;
 use minidlt_core::{
     codec,
     limits::MAX_TRANSACTION_BYTES,
-    private::Attachment,
     types::{Hash, Name},
 };
 use minidlt_rules::{
     keyed::{Document, RecordId, Revision, check_key, digest, entry_of},
     tagged::{Scope, Standing, TagEntry},
 };
+use minidlt_state::RecordPath;
 
 enum Target {
     /// With the digest of the last revision, and what the state has while that is current.
@@ -27,7 +27,7 @@ enum Target {
 
 pub(super) struct HistoryCheck {
     target: Target,
-    path: Path,
+    path: RecordPath,
     first: Roots,
     count: u64,
     owner: Option<Name>,
@@ -98,8 +98,7 @@ impl HistoryCheck {
 fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
     let Revision { revision, cancelled, content, documents, author, transaction, height, created, .. } = revision;
     content.in_place()?;
-    let added = documents.into_iter().filter(|one| one.transaction == transaction);
-    let documents = added.map(|Document { name, bytes, sha256, .. }| Attachment { name, bytes, sha256 }).collect();
+    let documents = documents.iter().filter(|one| one.transaction == transaction).map(Document::attachment).collect();
     let action = Action::of(revision, cancelled);
     let records = vec![Record { action, name: Some(id.name()), revision: Some(revision), content, before: None }];
     Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private: None })
@@ -113,7 +112,7 @@ fn private(
 ) -> Result<Entry, StatementError> {
     let TagEntry { revision, standing, root, author, transaction, height, created, .. } =
         codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
-    let Disclosed { content, documents, lacks } = Disclosed::of(fields, disclosed, (&author, &root))?;
+    let Selection { content, documents, lacks } = Selection::of(fields, disclosed, (&author, &root))?;
     let destroyed = standing == Standing::Purged;
     let action = if destroyed { Action::Purge } else { Action::of(revision, standing == Standing::Cancelled) };
     let name = Some(scope.record(tag).to_string());

@@ -85,7 +85,7 @@ pub enum Part {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         fields: Vec<DisclosedField>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        path: Option<Path>,
+        path: Option<RecordPath>,
     },
     End,
 }
@@ -110,7 +110,7 @@ pub struct Anchor {
 }
 
 /// The moment whose state a header certifies.
-pub fn certified_by(CertifiedHeader { header, .. }: &CertifiedHeader) -> Moment {
+fn certified_by(CertifiedHeader { header, .. }: &CertifiedHeader) -> Moment {
     Moment { created: header.created, height: header.height.previous().unwrap_or_default() }
 }
 
@@ -129,7 +129,7 @@ pub struct Period {
     /// The organisation. Of a name that only looks like a member's, "there were none" would always be true.
     pub member: ProvenEntry,
     pub tally: Tally,
-    pub path: Path,
+    pub path: RecordPath,
     /// The last posting before the period, and the first one after it.
     pub previous: Option<Neighbour>,
     pub next: Option<Neighbour>,
@@ -152,7 +152,7 @@ pub struct History {
     pub record: RecordName,
     pub disclosed: Vec<String>,
     /// The way to the last revision of a public record; of a private one, to where the next would be.
-    pub path: Path,
+    pub path: RecordPath,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,20 +165,6 @@ pub enum RecordName {
         holders: Vec<Name>,
         tag: Hash,
     },
-}
-
-/// A [`RecordPath`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Path {
-    pub beside: Vec<Hash>,
-    pub other: Option<[Hash; 2]>,
-}
-
-impl Path {
-    fn leads(self, key: &[u8], value: Option<&[u8]>, root: &Hash) -> bool {
-        RecordPath { beside: self.beside, other: self.other }.root(key, value) == Some(*root)
-    }
 }
 
 /// Why a statement is refused.

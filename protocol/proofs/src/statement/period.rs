@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::{
     Action, Entry, Neighbour, OUT_OF_PLACE, Part, Period, Privacy, Record, StatementError, Subject, ensure,
-    entry::Disclosed, verifier::Roots,
+    entry::Selection, verifier::Roots,
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
@@ -189,7 +189,7 @@ fn add_private(
         ensure(purged.is_some(), "a record is called purged, and is not")?;
     }
     let destroyed = purge.is_some() || private.until.is_some_and(|until| until < roots.moment.created);
-    let Disclosed { content, documents, lacks } = Disclosed::of(fields, disclosed, (&entry.author, &private.root))?;
+    let Selection { content, documents, lacks } = Selection::of(fields, disclosed, (&entry.author, &private.root))?;
     let revision = private.keyed.map(|keyed| keyed.revision());
     let action = Action::of(revision.unwrap_or(1), matches!(private.keyed, Some(PrivateEdit::Cancel { .. })));
     let name = Scope::record_of(&private).map(|record| record.to_string());

@@ -72,13 +72,16 @@ impl Counts {
     pub(super) fn add(&mut self, entry: &Entry, disclosed: usize) {
         self.transactions += 1;
         for record in &entry.records {
-            *match record.action {
-                Action::Create => &mut self.records,
-                Action::Amend => &mut self.amendments,
-                Action::Cancel => &mut self.cancellations,
+            match record.action {
+                Action::Create => self.records += 1,
+                Action::Amend => self.amendments += 1,
+                Action::Cancel => self.cancellations += 1,
                 // A purge is the last entry, and covers all before it.
-                Action::Purge => return (self.destroyed, self.lacking) = (self.private, 0),
-            } += 1;
+                Action::Purge => {
+                    (self.destroyed, self.lacking) = (self.private, 0);
+                    return;
+                }
+            }
         }
         if let Some(private) = &entry.private {
             self.private += 1;

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, mem, ops::Range, vec};
 use thiserror::Error;
 
 use super::{
-    Anchor, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES, Neighbour, Part, Path, Period, RecordName,
+    Anchor, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES, Neighbour, Part, Period, RecordName,
     certified_by, may_disclose, period::Definition,
 };
 use crate::{
@@ -126,7 +126,7 @@ impl Writer {
             (since, until) => (since, until.unwrap_or(latest)),
         };
         let tally = Tally::of(&account.frontier(reader, height)?);
-        let (count, path) = (tally.count, path(reader, writer.version, &account.key())?);
+        let (count, path) = (tally.count, RecordPath::of(reader, writer.version, &account.key())?);
         let before = |time| account.count_while(reader, count, |posting| posting.created < time);
         let postings = before(since)?..before(until)?;
         let neighbour = |number, from, to| {
@@ -167,8 +167,11 @@ impl Writer {
                 (scope.state_key(Some(&tag), next), Work::Private(scope, tag, 1..next))
             }
         };
-        let history =
-            History { record, disclosed: writer.disclosed.clone(), path: path(reader, writer.version, &key)? };
+        let history = History {
+            record,
+            disclosed: writer.disclosed.clone(),
+            path: RecordPath::of(reader, writer.version, &key)?,
+        };
         writer.write(&Part::History(history.into()));
         Ok(Self { work, ..writer })
     }
@@ -210,7 +213,7 @@ impl Writer {
                 let entry = TagTable::at(reader, Moment::LATEST).get(scope, Some(tag), number)?;
                 let entry = entry.ok_or_else(|| StateError(format!("revision {number} of a record is missing")))?;
                 let key = scope.state_key(Some(tag), number);
-                let path = Some(self.prove(source, |version| path(reader, version, &key))?);
+                let path = Some(self.prove(source, |version| RecordPath::of(reader, version, &key))?);
                 let private = PrivateRecord::new(entry.root, scope.holders.clone());
                 let fields = self.fields(source, &entry.transaction, &private)?;
                 Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
@@ -270,8 +273,4 @@ impl Writer {
     fn write(&mut self, part: &Part) {
         self.written.extend(part.to_bytes());
     }
-}
-
-fn path(reader: &dyn StateReader, version: u64, key: &[u8]) -> Result<Path, StateError> {
-    RecordPath::of(reader, version, key).map(|RecordPath { beside, other }| Path { beside, other })
 }

@@ -8,7 +8,7 @@ use minidlt_core::{
     codec::{self, CodecError},
     content::Content,
     limits::MAX_BULK_TRANSACTION_BYTES,
-    private::is_false,
+    private::{Attachment, is_false},
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 
@@ -66,6 +66,13 @@ pub struct Document {
     pub sha256: Hash,
     /// The transaction that added it, by which it is fetched.
     pub transaction: Hash,
+}
+
+impl Document {
+    /// As its transaction names it.
+    pub fn attachment(&self) -> Attachment {
+        Attachment { name: self.name.clone(), bytes: self.bytes, sha256: self.sha256 }
+    }
 }
 
 impl Revision {

@@ -36,6 +36,20 @@ pub enum Lookup<T = Revision> {
     Ambiguous(Vec<RecordId>),
 }
 
+impl<T> Lookup<T> {
+    /// Reads more of what was found.
+    pub fn try_map<U, E>(self, read: impl FnOnce(&RecordId, T) -> Result<U, E>) -> Result<Lookup<U>, E> {
+        Ok(match self {
+            Self::Found(id, found) => {
+                let found = read(&id, *found)?;
+                Lookup::Found(id, found.into())
+            }
+            Self::Missing => Lookup::Missing,
+            Self::Ambiguous(ids) => Lookup::Ambiguous(ids),
+        })
+    }
+}
+
 impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
     pub fn at(reader: &'a R, moment: Moment) -> Self {
         Self { reader, moment, pending: None }
@@ -141,11 +155,7 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         own: &Name,
         registry: &Registry,
     ) -> Result<Lookup, StateError> {
-        Ok(match self.find_entry(of_type, name, own, registry)? {
-            Lookup::Found(id, entry) => Lookup::Found(id.clone(), self.whole(&id, *entry)?.into()),
-            Lookup::Missing => Lookup::Missing,
-            Lookup::Ambiguous(ids) => Lookup::Ambiguous(ids),
-        })
+        self.find_entry(of_type, name, own, registry)?.try_map(|id, entry| self.whole(id, entry))
     }
 
     pub(super) fn find_entry(

@@ -90,11 +90,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
 
     /// Finds a record by its name, as [`RecordTable::find`] does.
     pub fn find(&self, rules: &KeyRules, name: &str, own: &Name, registry: &Registry) -> Result<Lookup, HoldingsError> {
-        Ok(match self.find_entry(rules, name, own, registry)? {
-            Lookup::Found(id, entry) => Lookup::Found(id.clone(), self.revision(&id, *entry)?.into()),
-            Lookup::Missing => Lookup::Missing,
-            Lookup::Ambiguous(ids) => Lookup::Ambiguous(ids),
-        })
+        self.find_entry(rules, name, own, registry)?.try_map(|id, entry| self.revision(id, entry))
     }
 
     /// The same without its content, so also if it was purged.

@@ -4,6 +4,8 @@
 //! proofs show hashes only, so a proof of absence gives no other record away. And keys that follow each other share
 //! their pages, so loading a sheet writes a few pages where the main tree would write a few for each row.
 
+use serde::{Deserialize, Serialize};
+
 use super::{
     encoding::{LEVELS, branch, read_page},
     page::{self, Child, NOTHING, Page, Tree, inner_hash, leaf_hash},
@@ -47,7 +49,8 @@ pub(super) fn root_page(reader: &(impl StateReader + ?Sized), version: u64) -> R
 }
 
 /// The way from the root of the tree of records to where a key is or would be.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct RecordPath {
     /// The hashes beside the way, from the top down.
     pub beside: Vec<Hash>,
@@ -72,6 +75,11 @@ impl RecordPath {
             }
         }
         Err(StateError(format!("the way to {path} does not end")))
+    }
+
+    /// Whether the tree with this root has this value under the key, or none.
+    pub fn leads(&self, key: &[u8], value: Option<&[u8]>, root: &Hash) -> bool {
+        self.root(key, value) == Some(*root)
     }
 
     /// The root of a tree in which the key has this value, or none. `None` if no tree has such a path.

@@ -22,16 +22,16 @@ class StatementReader:
 
     def __init__(self, genesis: str) -> None:
         self._ask = own_verifier()
-        self._number = self._ask({"begin_statement": {"genesis": genesis}})
+        self._ask({"begin_statement": {"genesis": genesis}})
 
     def read(self, piece: bytes, entries: bool = False) -> list[dict[str, Any]]:
         """Take the next bytes. The `entries` in them are proven only by a good end."""
-        given = {"number": self._number, "bytes": b64encode(piece).decode(), "entries": entries}
+        given = {"bytes": b64encode(piece).decode(), "entries": entries}
         return list(self._ask({"read_statement": given}))
 
     def end(self) -> dict[str, Any]:
         """Return what it proves."""
-        return dict(self._ask({"end_statement": {"number": self._number}}))
+        return dict(self._ask({"end_statement": {}}))
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ use std::{
 };
 
 use futures_util::StreamExt as _;
-use minidlt_import::names::split;
+use minidlt_import::names::of_parameter;
 use minidlt_protocol::{
     genesis::Genesis,
     statement::{Entry, MAGIC, StatementError, Subject, Summary, Verifier},
@@ -51,9 +51,7 @@ impl Question {
     }
 
     fn is_answered(&self, by: &Summary, own: &Name) -> bool {
-        let names = |list: &Option<String>| -> BTreeSet<String> {
-            list.iter().flat_map(|list| split(list)).filter(|name| !name.is_empty()).collect()
-        };
+        let names = |list: &Option<String>| BTreeSet::from_iter(of_parameter(list.as_deref()));
         match (self, &by.subject) {
             (Self::Period(asked), Subject::Period { organisation, since, until, tally_since, .. }) => {
                 organisation == asked.organisation.as_ref().unwrap_or(own)

@@ -108,13 +108,13 @@ export interface Pass {
 export async function beginPass(verifier: Verifier, genesis: string): Promise<Pass> {
   // Nothing else uses this instance, so all that it holds goes with it, also after an error.
   const ask = await verifier.instance();
-  const number = ask(writeJson({ begin_statement: { genesis } }));
+  ask(writeJson({ begin_statement: { genesis } }));
   return {
     read: (piece, entries) => {
-      const question = JSON.stringify({ read_statement: { number, bytes: toBase64(piece), entries } });
+      const question = JSON.stringify({ read_statement: { bytes: toBase64(piece), entries } });
       return (ask(question) as object[]).map(withDates) as StatementEntry[];
     },
-    end: () => withDates(ask(writeJson({ end_statement: { number } })) as object) as StatementSummary,
+    end: () => withDates(ask(writeJson({ end_statement: {} })) as object) as StatementSummary,
   };
 }
 

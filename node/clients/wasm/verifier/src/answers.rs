@@ -32,12 +32,12 @@ pub enum Question {
     Verify { genesis: String, proof: String },
     /// What does this proof of a record prove? With `about`, it must be of that record.
     VerifyRecord { genesis: String, proof: String, about: Option<RecordName> },
-    /// Begins to read a statement. The answer is its number.
+    /// Begins to read a statement, in place of any other.
     BeginStatement { genesis: String },
     /// Its next bytes, in base64. With `entries`, the answer lists those in them, which are proven only by a good end.
-    ReadStatement { number: u32, bytes: String, entries: bool },
-    /// What does it prove? This frees the number, so ask it also after an error.
-    EndStatement { number: u32 },
+    ReadStatement { bytes: String, entries: bool },
+    /// What does it prove?
+    EndStatement {},
     /// The disclosure of some fields of a private record.
     Disclose { receipt: String, content: PrivateContent, fields: Vec<String> },
     /// The hashes of some fields of a record, and what opens them.
@@ -82,8 +82,8 @@ impl Question {
                 proven("receipt", &receipt)
             }
             Self::BeginStatement { genesis } => Ok(statements::begin(read(&genesis)?)),
-            Self::ReadStatement { number, bytes, entries } => statements::read(number, &bytes, entries),
-            Self::EndStatement { number } => statements::end(number),
+            Self::ReadStatement { bytes, entries } => statements::read(&bytes, entries),
+            Self::EndStatement {} => statements::end(),
             Self::Disclose { receipt, content, fields } => {
                 let receipt = Receipt::from_text(&receipt).map_err(text)?;
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())

@@ -1,0 +1,122 @@
+/** What a field of a record holds, for reading. What is about to be signed is shown by `ExactValue`. */
+
+import { type api, visible } from "minidlt/browser";
+import { Fragment } from "preact";
+
+import { href } from "../browser/router.js";
+import { decimalOf, isNumber, writeDecimal } from "../formats/decimal.js";
+import { clipped, isObject, textOf } from "../formats/json.js";
+import type { RecordField } from "../formats/record-fields.js";
+import { useRecordTypes } from "../registry/record-types.js";
+import { Mark } from "./notice.js";
+
+/** Limits of a brief value: items of a list, and characters. */
+const BRIEF = { items: 4, characters: 80 };
+
+const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeZone: "UTC" });
+const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+
+interface FieldValueProps {
+  /** Left out for a field that the schema does not name. */
+  readonly field?: RecordField | undefined;
+  readonly value: unknown;
+  /** Those of the record. They tell whose records its references name. */
+  readonly links?: readonly api.RecordId[] | undefined;
+  /** For a cell of a table: one line, which may leave out the end. */
+  readonly isBrief?: boolean;
+  /** The least number of digits behind the point, so that the numbers of a column align. */
+  readonly places?: number | undefined;
+}
+
+export function FieldValue(given: FieldValueProps) {
+  const { field, value, links = [], isBrief = false, places } = given;
+  if (value === undefined || value === null || value === "" || (Array.isArray(value) && value.length === 0)) {
+    return <span class="quiet">–</span>;
+  }
+  if (Array.isArray(value)) return <Items {...given} value={value} />;
+  if (isObject(value)) return <Members {...given} value={value} />;
+  if (field?.reference !== undefined) return <Reference type={field.reference} text={textOf(value)} links={links} />;
+  const text = wordsOf(field, value, places);
+  if (field?.kind === "choice") return <Mark>{visible(clipped(text, BRIEF.characters))}</Mark>;
+  if (isBrief) return <bdi>{visible(clipped(text, BRIEF.characters))}</bdi>;
+  return <bdi class="lines">{visible(text.replaceAll("\r\n", "\n"))}</bdi>;
+}
+
+/** One value as the reader writes it. A number that names something has no separators. */
+export function wordsOf(field: RecordField | undefined, value: unknown, places?: number): string {
+  if (typeof value === "boolean") return value ? "Yes" : "No";
+  if (isNumber(value) && isQuantity(field)) return writeDecimal(decimalOf(value), places);
+  const format = field?.kind === "date" ? DAY : field?.kind === "time" && TIME;
+  // Records from before a change of the schema may hold anything.
+  const ms = format && typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : NaN;
+  return format && !Number.isNaN(ms) ? format.format(ms) : textOf(value);
+}
+
+/** Whether it holds numbers that count something, and so are aligned and added up. */
+export function isQuantity(field: RecordField | undefined): boolean {
+  return field?.kind === "number" && !field.isKey && field.reference === undefined;
+}
+
+function Items({ value, ...rest }: FieldValueProps & { readonly value: readonly unknown[] }) {
+  if (!rest.isBrief && value.some((item) => typeof item === "object")) {
+    return (
+      <ol class="stack">
+        {value.map((item, at) => (
+          <li key={at}>
+            <FieldValue {...rest} value={item} />
+          </li>
+        ))}
+      </ol>
+    );
+  }
+  const shown = rest.isBrief ? value.slice(0, BRIEF.items) : value;
+  return (
+    <>
+      {shown.map((item, at) => (
+        <Fragment key={at}>
+          {at > 0 && (isObject(item) || isNumber(item) ? "; " : ", ")}
+          <FieldValue {...rest} value={item} />
+        </Fragment>
+      ))}
+      {shown.length < value.length && (
+        <span class="quiet"> and {(value.length - shown.length).toLocaleString()} more</span>
+      )}
+    </>
+  );
+}
+
+function Members({ field, value, ...rest }: FieldValueProps & { readonly value: Readonly<Record<string, unknown>> }) {
+  const fields = new Map(field?.fields.map((one) => [one.name, one]));
+  const names = [...new Set([...fields.keys(), ...Object.keys(value)])].filter((name) => Object.hasOwn(value, name));
+  const shown = (name: string) => <FieldValue {...rest} field={fields.get(name)} value={value[name]} />;
+  if (rest.isBrief) {
+    return (
+      <>
+        {names.slice(0, BRIEF.items).map((name, at) => [at > 0 && " · ", shown(name)])}
+        {names.length > BRIEF.items && " …"}
+      </>
+    );
+  }
+  return (
+    <dl>
+      {names.map((name) => [
+        <dt>
+          <bdi>{visible(fields.get(name)?.title ?? name)}</bdi>
+        </dt>,
+        <dd>{shown(name)}</dd>,
+      ])}
+    </dl>
+  );
+}
+
+function Reference(given: { readonly type: string; readonly text: string; readonly links: readonly api.RecordId[] }) {
+  const { type, text, links } = given;
+  const [types] = useRecordTypes();
+  const isCommon = types.state === "ready" && types.value.find(({ name }) => name === type)?.keyed?.common === true;
+  const link = links.find((link) => link.type === type && link.key === text);
+  return (
+    <a href={href("record", type, link?.owner && !isCommon ? `${text}@${link.owner}` : text)}>
+      <bdi>{visible(text)}</bdi>
+    </a>
+  );
+}

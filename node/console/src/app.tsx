@@ -9,12 +9,13 @@ import { ErrorBoundary } from "./frame/error-boundary.js";
 import { GuestNotice } from "./frame/guest.js";
 import { InterruptionNotice } from "./frame/interruption.js";
 import { LagNotice } from "./frame/lag.js";
-import { Menu } from "./frame/menu.js";
+import { Menu, type Section } from "./frame/menu.js";
 import { DisplayNamesProvider } from "./ledger/display-names.js";
 import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
 import { ProposalCountsContext, useProposalPolling } from "./ledger/proposals.js";
 import { type Session, SessionContext, hasRole, openSession } from "./ledger/session.js";
 import { StatusProvider } from "./ledger/status.js";
+import { RecordTypesProvider } from "./registry/record-types.js";
 import { Contracts } from "./screens/contracts/screen.js";
 import { Inbox } from "./screens/inbox/screen.js";
 import { YourKey } from "./screens/key/screen.js";
@@ -55,6 +56,13 @@ const SCREENS: Readonly<Record<string, Screen>> = {
   key: { title: "Your key", screen: YourKey },
   operation: { title: "Operation", screen: Operation, isFor: (session) => hasRole(session, "admin"), isEarly: true },
 };
+
+/** The links of the menu, in their order. It adds the record types itself. */
+const MENU: readonly (readonly [Section, readonly string[]])[] = [
+  ["work", ["home", "inbox", "submit"]],
+  ["network", ["overview", "ledger", "users", "policies", "record-types", "contracts", "operation"]],
+  ["person", ["key"]],
+];
 
 /** For addresses that name no screen, and at first. */
 const UNKNOWN: Screen = { title: "Overview", screen: Overview, below: "overview", isEarly: true };
@@ -97,9 +105,14 @@ function Frame({ session }: { readonly session: Session }) {
     if (isLost) place.current?.focus({ preventScroll: true });
     opened.current = address;
   }, [title, address]);
-  const links = Object.entries(SCREENS)
-    .filter(([, screen]) => screen.below === undefined && screen.isFor?.(session) !== false)
-    .map(([name, { title }]) => ({ name, title, isCurrent: name === below }));
+  const links = MENU.flatMap(([section, names]) =>
+    names.flatMap((name) => {
+      const screen = SCREENS[name];
+      const isShown = screen !== undefined && screen.isFor?.(session) !== false;
+      return isShown ? [{ name, section, title: screen.title, isCurrent: name === below }] : [];
+    }),
+  );
+  const type = name === "records" || name === "record" ? path[0] : undefined;
   return (
     <SessionContext.Provider value={session}>
       <Providers
@@ -112,7 +125,7 @@ function Frame({ session }: { readonly session: Session }) {
             Skip the menu
           </button>
           <div class="frame">
-            <Menu links={links} title={(SCREENS[below] ?? UNKNOWN).title} who={session.me.identity} />
+            <Menu links={links} type={type} title={(SCREENS[below] ?? UNKNOWN).title} who={session.me.identity} />
             <main ref={place} tabIndex={-1} aria-label={title}>
               {/* The overview tells it itself. */}
               {Component !== Overview && <Connection />}
@@ -161,7 +174,9 @@ function Providers(given: {
     <StatusProvider pauseMs={statusPauseMs}>
       <BlockFeedContext.Provider value={live}>
         <ProposalCountsContext.Provider value={counts}>
-          <DisplayNamesProvider>{children}</DisplayNamesProvider>
+          <DisplayNamesProvider>
+            <RecordTypesProvider>{children}</RecordTypesProvider>
+          </DisplayNamesProvider>
         </ProposalCountsContext.Provider>
       </BlockFeedContext.Provider>
     </StatusProvider>

@@ -1,20 +1,41 @@
-import type { Identity } from "minidlt/browser";
+import { type Identity, visible } from "minidlt/browser";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { href } from "../browser/router.js";
+import { type Path, href } from "../browser/router.js";
+import { nameOf } from "../formats/words.js";
+import { useDisplayNames } from "../ledger/display-names.js";
 import { useProposalCounts } from "../ledger/proposals.js";
+import { useRecordTypes } from "../registry/record-types.js";
 import "./frame.css";
 
+/** With more record types than this, one can type to find one. */
+const MANY_TYPES = 12;
+
+/** Where a link stands: above the record types, below them, or by the person's name. */
+export type Section = "work" | "network" | "person";
+
 interface MenuProps {
-  readonly links: readonly { readonly name: string; readonly title: string; readonly isCurrent: boolean }[];
+  readonly links: readonly {
+    readonly name: string;
+    readonly title: string;
+    readonly section: Section;
+    readonly isCurrent: boolean;
+  }[];
+  /** The record type under which the screen is found that is shown. */
+  readonly type?: string | undefined;
   /** The title of the link under which the screen is found that is shown. */
   readonly title: string;
   readonly who?: Identity;
 }
 
 /** The screens: a list at the side, or behind a button where there is no room for it. */
-export function Menu({ links, title, who }: MenuProps) {
+export function Menu({ links, type, title, who }: MenuProps) {
   const waiting = useProposalCounts()?.asks_you ?? 0;
+  const { names } = useDisplayNames();
+  const [loaded] = useRecordTypes();
+  const [wanted, setWanted] = useState("");
+  const types = loaded.state === "ready" ? loaded.value : [];
+  const found = types.filter(({ name, title }) => `${title} ${name}`.toLowerCase().includes(wanted.toLowerCase()));
   const [isOpen, setOpen] = useState(false);
   const place = useRef<HTMLElement>(null);
   const button = useRef<HTMLButtonElement>(null);
@@ -37,6 +58,21 @@ export function Menu({ links, title, who }: MenuProps) {
     );
     return () => end.abort();
   }, [isOpen]);
+  const leadsTo = (isCurrent: boolean, ...path: Path) => ({
+    href: href(...path),
+    "aria-current": isCurrent ? ("page" as const) : undefined,
+    // Also if this is the screen that is shown.
+    onClick: () => setOpen(false),
+  });
+  const linksOf = (wanted: Section) =>
+    links
+      .filter(({ section }) => section === wanted)
+      .map(({ name, title, isCurrent }) => (
+        <a key={name} {...leadsTo(isCurrent, name)}>
+          {title}
+          {name === "inbox" && <Waiting count={waiting} />}
+        </a>
+      ));
   return (
     <nav class={`side ${isOpen ? "open" : ""}`} aria-label="Screens" ref={place}>
       <div class="bar">
@@ -44,29 +80,56 @@ export function Menu({ links, title, who }: MenuProps) {
         {links.length > 0 && (
           <button ref={button} aria-expanded={isOpen} aria-controls="screens" onClick={() => setOpen(!isOpen)}>
             <span class="unseen">Menu, now at </span>
-            {title}
+            <bdi>{visible(types.find(({ name }) => name === type)?.title ?? title)}</bdi>
             <Waiting count={waiting} />
             <span class="arrow" aria-hidden="true" />
           </button>
         )}
       </div>
       <div class="screens" id="screens">
-        {links.map(({ name, title, isCurrent }) => (
-          <a
-            key={name}
-            href={href(name)}
-            aria-current={isCurrent ? "page" : undefined}
-            // Also if this is the screen that is shown.
-            onClick={() => setOpen(false)}
-          >
-            {title}
-            {name === "inbox" && <Waiting count={waiting} />}
-          </a>
-        ))}
+        {linksOf("work")}
+        {types.length > 0 && (
+          <div class="types" role="group" aria-labelledby="types">
+            <p class="caption" id="types">
+              Records
+            </p>
+            {types.length > MANY_TYPES && (
+              <input
+                type="search"
+                aria-label="Find a record type"
+                placeholder="Find a type"
+                value={wanted}
+                onInput={({ currentTarget }) => setWanted(currentTarget.value)}
+              />
+            )}
+            <div class="list">
+              {found.map(({ name, title }) => (
+                <a key={name} {...leadsTo(name === type, "records", name)} title={name}>
+                  <bdi>{visible(title)}</bdi>
+                  {types.some((other) => other.title === title && other.name !== name) && (
+                    <span class="quiet small"> {name}</span>
+                  )}
+                </a>
+              ))}
+              {found.length === 0 && <p class="caption">No type has this name.</p>}
+            </div>
+          </div>
+        )}
+        {links.length > 0 && (
+          <div class="network" role="group" aria-labelledby="network">
+            <p class="caption" id="network">
+              Network
+            </p>
+            {linksOf("network")}
+          </div>
+        )}
         {who && (
-          <p class="who">
-            {who.name}@{who.organisation}
-          </p>
+          <div class="who">
+            <p>
+              <bdi>{names.get(nameOf(who))}</bdi> <span class="quiet">{nameOf(who)}</span>
+            </p>
+            {linksOf("person")}
+          </div>
         )}
       </div>
     </nav>

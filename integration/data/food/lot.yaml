@@ -1,12 +1,13 @@
 # Grain, flour or bread. Only the organisation that made a lot can amend or cancel it.
 schema:
+  title: Lot
   type: object
   properties:
-    number: {type: string}
-    product: {type: string}
-    kg: {type: number, exclusiveMinimum: 0}
-    made: {type: string, format: date}
-    made_from: {type: array, items: {type: string}}
+    number: {title: Number, type: string}
+    product: {title: Product, type: string}
+    kg: {title: Weight (kg), type: number, exclusiveMinimum: 0}
+    made: {title: Made on, type: string, format: date}
+    made_from: {title: Made from, type: array, items: {type: string}}
   required: [number, product, kg, made]
   additionalProperties: false
 key: [number]

@@ -25,6 +25,7 @@ import { Operation } from "./screens/operation/screen.js";
 import { Overview } from "./screens/overview/screen.js";
 import { Policies } from "./screens/policies/screen.js";
 import { RecordTypes } from "./screens/record-types/screen.js";
+import { Records } from "./screens/records/screen.js";
 import { Submit } from "./screens/submit/screen.js";
 import { Transaction } from "./screens/transaction/screen.js";
 import { SigningProvider } from "./signing/provider.js";
@@ -47,6 +48,7 @@ const SCREENS: Readonly<Record<string, Screen>> = {
   transaction: { title: "Transaction", screen: Transaction, below: "ledger" },
   submit: { title: "Submit", screen: Submit, isFor: (session) => hasRole(session, "submitter") },
   inbox: { title: "Inbox", screen: Inbox, isFor: ({ me }) => me.roles.length > 0, isEarly: true },
+  records: { title: "Records", screen: Records },
   users: { title: "Members", screen: Members },
   nodes: { title: "Nodes", screen: Members, below: "users" },
   organisations: { title: "Organisations", screen: Members, below: "users" },

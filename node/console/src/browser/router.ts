@@ -10,7 +10,7 @@ export interface ScreenProps {
   readonly path: Path;
 }
 
-function current(): Path {
+export function currentPath(): Path {
   const parts = location.hash.replace(/^#\/?/, "").split("/");
   try {
     return parts.map(decodeURIComponent);
@@ -21,11 +21,11 @@ function current(): Path {
 }
 
 export function usePath(): Path {
-  const [path, setPath] = useState(current);
+  const [path, setPath] = useState(currentPath);
   // At once, so that no change is missed before.
   useLayoutEffect(() => {
     const follow = () => {
-      setPath(current());
+      setPath(currentPath());
       scrollTo(0, 0);
     };
     addEventListener("hashchange", follow);

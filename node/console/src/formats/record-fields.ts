@@ -63,13 +63,13 @@ export function titleOf(schema: Schema): string | undefined {
 function keywordsOf(schema: unknown): Keywords {
   if (!isObject(schema)) return {};
   const others = listOf(schema.anyOf ?? schema.oneOf).filter((one) => isObject(one) && one.type !== "null");
-  return others.length === 1 ? { ...(others[0] as Keywords), ...schema } : schema;
+  return others.length === 1 ? { ...(others[0] as Keywords), title: undefined, ...schema } : schema;
 }
 
-function typeOf({ type, properties, items }: Keywords): unknown {
+function typeOf({ type, properties }: Keywords): unknown {
   const types = [type ?? []].flat().filter((name) => name !== "null");
   if (types.length > 0) return types.length === 1 ? types[0] : undefined;
-  return properties ? "object" : items && "array";
+  return properties && "object";
 }
 
 function kindOf(schema: Keywords): RecordField["kind"] {

@@ -126,7 +126,7 @@ export function Menu({ links, type, title, who }: MenuProps) {
         {who && (
           <div class="who">
             <p>
-              <bdi>{names.get(nameOf(who))}</bdi> <span class="quiet">{nameOf(who)}</span>
+              <bdi>{names.get(nameOf(who))}</bdi> <span>{nameOf(who)}</span>
             </p>
             {linksOf("person")}
           </div>

@@ -44,7 +44,7 @@ function finds(query: Query, { author, operation, records, result }: Transaction
   );
 }
 
-function meets(value: unknown, [, test, wanted]: Condition): boolean {
+export function meets(value: unknown, [, test, wanted]: Condition): boolean {
   if (value === undefined || (typeof value === "object" && value !== null)) return false;
   const isNumber = (one: unknown) => typeof one === "number" || typeof one === "bigint";
   // A number and a bigint of the same value are equal only so.

@@ -1,0 +1,54 @@
+import { visible } from "minidlt/browser";
+import { useEffect, useRef, useState } from "preact/hooks";
+
+import { save } from "../../browser/download.js";
+import { counted } from "../../formats/words.js";
+import { MAX_ROWS, MAX_TEXT } from "../../formats/workbook.js";
+import { useResource } from "../../ui/load.js";
+import { Notice } from "../../ui/notice.js";
+import { exportOf } from "./sheet.js";
+import type { Source } from "./source.js";
+
+/** Writes the records to a workbook as soon as it opens. Closing it stops that. */
+export function ExportDialog({ source, close }: { readonly source: Source; readonly close: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [count, setCount] = useState(0);
+  const { type, selection } = source;
+  const name = `${type.name}${selection.day === undefined ? "" : `-${selection.day}`}.xlsx`;
+  useEffect(() => dialog.current?.showModal(), []);
+  const [made] = useResource(async (signal) => {
+    const { file, ...facts } = await exportOf(source, signal, setCount);
+    signal.throwIfAborted();
+    save(name, file);
+    return facts;
+  }, []);
+  const { omitted = [], lost = 0 } = made.state === "ready" ? made.value : {};
+  return (
+    <dialog ref={dialog} aria-labelledby="export" onClose={close}>
+      <h2 id="export">Export</h2>
+      {made.state === "loading" && <p class="notice">Writing … {counted(count, "record")} so far.</p>}
+      {made.state === "failed" && <Notice tone="bad">Nothing was exported. {made.error.message}</Notice>}
+      {made.state === "ready" && (
+        <Notice tone="good">
+          {name} has {counted(made.value.count, "record")}.
+        </Notice>
+      )}
+      {omitted.length > 0 && (
+        <Notice tone="warn">
+          These fields have no column, because the record type lacks them: {visible(omitted.join(", "))}.
+        </Notice>
+      )}
+      {lost > 0 && <Notice tone="warn">It leaves out {counted(lost, "private record")} that this node lacks.</Notice>}
+      <p class="quiet small">
+        {type.keyed
+          ? "To amend many records, edit the workbook and load it again. Keep its last two columns. "
+          : "It includes the private records that you may read, so take care whom you give it to. "}
+        A sheet holds at most {MAX_ROWS.toLocaleString()} records, and a cell {MAX_TEXT.toLocaleString()} characters.
+        Whole numbers of more than 15 digits become text.
+      </p>
+      <div>
+        <button onClick={() => dialog.current?.close()}>{made.state === "loading" ? "Stop" : "Close"}</button>
+      </div>
+    </dialog>
+  );
+}

@@ -1,0 +1,160 @@
+/** The records of one type: filters, totals and a table. */
+
+import { visible } from "minidlt/browser";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+
+import { save } from "../../browser/download.js";
+import { type ScreenProps, href } from "../../browser/router.js";
+import type { RecordField } from "../../formats/record-fields.js";
+import { counted } from "../../formats/words.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
+import { PeriodStatement } from "../../statements/period.js";
+import { Action } from "../../ui/action.js";
+import { Mark, Notice, ResourceView } from "../../ui/notice.js";
+import { columnsOf, otherFields } from "./columns.js";
+import { ExportDialog } from "./export.js";
+import { Filters } from "./filters.js";
+import { type List, MAX_SHOWN, useList } from "./list.js";
+import { template } from "./sheet.js";
+import { RecordTable } from "./table.js";
+import { Totals } from "./totals.js";
+import { type View, isFiltered, useView } from "./view.js";
+import "./screen.css";
+
+export function Records({ path: [name = ""] }: ScreenProps) {
+  const [types, again] = useRecordTypes();
+  return (
+    <ResourceView of={types} again={again}>
+      {(types) => {
+        const type = types.find((type) => type.name === name);
+        if (type) return <OfType key={name} type={type} />;
+        return (
+          <>
+            <h1>Records</h1>
+            <Notice>
+              There is no record type “{visible(name)}”. <a href={href("record-types")}>See which there are</a>
+            </Notice>
+          </>
+        );
+      }}
+    </ResourceView>
+  );
+}
+
+function OfType({ type }: { readonly type: RecordType }) {
+  const session = useSession();
+  const [view, show] = useView(type.name);
+  const list = useList(type, view);
+  const fields = useFields(type, list);
+  const columns = useMemo(() => columnsOf(fields), [fields]);
+  const [isExporting, setExporting] = useState(false);
+  const [title, isKeyed] = [visible(type.title), type.keyed !== undefined];
+  const isSuspended = type.standing === "suspended";
+  // After the frame has set its own.
+  useEffect(() => void (document.title = `${title} · minidlt`));
+  return (
+    <>
+      <div class="head">
+        <h1>
+          <bdi>{title}</bdi> {isSuspended && <Mark tone="warn">suspended</Mark>}
+        </h1>
+        <div class="row record-actions">
+          {hasRole(session, "submitter") && !isSuspended && (
+            <>
+              <a class="button main" href={href("submit", type.name)}>
+                New record
+              </a>
+              <a class="button" href={href("submit", type.name)}>
+                Load a sheet
+              </a>
+            </>
+          )}
+          {type.fields.length > 0 && (
+            <Action
+              run={async () => save(`${type.name}-template.xlsx`, await template(type.fields))}
+              working="Template"
+            >
+              Template
+            </Action>
+          )}
+          <button onClick={() => setExporting(true)}>Export</button>
+          <PeriodStatement type={type.name} />
+        </div>
+      </div>
+      <Filters fields={columnsOf(fields, true)} isKeyed={isKeyed} view={view} show={show} />
+      <Totals list={list} columns={columns} view={view} show={show} />
+      <section class="card record-list" aria-label="Records" aria-busy={list.isPending}>
+        <div class="changes" role="status">
+          {list.isBehind && <button onClick={list.again}>Show the latest changes</button>}
+        </div>
+        {list.rows.length > 0 && (
+          <RecordTable
+            columns={columns}
+            rows={list.rows}
+            count={Math.min(list.rows.length, list.wanted)}
+            isKeyed={isKeyed}
+          />
+        )}
+        <Footer list={list} view={view} />
+      </section>
+      {isKeyed && (
+        <p class="quiet small">
+          Cancelled and private records are not listed. <a href={href("ledger", "recordType", type.name)}>The ledger</a>{" "}
+          has them, and every revision.
+        </p>
+      )}
+      {isExporting && (
+        <ExportDialog source={{ user: session.ledger.user, type, selection: view }} close={() => setExporting(false)} />
+      )}
+    </>
+  );
+}
+
+/** Those of the schema. If it names none but the key, also those of the first records that were seen. */
+function useFields(type: RecordType, { rows }: List): readonly RecordField[] {
+  const seen = useRef(rows);
+  if (seen.current.length === 0) seen.current = rows;
+  return useMemo(() => {
+    if (type.fields.some(({ isKey }) => !isKey)) return type.fields;
+    return [
+      ...type.fields,
+      ...otherFields(
+        type.fields,
+        seen.current.map(({ content }) => content),
+      ),
+    ];
+  }, [type, seen.current.length > 0]);
+}
+
+function Footer({ list, view }: { readonly list: List; readonly view: View }) {
+  const { scan, rows, wanted, more, again } = list;
+  const { state, error, cost } = scan;
+  if (error) return <ResourceView of={{ state: "failed", error }} again={again} children={() => null} />;
+  if (state === "complete" && rows.length === 0) {
+    return (
+      <p class="quiet empty">{isFiltered(view) ? "No record fits these filters." : "There are no records yet."}</p>
+    );
+  }
+  if (state === "complete" && rows.length <= wanted) return null;
+  const count = Math.min(rows.length, wanted);
+  const [isReading, isFull] = [state === "reading", count === wanted];
+  const order = scan.source.type.keyed
+    ? `The first ${counted(count, "record")}, by key.`
+    : `The newest ${counted(count, "record")}.`;
+  return (
+    <div class={`row ${isReading && count === 0 ? "loading" : ""}`}>
+      {count < MAX_SHOWN && (
+        <button onClick={() => (isReading ? scan.pause() : more())}>
+          {isReading ? "Stop" : isFull ? "Show more" : "Go on"}
+        </button>
+      )}
+      <span class="quiet small">
+        {isFull
+          ? order
+          : `${isReading ? "Searching …" : "Stopped."} ${count.toLocaleString()} found${cost > 0 ? ` among about ${cost.toLocaleString()}` : ""}.`}
+        {count === MAX_SHOWN && " For others, choose a filter or export them."}
+      </span>
+    </div>
+  );
+}

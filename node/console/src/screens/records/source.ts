@@ -1,0 +1,130 @@
+/** The records that a selection finds, page by page: by their keys, or the newest first if the type has none. */
+
+import { Ledger, type User, type api, refusals, writeJson } from "minidlt/browser";
+
+import type { Path } from "../../browser/router.js";
+import { NodeProblem, get } from "../../ledger/requests.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { whole } from "../ledger/export-source.js";
+import { rowsOf } from "../ledger/rows.js";
+import { columnsOf } from "./columns.js";
+import { conditionsOf } from "./conditions.js";
+import { type Selection, endOf } from "./view.js";
+
+/** The most that a node gives at once. */
+export const PAGE = 1000;
+/** How long to wait for a node that is busy or builds its index, and how long between two questions. */
+const PATIENCE_MS = 10_000;
+const PAUSE_MS = 500;
+
+export interface Row extends Pick<api.KeyedRecord, "content" | "author" | "created"> {
+  /** No other row has it. */
+  readonly id: string;
+  /** The address of the record's page. */
+  readonly path: Path;
+  readonly keyed?: api.KeyedRecord;
+}
+
+export interface Page {
+  readonly rows: readonly Row[];
+  /** The same selection at this height finds the same records. */
+  readonly height: number;
+  /** About how many records it was worth in work. */
+  readonly cost: number;
+  /** Private records that the person may read, and that the node lacks. */
+  readonly lost: number;
+  /** Where it is known. */
+  readonly isLast?: boolean;
+}
+
+export interface Source {
+  readonly user: User;
+  readonly type: RecordType;
+  readonly selection: Selection;
+  /** Default: the last block. */
+  readonly height?: number | undefined;
+  /** The size of the first page. */
+  readonly first?: number;
+}
+
+export function pagesOf(source: Source, signal: AbortSignal): AsyncGenerator<Page, void> {
+  return source.type.keyed ? listed(source, signal) : searched(source, signal);
+}
+
+/** The moment that a selection is about, if that has passed. */
+export function timeOf({ day }: Selection): number | undefined {
+  return day !== undefined && endOf(day) < Date.now() ? endOf(day) : undefined;
+}
+
+async function* listed({ type, selection, height, first = PAGE }: Source, signal: AbortSignal) {
+  const { where, keeps } = conditionsOf(selection.filters, columnsOf(type.fields, true));
+  const query = new URLSearchParams(
+    where.map(([field, test, value]) => ["where", `${field}:${test}:${writeJson(value)}`]),
+  );
+  const time = timeOf(selection);
+  if (selection.owner !== undefined) query.set("owner", selection.owner);
+  if (time !== undefined) query.set("time", String(time));
+  else if (height !== undefined) query.set("height", String(height));
+  for (let limit = first; ; limit = PAGE) {
+    query.set("limit", String(limit));
+    const page = await ask(`/v1/records/${encodeURIComponent(type.name)}?${query.toString()}`, signal);
+    const rows = page.records
+      .filter(({ content }) => keeps(content))
+      .map((keyed) => {
+        const { name, content, author, created } = keyed;
+        return { id: name, path: ["record", type.name, name], content, author, created, keyed };
+      });
+    yield { rows, height: page.height, cost: limit, lost: 0, isLast: page.next === null };
+    if (page.next === null) return;
+    query.set("after", page.next);
+  }
+}
+
+async function ask(path: string, signal: AbortSignal): Promise<api.RecordPage> {
+  for (const end = performance.now() + PATIENCE_MS; ;) {
+    try {
+      return await get<api.RecordPage>(path, signal);
+    } catch (error) {
+      const isBusy = error instanceof NodeProblem && [429, 503].includes(error.problem.status ?? 0);
+      if (!isBusy || performance.now() > end) throw error;
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    }
+  }
+}
+
+async function* searched({ user, type, selection, height }: Source, signal: AbortSignal) {
+  // Its own, so that closing it ends the search.
+  const ledger = new Ledger(user, { patienceMs: PATIENCE_MS });
+  signal.addEventListener("abort", () => void ledger.close());
+  const time = timeOf(selection);
+  let hasBegun = false;
+  async function* search(most?: number): AsyncGenerator<Page, void> {
+    const { where, keeps } = conditionsOf(selection.filters, columnsOf(type.fields, true), most);
+    const all = ledger.transactions({
+      recordType: type.name,
+      where,
+      newest: true,
+      ...(selection.owner !== undefined && { organisation: selection.owner }),
+      ...(time !== undefined && { until: new Date(time) }),
+      ...(height !== undefined && { to: height }),
+    });
+    for await (const found of whole(ledger, all)) {
+      const { id, author, isLost, records } = found.transaction;
+      const rows = rowsOf(found)
+        .filter(({ record }) => record !== undefined && keeps(record))
+        .map(({ index, record: content }) => {
+          return { id: `${id} ${index}`, path: ["transaction", id], content, author, created: found.created.getTime() };
+        });
+      hasBegun = true;
+      height ??= found.height;
+      yield { rows, height, cost: records.length || 1, lost: Number(isLost && records.length === 0) };
+    }
+  }
+  try {
+    yield* search();
+  } catch (error) {
+    // The node does not look through so many for a field without an index. Then the browser does.
+    if (!(error instanceof refusals.NotIndexed) || hasBegun) throw error;
+    yield* search(0);
+  }
+}

@@ -1,0 +1,68 @@
+/** The exact totals of records, all together and in groups. */
+
+import { type Decimal, ZERO, add, decimalOf, isNumber } from "../../formats/decimal.js";
+import { textOf } from "../../formats/json.js";
+import type { RecordField } from "../../formats/record-fields.js";
+import { valueAt } from "../ledger/rows.js";
+import { isDated } from "./columns.js";
+import type { Row } from "./source.js";
+import { COMMIT } from "./view.js";
+
+/** Limit: the records with further values are one group, `rest`. */
+export const MAX_GROUPS = 10_000;
+
+export interface Total {
+  count: number;
+  /** One for each field. */
+  readonly sums: Decimal[];
+}
+
+export interface Group extends Total {
+  /** What its records have in common. A month is written `2026-08`. `undefined` if they lack the field. */
+  readonly value: unknown;
+}
+
+export class Sums {
+  readonly all: Total;
+  readonly rest: Total;
+  readonly groups = new Map<string, Group>();
+
+  constructor(
+    readonly fields: readonly RecordField[],
+    readonly by: RecordField | typeof COMMIT | undefined,
+  ) {
+    [this.all, this.rest] = [this.#nothing(), this.#nothing()];
+  }
+
+  get isByMonth(): boolean {
+    return this.by === COMMIT || (this.by !== undefined && isDated(this.by));
+  }
+
+  add(rows: readonly Row[]): void {
+    for (const row of rows) {
+      const values = this.fields.map(({ path }) => valueAt(row.content, path));
+      const numbers = values.map((value) => (isNumber(value) ? decimalOf(value) : ZERO));
+      for (const total of this.by === undefined ? [this.all] : [this.all, this.#groupOf(row, this.by)]) {
+        total.count++;
+        numbers.forEach((number, at) => (total.sums[at] = add(total.sums[at] ?? ZERO, number)));
+      }
+    }
+  }
+
+  #groupOf({ content, created }: Row, by: RecordField | typeof COMMIT): Total {
+    const own = by === COMMIT ? localTime(created).toISOString() : (valueAt(content, by.path) ?? undefined);
+    const value = this.isByMonth ? /^\d{4}-(?:0[1-9]|1[0-2])/.exec(textOf(own))?.[0] : own === "" ? undefined : own;
+    const key = `${typeof value} ${textOf(value)}`;
+    if (!this.groups.has(key) && this.groups.size < MAX_GROUPS) this.groups.set(key, { value, ...this.#nothing() });
+    return this.groups.get(key) ?? this.rest;
+  }
+
+  #nothing(): Total {
+    return { count: 0, sums: this.fields.map(() => ZERO) };
+  }
+}
+
+/** The date that reads in UTC as this moment does on the reader's clock. */
+export function localTime(ms: number): Date {
+  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
+}

@@ -1,0 +1,136 @@
+/** How many records a selection has, and what their numbers add up to. No sum is shown before all are counted. */
+
+import { visible } from "minidlt/browser";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+
+import { ZERO, writeDecimal } from "../../formats/decimal.js";
+import type { RecordField } from "../../formats/record-fields.js";
+import { counted } from "../../formats/words.js";
+import { isQuantity } from "../../ui/field-value.js";
+import { Notice } from "../../ui/notice.js";
+import { useObservable } from "../../ui/observable.js";
+import { isDated } from "./columns.js";
+import { Groups } from "./groups.js";
+import type { List } from "./list.js";
+import { Scan } from "./scan.js";
+import { Sums } from "./sums.js";
+import { COMMIT, type View } from "./view.js";
+
+/** Limit: about so many records are read without being asked for. */
+const AUTOMATIC = 20_000;
+
+interface TotalsProps {
+  readonly list: List;
+  readonly columns: readonly RecordField[];
+  readonly view: View;
+  readonly show: (view: View) => void;
+}
+
+export function Totals({ list, columns, view, show }: TotalsProps) {
+  const singles = columns.filter(({ isList }) => !isList);
+  const fields = singles.filter(isQuantity);
+  const keys = singles.filter(({ isKey }) => isKey);
+  const groupings = singles.filter((field) => !isQuantity(field) && !(field.isKey && keys.length === 1));
+  const by = view.by === COMMIT ? COMMIT : singles.find(({ path }) => path === view.by);
+  const { sums, scan } = useSums(list, fields, by);
+  const { state, lost } = scan ?? list.scan;
+  const isComplete = sums !== undefined && state === "complete";
+  return (
+    <section class="card totals" aria-label="Totals" aria-busy={list.isPending || state === "reading"}>
+      <div class="head">
+        {isComplete ? (
+          <dl>
+            <Figure title="Records" text={sums.all.count.toLocaleString()} />
+            {fields.map(({ path, title }, at) => (
+              <Figure key={path} title={title} text={writeDecimal(sums.all.sums[at] ?? ZERO)} isSum />
+            ))}
+          </dl>
+        ) : (
+          <Progress scan={scan} isWaiting={list.scan.state === "reading"} again={list.again} />
+        )}
+        <label>
+          <span class="unseen">Group totals</span>
+          <select
+            value={by === undefined ? "" : view.by}
+            onChange={({ currentTarget }) => show({ ...view, by: currentTarget.value })}
+          >
+            <option value="">All together</option>
+            {[...new Set([...groupings, ...(typeof by === "object" ? [by] : [])])].map((field) => (
+              <option key={field.path} value={field.path}>
+                By {isDated(field) && "month: "}
+                {visible(field.title)}
+              </option>
+            ))}
+            <option value={COMMIT}>By month: {list.scan.source.type.keyed ? "last change" : "committed"}</option>
+          </select>
+        </label>
+      </div>
+      {isComplete && lost > 0 && (
+        <Notice tone="warn">
+          These totals leave out {counted(lost, "private record")} that this node lacks. Ask its operator.
+        </Notice>
+      )}
+      {isComplete && sums.groups.size > 0 && <Groups key={view.by} sums={sums} view={view} show={show} />}
+    </section>
+  );
+}
+
+/** Adds up the rows of a list that is complete, and else reads them all, as of the same block. */
+function useSums(list: List, fields: readonly RecordField[], by: Sums["by"]): { sums?: Sums; scan?: Scan } {
+  const isComplete = list.scan.state === "complete";
+  // The first rows come first.
+  const ready = useRef<Scan>(undefined);
+  if (list.scan.state === "paused" && list.rows.length >= list.wanted) ready.current = list.scan;
+  const isReady = ready.current === list.scan;
+  const paths = JSON.stringify([typeof by === "object" ? by.path : by, ...fields.map(({ path }) => path)]);
+  const made = useMemo(() => {
+    const sums = new Sums(fields, by);
+    if (isComplete) {
+      sums.add(list.rows);
+      return { sums };
+    }
+    if (!isReady) return {};
+    const { user, type, selection } = list.scan.source;
+    return { sums, scan: new Scan({ user, type, selection, height: list.scan.height }, (rows) => sums.add(rows)) };
+  }, [list.scan, isComplete, isReady, paths]);
+  const { scan } = made;
+  useObservable(scan);
+  useLayoutEffect(() => {
+    scan?.read(() => scan.cost > AUTOMATIC);
+    return () => scan?.end();
+  }, [scan]);
+  return made;
+}
+
+function Figure({ title, text, isSum }: { readonly title: string; readonly text: string; readonly isSum?: true }) {
+  return (
+    <div>
+      <dt class="small">
+        <bdi>{visible(title)}</bdi>
+        {isSum && ", total"}
+      </dt>
+      <dd class="number">{text}</dd>
+    </div>
+  );
+}
+
+function Progress(given: { readonly scan: Scan | undefined; readonly isWaiting: boolean; readonly again: () => void }) {
+  const { scan, isWaiting, again } = given;
+  if (scan === undefined) {
+    return <p class="quiet loading">{isWaiting ? "Adding up …" : "There are no totals until the search has ended."}</p>;
+  }
+  const { state, count, error } = scan;
+  return (
+    <div class="row">
+      <p class={state === "failed" ? "notice bad" : "quiet"} role={state === "failed" ? "alert" : undefined}>
+        {state === "reading" && `Adding up … ${counted(count, "record")} so far.`}
+        {state === "paused" && `At least ${counted(count, "record")}. Totals need them all, which may take a while.`}
+        {state === "failed" && `There are no totals. ${error?.message}`}
+      </p>
+      {/* One button, so that it keeps the focus. */}
+      <button onClick={() => (state === "failed" ? again() : state === "reading" ? scan.pause() : scan.read())}>
+        {state === "failed" ? "Try again" : state === "reading" ? "Stop" : "Add up all"}
+      </button>
+    </div>
+  );
+}

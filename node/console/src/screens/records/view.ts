@@ -1,0 +1,86 @@
+/** Which records of a type are shown and how they are added up, as the address keeps it. */
+
+import { useMemo, useState } from "preact/hooks";
+
+import { type Path, currentPath, href } from "../../browser/router.js";
+
+export const TESTS = { eq: "is", begins: "begins with", contains: "contains", ge: "from", le: "up to" };
+
+export interface Filter {
+  readonly field: string;
+  readonly test: keyof typeof TESTS;
+  readonly text: string;
+}
+
+/** Which records. */
+export interface Selection {
+  readonly filters: readonly Filter[];
+  readonly owner?: string | undefined;
+  /** As they were at the end of this day of the reader, such as `2026-08-31`. */
+  readonly day?: string | undefined;
+}
+
+export interface View extends Selection {
+  /** What totals are grouped by: a field, or `COMMIT`. Dates count by month. */
+  readonly by?: string | undefined;
+  /** The field whose sums the chart shows, or `COUNT`. */
+  readonly chart?: string | undefined;
+}
+
+export const COMMIT = "_commit";
+export const COUNT = "_count";
+
+const SINGLES = ["owner", "day", "by", "chart"] as const;
+
+/** Such as `where/kg/ge/500/day/2026-08-31/by/product`. */
+export function pathOf(view: View): Path {
+  return [
+    ...view.filters.flatMap(({ field, test, text }) => ["where", field, test, text]),
+    ...SINGLES.flatMap((name) => (view[name] ? [name, view[name]] : [])),
+  ];
+}
+
+/** What it does not know, it leaves out. */
+export function viewOf(path: Path): View {
+  const parts = [...path];
+  const next = () => parts.shift() ?? "";
+  const filters: Filter[] = [];
+  const singles = new Map<string, string>();
+  while (parts.length > 0) {
+    const name = next();
+    if (name !== "where") {
+      singles.set(name, next());
+      continue;
+    }
+    const [field, test, text] = [next(), next(), next()];
+    if (field !== "" && Object.hasOwn(TESTS, test)) filters.push({ field, test: test as Filter["test"], text });
+  }
+  const [owner, day = "", by, chart] = SINGLES.map((name) => singles.get(name) || undefined);
+  return { filters, owner, day: Number.isNaN(endOf(day)) ? undefined : day, by, chart };
+}
+
+/** The last millisecond of a day of the reader. */
+export function endOf(day: string): number {
+  return /^\d{4}-\d\d-\d\d$/.test(day) ? Math.max(0, Date.parse(`${day}T23:59:59.999`)) : NaN;
+}
+
+export function isFiltered({ filters, owner, day }: Selection): boolean {
+  return filters.length > 0 || owner !== undefined || day !== undefined;
+}
+
+/** Puts these filters in the place of a field's. */
+export function withFilters(view: View, field: string, filters: readonly Filter[]): View {
+  return { ...view, filters: [...view.filters.filter((filter) => filter.field !== field), ...filters] };
+}
+
+/** The view that the address names, and a function that shows another one. The focus and the page stay where they are. */
+export function useView(type: string): [view: View, show: (view: View) => void] {
+  const [, setRound] = useState(0);
+  const view = useMemo(() => viewOf(currentPath().slice(2)), [location.hash]);
+  const show = (view: View) => {
+    const address = href("records", type, ...pathOf(view));
+    if (address !== location.hash) history.pushState(null, "", address);
+    setRound((round) => round + 1);
+  };
+  return [view, show];
+}

@@ -23,6 +23,9 @@ export interface RecordField {
   readonly fields: readonly RecordField[];
   /** The type of the records that it names. */
   readonly reference?: string;
+  readonly isRequired: boolean;
+  /** What the schema says of it. */
+  readonly keywords: Keywords;
 }
 
 /** The key comes first. The ledger sorts `properties`, so the others follow `x-order`, or else `required`. */
@@ -46,6 +49,8 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
         isList,
         isKey: key.includes(path),
         choices: listOf(each.enum).filter((choice) => choice !== null),
+        isRequired: key.includes(path) || listOf(object.required).includes(name),
+        keywords: whole,
         fields: within(each, [], `${path}.`),
         ...(reference !== undefined && { reference }),
       };
@@ -60,7 +65,7 @@ export function titleOf(schema: Schema): string | undefined {
 }
 
 /** Generators write an optional field as `anyOf` its schema and null. */
-function keywordsOf(schema: unknown): Keywords {
+export function keywordsOf(schema: unknown): Keywords {
   if (!isObject(schema)) return {};
   const others = listOf(schema.anyOf ?? schema.oneOf).filter((one) => isObject(one) && one.type !== "null");
   return others.length === 1 ? { ...(others[0] as Keywords), title: undefined, ...schema } : schema;

@@ -32,7 +32,18 @@ export function otherFields(known: readonly RecordField[], contents: readonly un
 
 /** A field of which nothing is known but its name. */
 export function unknownField(path: string): RecordField {
-  return { name: path, path, title: path, kind: "any", isList: false, isKey: false, choices: [], fields: [] };
+  return {
+    name: path,
+    path,
+    title: path,
+    kind: "any",
+    isList: false,
+    isKey: false,
+    choices: [],
+    fields: [],
+    isRequired: false,
+    keywords: {},
+  };
 }
 
 export function isDated({ kind }: RecordField): boolean {

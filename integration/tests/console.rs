@@ -36,6 +36,11 @@ fn console_finds_shows_and_proves_transactions() {
 }
 
 #[test]
+fn console_filters_adds_up_and_exports_the_records_of_a_type() {
+    run(&mut tests(&network(), &["tables"], "trader"));
+}
+
+#[test]
 fn console_attaches_files_for_all_members() {
     run(&mut tests(&network(), &["documents"], "trader"));
 }

@@ -13,6 +13,15 @@ export function readJson(text: string): unknown {
   }
 }
 
+export function isJson(text: string): boolean {
+  try {
+    parseJson(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** A value as a person would type it. */
 export function textOf(value: unknown): string {
   if (value === undefined) return "";

@@ -1,6 +1,6 @@
 import { visible, writeJson } from "minidlt/browser";
 
-import { readJson } from "../formats/json.js";
+import { isJson } from "../formats/json.js";
 
 /** A value that a person is about to sign, whole. No two values look the same. */
 export function ExactValue({ of }: { readonly of: unknown }) {
@@ -39,15 +39,5 @@ function isGroup(value: unknown): value is object {
 
 /** Quotes texts that could be read as another value, such as the number 27. */
 function written(text: string): string {
-  return visible(text.trim() !== text || /[\\"]/.test(text) || isJson(text) ? writeJson(text) : text);
-}
-
-function isJson(text: string): boolean {
-  if (text === "") return true;
-  try {
-    readJson(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return visible(text === "" || text.trim() !== text || /[\\"]/.test(text) || isJson(text) ? writeJson(text) : text);
 }

@@ -46,7 +46,9 @@ export function RecordTypesProvider({ children }: { readonly children: Component
         awaitsBlock.current = !signal.aborted;
         if (known.size === 0) throw error;
       }
-      return [...known.values()].sort((one, other) => one.title.localeCompare(other.title));
+      return [...known.values()].sort((one, other) =>
+        one.title.localeCompare(other.title, undefined, { numeric: true }),
+      );
     },
     [changed, lastHeight.current],
   );

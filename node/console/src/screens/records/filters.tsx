@@ -178,7 +178,12 @@ function choiceOf(field: RecordField, view: View): Choice {
   const tests = (["contains", "begins", "eq"] as const).map((test) => [test, TESTS[test]] as const);
   const inputs = (
     <>
-      <Select title={title} name="test" chosen={own[0]?.test ?? "contains"} options={tests} />
+      <Select
+        title={title}
+        name="test"
+        chosen={own[0]?.test ?? (field.isKey ? "begins" : "contains")}
+        options={tests}
+      />
       <Input title="Text" name="text" text={own[0]?.text} />
     </>
   );

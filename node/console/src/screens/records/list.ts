@@ -62,7 +62,8 @@ export function useList(type: RecordType, { filters, owner, day }: Selection): L
 
   // It is kept, because the feed forgets blocks.
   fresh.changed = blocks.find((block) => touches(block, type.name))?.height ?? fresh.changed;
-  const covered = Math.max(fresh.head, fresh.scan.height ?? 0);
+  // A search of transactions tells only the block of the newest that it found.
+  const covered = Math.max(type.keyed ? 0 : fresh.head, fresh.scan.height ?? fresh.head);
   const isOld = fresh.changed > covered && fresh.scan.state !== "reading" && timeOf(selection) === undefined;
   const follows = scan.state === "complete" && scan.cost <= FOLLOWED.cost && rows.length <= size.wanted;
   const last = useRef(-Infinity);

@@ -17,6 +17,7 @@ import { ExportDialog } from "./export.js";
 import { Filters } from "./filters.js";
 import { type List, MAX_SHOWN, useList } from "./list.js";
 import { template } from "./sheet.js";
+import { PAGE } from "./source.js";
 import { RecordTable } from "./table.js";
 import { Totals } from "./totals.js";
 import { type View, isFiltered, useView } from "./view.js";
@@ -70,11 +71,8 @@ function OfType({ type }: { readonly type: RecordType }) {
               </a>
             </>
           )}
-          {type.fields.length > 0 && (
-            <Action
-              run={async () => save(`${type.name}-template.xlsx`, await template(type.fields))}
-              working="Template"
-            >
+          {fields.length > 0 && (
+            <Action run={async () => save(`${type.name}-template.xlsx`, await template(fields))} working="Template">
               Template
             </Action>
           )}
@@ -130,7 +128,12 @@ function useFields(type: RecordType, { rows }: List): readonly RecordField[] {
 function Footer({ list, view }: { readonly list: List; readonly view: View }) {
   const { scan, rows, wanted, more, again } = list;
   const { state, error, cost } = scan;
-  if (error) return <ResourceView of={{ state: "failed", error }} again={again} children={() => null} />;
+  if (error)
+    return (
+      <ResourceView of={{ state: "failed", error }} again={again}>
+        {() => null}
+      </ResourceView>
+    );
   if (state === "complete" && rows.length === 0) {
     return (
       <p class="quiet empty">{isFiltered(view) ? "No record fits these filters." : "There are no records yet."}</p>
@@ -139,9 +142,7 @@ function Footer({ list, view }: { readonly list: List; readonly view: View }) {
   if (state === "complete" && rows.length <= wanted) return null;
   const count = Math.min(rows.length, wanted);
   const [isReading, isFull] = [state === "reading", count === wanted];
-  const order = scan.source.type.keyed
-    ? `The first ${counted(count, "record")}, by key.`
-    : `The newest ${counted(count, "record")}.`;
+  const records = counted(count, "record");
   return (
     <div class={`row ${isReading && count === 0 ? "loading" : ""}`}>
       {count < MAX_SHOWN && (
@@ -150,10 +151,13 @@ function Footer({ list, view }: { readonly list: List; readonly view: View }) {
         </button>
       )}
       <span class="quiet small">
-        {isFull
-          ? order
-          : `${isReading ? "Searching …" : "Stopped."} ${count.toLocaleString()} found${cost > 0 ? ` among about ${cost.toLocaleString()}` : ""}.`}
+        {isFull && (scan.source.type.keyed ? `The first ${records}, by key.` : `The newest ${records}.`)}
         {count === MAX_SHOWN && " For others, choose a filter or export them."}
+        {!isFull &&
+          `${isReading ? "Searching, step" : "Stopped at step"} ${(Math.floor(cost / PAGE) + 1).toLocaleString()}: ${records} so far.`}
+        {!isFull &&
+          view.filters.some(({ test }) => test === "contains") &&
+          " “Is” and “begins with” are faster than “contains”."}
       </span>
     </div>
   );

@@ -2,7 +2,7 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { isObject } from "../../formats/json.js";
+import { isJson, isObject } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { nameOf } from "../../formats/words.js";
 import { type Cell, type Column, workbook } from "../../formats/workbook.js";
@@ -110,7 +110,7 @@ function cellOf(field: RecordField, value: unknown): Cell {
   ) {
     return new Date(value);
   }
-  return isPlain(value) && (isText(field) || !/^(?:[-\d[{]|(?:true|false)$)/i.test(value)) ? value : writeJson(value);
+  return isPlain(value) && (isText(field) || !isJson(value)) ? value : writeJson(value);
 }
 
 function isText({ kind, choices }: RecordField): boolean {

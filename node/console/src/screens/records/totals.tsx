@@ -65,6 +65,9 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
           </select>
         </label>
       </div>
+      <p class="unseen" role="status">
+        {isComplete && !list.isPending && counted(sums.all.count, "record")}
+      </p>
       {isComplete && lost > 0 && (
         <Notice tone="warn">
           These totals leave out {counted(lost, "private record")} that this node lacks. Ask its operator.

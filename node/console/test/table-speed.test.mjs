@@ -1,0 +1,39 @@
+// How long a type's table takes from the click to its first rows. TEST_LARGE_USER names the directory of a user whose
+// network has a million records or more of the type TEST_LARGE_TYPE.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { launch, open, shut, skip } from "./browser.mjs";
+
+const { TEST_LARGE_USER: user, TEST_LARGE_TYPE: type } = process.env;
+const AIM_MS = 300;
+const ROUNDS = 7;
+
+/** Runs in the page, until the picture with the first rows is drawn. */
+async function clickAndWait(link) {
+  const start = performance.now();
+  link.click();
+  while (!document.querySelector(".record-list tbody tr")) await new Promise(requestAnimationFrame);
+  await new Promise((resolve) => setTimeout(resolve));
+  return Math.round(performance.now() - start);
+}
+
+const lacking = !(user && type) && "TEST_LARGE_USER and TEST_LARGE_TYPE are not set";
+
+test(`a large table shows its first rows within ${AIM_MS} ms`, { skip: skip || lacking }, async (t) => {
+  const browser = await launch();
+  t.after(() => browser.close());
+  const page = await open(browser, user, "contracts");
+  const times = [];
+  while (times.length < ROUNDS) {
+    await page.getByRole("heading", { name: "Contracts", exact: true }).waitFor();
+    times.push(await page.locator(`nav a[href="#/records/${type}"]`).evaluate(clickAndWait));
+    await page.getByRole("button", { name: "Add up all" }).waitFor();
+    await page.getByRole("link", { name: "Contracts" }).click();
+  }
+  await shut(page);
+  const median = times.toSorted((one, other) => one - other)[ROUNDS >> 1];
+  t.diagnostic(`first rows after ${times.join(", ")} ms; the median is ${median}`);
+  assert.ok(median <= AIM_MS, `${median} ms`);
+});

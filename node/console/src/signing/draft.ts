@@ -3,13 +3,14 @@
 import {
   type Committed,
   Draft,
+  type DraftOptions,
   type Failed,
   type Key,
+  Ledger,
   type Operation,
   Refused,
   Unreachable,
   refusals,
-  toBase64,
 } from "minidlt/browser";
 
 import { BadKey } from "../keys/keyring.js";
@@ -26,9 +27,14 @@ export type SignResult =
   | { readonly state: "unknown"; readonly id: string }
   | { readonly state: "declined" };
 
+/** Makes a transaction that is more than an operation, such as one with a private record. Its ledger has no real key. */
+interface Drafter {
+  readonly draft: (ledger: Ledger, options: DraftOptions) => Promise<Draft>;
+}
+
 /** What a person is asked to sign: an operation of their own, or the proposal of somebody else by its id. */
 export interface SignRequest {
-  readonly what: Operation | { readonly proposal: string };
+  readonly what: Operation | Drafter | { readonly proposal: string };
   /** What the person must know besides, such as whom it disturbs. */
   readonly warning?: string;
 }
@@ -43,23 +49,12 @@ export interface Preparation {
 }
 
 /** Makes the transaction of an operation, all but the signature. */
-export async function prepare({ ledger, genesis }: Session, operation: Operation): Promise<Preparation> {
-  let message = new Uint8Array();
-  const nobody: Key = {
-    sign: (given) => {
-      message = new Uint8Array(given);
-      return new Uint8Array(64);
-    },
-  };
+export async function prepare({ ledger, genesis }: Session, what: Operation | Drafter): Promise<Preparation> {
+  const nobody = { identity: ledger.user.identity, key: { sign: () => new Uint8Array(64) }, genesis };
   // The same bytes are proposed if it turns out that others must sign them.
-  const lifetimeMs = await ledger.proposalLifetimeMs();
-  const draft = await Draft.sign({ identity: ledger.user.identity, key: nobody, genesis }, operation, { lifetimeMs });
-  const { body } = JSON.parse(draft.text) as { body: string };
-  const sign = async (key: Key) => {
-    const signature = toBase64(await key.sign(message));
-    return Draft.ofTransaction({ body, signature }, genesis);
-  };
-  return { draft, sign, isTheirs: false };
+  const options = { lifetimeMs: await ledger.proposalLifetimeMs() };
+  const draft = await ("draft" in what ? what.draft(new Ledger(nobody), options) : Draft.sign(nobody, what, options));
+  return { draft, sign: (key) => draft.signedBy(key), isTheirs: false };
 }
 
 /** Fetches the proposal of somebody else. */

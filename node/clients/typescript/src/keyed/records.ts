@@ -7,6 +7,7 @@ import type { Statement } from "../proofs/statement.js";
 import { PROPOSE_OPTIONS } from "../proposals/proposals.js";
 import { type Condition, conditionsOf, timeOf } from "../queries/search.js";
 import { type StatementOptions, fetchHistory } from "../queries/statements.js";
+import type { Draft, DraftOptions } from "../submissions/draft.js";
 import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Query, route } from "../transport/connection.js";
@@ -125,6 +126,18 @@ export class KeyedRecords<Content extends object = Fields> {
   async cancel(record: string | KeyedRecord<Content>, options: EndorseOptions = {}): Promise<Committed> {
     known(options, ENDORSE_OPTIONS);
     return this.#table.commit(editOf(await this.#record(record)), options);
+  }
+
+  /** Signs what `set` does, or with `null` what `cancel` does, and sends nothing. `Ledger.propose` takes the result. */
+  async draft(
+    record: string | KeyedRecord<Content>,
+    fields: { readonly [Name in keyof Content]?: Content[Name] | undefined } | null,
+    options: DraftOptions = {},
+  ): Promise<Draft> {
+    const lifetime = this.#table.session.proposals.lifetimeOr(known(options, { lifetimeMs: true }).lifetimeMs);
+    const found = await this.#record(record);
+    const edit = editOf(found, fields === null ? undefined : merged(found, fields));
+    return this.#table.draftOf(edit, { lifetimeMs: await lifetime });
   }
 
   /** Returns a record, which may be `cancelled`. Throws `NotFound` if there is none. */

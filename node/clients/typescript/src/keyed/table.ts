@@ -95,11 +95,21 @@ export class Table {
   /** Commits the edit of a record that was read. */
   async commit(edit: api.Edit, options: EndorseOptions): Promise<Committed> {
     if (!this.holders) return (await this.session.send({ revise: [edit] }, options)).committed();
+    return (await this.start([await this.#compared(edit)], options)).committed();
+  }
+
+  /** Signs the same edit, for a proposal. */
+  async draftOf(edit: api.Edit, options: SignOptions & { readonly lifetimeMs: number }): Promise<Draft> {
+    return this.draft([await this.#compared(edit)], options);
+  }
+
+  /** Asks the node about an edit, and throws if it cannot be made. */
+  async #compared(edit: api.Edit): Promise<Change> {
     const { owner, replaces, before, content } = edit;
     const row = { at: 0, asked: { content: content ?? before, revision: replaces, owner } as api.SheetRow };
     const [one] = (await this.compare([row], { insist: true, cancel: !content })) as [Comparison];
     const { status, current, refusal } = one.verdict;
-    if (current && current.revision === replaces) return (await this.start([{ ...one, edit }], options)).committed();
+    if (current && current.revision === replaces) return { ...one, edit };
     const kind = status === "unchanged" ? "no-change" : status === "cancelled" ? "record-cancelled" : "stale-revision";
     const type = `urn:minidlt:problem:${refusal?.kind ?? kind}`;
     throw refused({ type, title: "The edit is refused", status: CONFLICT, detail: refusal?.detail ?? kind });

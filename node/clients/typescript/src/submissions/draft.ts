@@ -8,6 +8,7 @@ import { encode } from "../encoding/cbor.js";
 import { documentsIn } from "../encoding/documents.js";
 import type { Identity } from "../encoding/identity.js";
 import { parseWithFloats } from "../encoding/json.js";
+import type { Key } from "../encoding/keys.js";
 import type { Operation } from "../encoding/operation.js";
 import {
   type Attachment,
@@ -179,6 +180,17 @@ export class Draft {
     const apart = content?.attachments && content;
     const given = { transaction: toBase64(apart ? transaction : item) };
     return Draft.#ask("draft", network, given, { ...extras, content: apart });
+  }
+
+  /**
+   * Returns it with its author's signature made by this key, and without endorsements. So a program can make a draft with a
+   * key that signs nothing, show it, and then have these very bytes signed.
+   */
+  async signedBy(key: Key): Promise<Draft> {
+    const body = fromBase64((JSON.parse(this.text) as { body: string }).body);
+    const transaction = encode({ body, signature: await key.sign(messageOf(fromHex(this.network), body)) });
+    const { content } = partsOf(this.signed.item);
+    return Draft.#ofItem(this.network, content ? encode({ transaction, content }) : transaction, this.#extras);
   }
 
   /**

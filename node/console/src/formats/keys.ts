@@ -32,12 +32,12 @@ function fieldsIn(content: unknown): ReadonlyMap<string, unknown> {
 /** What a private transaction does to a record with a key. `secret` is what hides the keys from all but the holders. */
 type PrivateEdit = "secret" | "create" | "amend" | "cancel";
 
-/** Returns what it does, and which revision it makes, unless its record has no key. */
+/** Returns what it does, which revision it makes, and the tag of all revisions, unless its record has no key. */
 export function privateEditOf(
   secret: api.PrivateRecord | undefined,
-): { is: PrivateEdit; revision: number } | undefined {
-  const { keyed } = (secret ?? {}) as { keyed?: "secret" | Record<string, { replaces?: number }> };
+): { is: PrivateEdit; revision: number; tag: string } | undefined {
+  const { keyed } = (secret ?? {}) as { keyed?: "secret" | Record<string, { replaces?: number; tag?: string }> };
   if (keyed === undefined) return undefined;
-  const [[is, { replaces = 0 }] = ["secret", {}]] = keyed === "secret" ? [] : Object.entries(keyed);
-  return { is: is as PrivateEdit, revision: replaces + 1 };
+  const [[is, { replaces = 0, tag = "" }] = ["secret", {}]] = keyed === "secret" ? [] : Object.entries(keyed);
+  return { is: is as PrivateEdit, revision: replaces + 1, tag };
 }

@@ -1,5 +1,5 @@
 /** Limit: how many requests are on their way at once. A browser has six connections to a node. */
-const AT_ONCE = 4;
+export const AT_ONCE = 4;
 
 /** Works on all items, a few at a time. */
 export async function inParallel<Item>(items: readonly Item[], work: (item: Item) => Promise<void>): Promise<void> {

@@ -2,9 +2,9 @@
 
 import type { api } from "minidlt/browser";
 import { createContext } from "preact";
-import { type Inputs, useContext, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type Inputs, useContext, useEffect, useLayoutEffect, useState } from "preact/hooks";
 
-import { type Resource, useResource } from "../ui/load.js";
+import { type Resource, useLiveResource } from "../ui/load.js";
 import { get } from "./requests.js";
 import { useNodeStatus } from "./status.js";
 
@@ -26,22 +26,12 @@ export function useHasAgreementRules(): boolean {
   return (useNodeStatus().status?.rules.version ?? 0) >= AGREEMENT_RULES;
 }
 
-/** Like `useResource`, and fetches again when there may be news of proposals. News does not cut a request short. */
+/** Like `useResource`, and fetches again when there may be news of proposals. */
 export function useProposalResource<Value>(
   load: (signal: AbortSignal) => Promise<Value>,
   inputs: Inputs,
 ): [Resource<Value>, () => void] {
-  const news = useProposalCounts();
-  const last = useRef({ news, isDone: false });
-  const [loaded, again] = useResource((signal) => {
-    last.current = { news, isDone: false };
-    const request = last.current;
-    return load(signal).finally(() => (request.isDone = true));
-  }, inputs);
-  useEffect(() => {
-    if (last.current.isDone && last.current.news !== news) again();
-  }, [news, loaded]);
-  return [loaded, again];
+  return useLiveResource(load, inputs, useProposalCounts());
 }
 
 /** Follows the counts for as long as the component is there. */

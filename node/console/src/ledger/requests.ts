@@ -15,6 +15,20 @@ export async function get<Contents>(path: string, signal?: AbortSignal): Promise
   return ask(path, { signal: signal ?? null });
 }
 
+/** Returns nothing if the node answers with one of these statuses. */
+export async function getIfThere<Contents>(
+  path: string,
+  signal: AbortSignal,
+  absent: readonly number[] = [404],
+): Promise<Contents | undefined> {
+  try {
+    return await get<Contents>(path, signal);
+  } catch (error) {
+    if (error instanceof NodeProblem && absent.some((status) => status === error.problem.status)) return undefined;
+    throw error;
+  }
+}
+
 /** Returns an answer exactly as the node gave it. */
 export async function getText(path: string): Promise<string> {
   const response = await request(path);

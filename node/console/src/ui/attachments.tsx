@@ -1,7 +1,8 @@
-import { type api, visible } from "minidlt/browser";
+import { type api, toHex, visible } from "minidlt/browser";
 
 import { save } from "../browser/download.js";
 import { sizeInWords } from "../formats/words.js";
+import { useSession } from "../ledger/session.js";
 import { Action } from "./action.js";
 
 interface AttachmentsProps {
@@ -23,4 +24,17 @@ export function Attachments({ of, fetch }: AttachmentsProps) {
       ))}
     </ul>
   );
+}
+
+/** Those of the private record of a transaction. */
+export function PrivateAttachments({ id, of }: { readonly id: string; readonly of: readonly api.Attachment[] }) {
+  const { ledger } = useSession();
+  const fetch = async (name: string) => {
+    const { sha256 } = of.find((file) => file.name === name) ?? {};
+    const content = (await ledger.attachment(id, name)) as Uint8Array<ArrayBuffer>;
+    const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", content));
+    if (toHex(hash) !== sha256) throw new Error(`${name} was damaged on the way: try again`);
+    return content;
+  };
+  return <Attachments of={of} fetch={fetch} />;
 }

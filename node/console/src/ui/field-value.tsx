@@ -3,12 +3,12 @@
 import { type api, visible } from "minidlt/browser";
 import { Fragment } from "preact";
 
-import { href } from "../browser/router.js";
 import { decimalOf, isNumber, writeDecimal } from "../formats/decimal.js";
 import { clipped, isObject, textOf } from "../formats/json.js";
 import type { RecordField } from "../formats/record-fields.js";
 import { useRecordTypes } from "../registry/record-types.js";
 import { Mark } from "./notice.js";
+import { recordHref } from "./record-link.js";
 
 /** Limits of a brief value: items of a list, and characters. */
 const BRIEF = { items: 4, characters: 80 };
@@ -22,6 +22,8 @@ interface FieldValueProps {
   readonly value: unknown;
   /** Those of the record. They tell whose records its references name. */
   readonly links?: readonly api.RecordId[] | undefined;
+  /** Of a private record. What it names may be private to them, too. */
+  readonly holders?: readonly string[] | undefined;
   /** For a cell of a table: one line, which may leave out the end. */
   readonly isBrief?: boolean;
   /** The least number of digits behind the point, so that the numbers of a column align. */
@@ -29,13 +31,13 @@ interface FieldValueProps {
 }
 
 export function FieldValue(given: FieldValueProps) {
-  const { field, value, links = [], isBrief = false, places } = given;
+  const { field, value, isBrief = false, places } = given;
   if (value === undefined || value === null || value === "" || (Array.isArray(value) && value.length === 0)) {
     return <span class="quiet">–</span>;
   }
   if (Array.isArray(value)) return <Items {...given} value={value} />;
-  if (isObject(value)) return <Members {...given} value={value} />;
-  if (field?.reference !== undefined) return <Reference type={field.reference} text={textOf(value)} links={links} />;
+  if (isObject(value)) return <Members {...given} of={field?.fields ?? []} value={value} />;
+  if (field?.reference !== undefined) return <Reference {...given} type={field.reference} text={textOf(value)} />;
   const text = wordsOf(field, value, places);
   if (field?.kind === "choice") return <Mark>{visible(clipped(text, BRIEF.characters))}</Mark>;
   if (isBrief) return <bdi>{visible(clipped(text, BRIEF.characters))}</bdi>;
@@ -85,8 +87,14 @@ function Items({ value, ...rest }: FieldValueProps & { readonly value: readonly 
   );
 }
 
-function Members({ field, value, ...rest }: FieldValueProps & { readonly value: Readonly<Record<string, unknown>> }) {
-  const fields = new Map(field?.fields.map((one) => [one.name, one]));
+interface MembersProps extends FieldValueProps {
+  readonly of: readonly RecordField[];
+  readonly value: Readonly<Record<string, unknown>>;
+}
+
+/** The fields of a record, or of a group in it. */
+export function Members({ of, value, ...rest }: MembersProps) {
+  const fields = new Map(of.map((one) => [one.name, one]));
   const names = [...new Set([...fields.keys(), ...Object.keys(value)])].filter((name) => Object.hasOwn(value, name));
   const shown = (name: string) => <FieldValue {...rest} field={fields.get(name)} value={value[name]} />;
   if (rest.isBrief) {
@@ -109,13 +117,13 @@ function Members({ field, value, ...rest }: FieldValueProps & { readonly value: 
   );
 }
 
-function Reference(given: { readonly type: string; readonly text: string; readonly links: readonly api.RecordId[] }) {
-  const { type, text, links } = given;
+function Reference(given: FieldValueProps & { readonly type: string; readonly text: string }) {
+  const { type, text, links = [], holders } = given;
   const [types] = useRecordTypes();
   const isCommon = types.state === "ready" && types.value.find(({ name }) => name === type)?.keyed?.common === true;
   const link = links.find((link) => link.type === type && link.key === text);
   return (
-    <a href={href("record", type, link?.owner && !isCommon ? `${text}@${link.owner}` : text)}>
+    <a href={recordHref({ type, name: link?.owner && !isCommon ? `${text}@${link.owner}` : text, holders })}>
       <bdi>{visible(text)}</bdi>
     </a>
   );

@@ -1,4 +1,4 @@
-import { type Inputs, useLayoutEffect, useState } from "preact/hooks";
+import { type Inputs, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 /** What is being fetched, and what has come of it. */
 export type Resource<Value> =
@@ -27,6 +27,24 @@ export function useResource<Value>(
     return () => end.abort();
   }, [...inputs, round]);
   return [loaded, () => setRound((round) => round + 1)];
+}
+
+/** Like `useResource`, and fetches again when `news` changes. News does not cut a request short. */
+export function useLiveResource<Value>(
+  load: (signal: AbortSignal) => Promise<Value>,
+  inputs: Inputs,
+  news: unknown,
+): [Resource<Value>, () => void] {
+  const last = useRef({ news, isDone: false });
+  const [loaded, again] = useResource((signal) => {
+    last.current = { news, isDone: false };
+    const request = last.current;
+    return load(signal).finally(() => (request.isDone = true));
+  }, inputs);
+  useEffect(() => {
+    if (last.current.isDone && last.current.news !== news) again();
+  }, [news, loaded]);
+  return [loaded, again];
 }
 
 export function asError(error: unknown): Error {

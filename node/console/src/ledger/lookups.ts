@@ -1,0 +1,153 @@
+/** Many questions to the node whose answers come in pages: a few at a time, within a bound, and further on request. */
+
+import type { api } from "minidlt/browser";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+
+import { asError } from "../ui/load.js";
+import { AT_ONCE } from "./parallel.js";
+import { get } from "./requests.js";
+
+/** Limit: most requests until the person asks for more. */
+const REQUESTS = 60;
+/** Looking further ends when so many more were found. */
+const ENOUGH = 20;
+/** Limit: with so many found, no more is asked for. */
+export const MAX_HITS = 1000;
+
+/** One request, and the way to go on after it. */
+export interface Lookup<Hit> {
+  /** What it looks through, in words. */
+  readonly about: string;
+  readonly ask: (signal: AbortSignal) => Promise<{
+    readonly hits: readonly Hit[];
+    /** How many items it has looked through, if that is known. */
+    readonly read?: number;
+    readonly next?: Lookup<Hit>["ask"] | undefined;
+  }>;
+}
+
+export interface Progress<Hit> {
+  readonly hits: readonly Hit[];
+  /** Those that are not through yet, each with how much it has read. */
+  readonly open: ReadonlyMap<Lookup<Hit>, number>;
+  /** Those that have not answered once. */
+  readonly unanswered: ReadonlySet<Lookup<Hit>>;
+  readonly isRunning: boolean;
+  readonly error?: Error | undefined;
+}
+
+export interface Lookups<Hit> extends Progress<Hit> {
+  readonly further: () => void;
+  readonly stop: () => void;
+}
+
+/** Asks each for its first page, and again with `news`, unless the person has looked further. */
+export function useLookups<Hit>(lookups: readonly Lookup<Hit>[], news?: unknown): Lookups<Hit> {
+  const [progress, show] = useState(() => new Sweep(lookups, () => undefined).progress(true));
+  const [told, tell] = useState(news);
+  const sweep = useRef<Sweep<Hit>>(undefined);
+  useLayoutEffect(() => {
+    const isFirst = sweep.current === undefined;
+    // What is shown stays until all that is new is there.
+    const begun = new Sweep(lookups, (now) => (isFirst || begun.wentFurther || !now.isRunning) && show(now));
+    sweep.current = begun;
+    void begun.run(false);
+    return () => begun.end();
+  }, [lookups, told]);
+  useEffect(() => {
+    if (!sweep.current?.isRunning && !sweep.current?.wentFurther) tell(news);
+  }, [news, progress]);
+  return { ...progress, further: () => void sweep.current?.run(true), stop: () => sweep.current?.stop() };
+}
+
+export class Sweep<Hit> {
+  readonly #hits: Hit[] = [];
+  /** In the order of their turns. */
+  readonly #open: Map<Lookup<Hit>, { readonly ask: Lookup<Hit>["ask"]; readonly read: number }>;
+  readonly #unanswered: Set<Lookup<Hit>>;
+  #round = new AbortController();
+  #error: Error | undefined;
+  isRunning = false;
+  wentFurther = false;
+
+  constructor(
+    lookups: readonly Lookup<Hit>[],
+    private show: (progress: Progress<Hit>) => void,
+  ) {
+    this.#open = new Map(lookups.map((lookup) => [lookup, { ask: lookup.ask, read: 0 }]));
+    this.#unanswered = new Set(lookups);
+  }
+
+  progress(isRunning = this.isRunning): Progress<Hit> {
+    const open = new Map([...this.#open].map(([lookup, { read }]) => [lookup, read]));
+    return { hits: [...this.#hits], open, unanswered: new Set(this.#unanswered), isRunning, error: this.#error };
+  }
+
+  async run(isFurther: boolean): Promise<void> {
+    if (this.isRunning) return;
+    [this.isRunning, this.wentFurther, this.#error, this.#round] = [true, isFurther, undefined, new AbortController()];
+    this.show(this.progress());
+    const { signal } = this.#round;
+    const enough = Math.min(isFurther ? this.#hits.length + ENOUGH : Infinity, MAX_HITS);
+    const queue = [...this.#open.keys()];
+    let left = REQUESTS;
+    const worker = async () => {
+      while (!signal.aborted && this.#hits.length < enough && queue[0] && left-- > 0) {
+        const lookup = queue.shift()!;
+        if ((await this.#ask(lookup, signal)) && isFurther) queue.push(lookup);
+        this.show(this.progress());
+      }
+    };
+    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    this.isRunning = false;
+    this.show(this.progress());
+  }
+
+  /** Returns whether there is a next page. After a failure, the lookup stays where it was. */
+  async #ask(lookup: Lookup<Hit>, signal: AbortSignal): Promise<boolean> {
+    const before = this.#open.get(lookup)!;
+    try {
+      const { hits, read = 0, next } = await before.ask(signal);
+      this.#hits.push(...hits);
+      this.#unanswered.delete(lookup);
+      this.#open.delete(lookup);
+      if (next) this.#open.set(lookup, { ask: next, read: before.read + read });
+      return next !== undefined;
+    } catch (error) {
+      if (!signal.aborted) this.#error = asError(error);
+      return false;
+    }
+  }
+
+  stop(): void {
+    this.#round.abort();
+  }
+
+  end(): void {
+    this.show = () => undefined;
+    this.stop();
+  }
+}
+
+/** A query of the API. A list is given once for each item. */
+export type Parameters = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** Asks a route whose pages follow each other by `next` and `after`. */
+export function pagesOf<Page extends { readonly next?: string | null }, Hit>(
+  path: string,
+  parameters: Parameters,
+  pick: (page: Page) => { readonly hits: readonly Hit[]; readonly read?: number },
+): Lookup<Hit>["ask"] {
+  return async (signal) => {
+    const pairs = Object.entries(parameters).flatMap(([name, value = []]) =>
+      [value].flat().map((item) => `${name}=${encodeURIComponent(item)}`),
+    );
+    const page = await get<Page>(`${path}?${pairs.join("&")}`, signal);
+    return { ...pick(page), next: page.next ? pagesOf(path, { ...parameters, after: page.next }, pick) : undefined };
+  };
+}
+
+/** Asks for the records of a type that meet conditions. */
+export function recordPages<Hit>(type: string, parameters: Parameters, hitOf: (record: api.KeyedRecord) => Hit) {
+  return pagesOf(`/v1/records/${type}`, parameters, ({ records }: api.RecordPage) => ({ hits: records.map(hitOf) }));
+}

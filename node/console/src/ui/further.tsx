@@ -1,0 +1,28 @@
+import { enumerate } from "../formats/words.js";
+import { type Lookups, MAX_HITS } from "../ledger/lookups.js";
+import { Notice } from "./notice.js";
+
+/** Limit: how many of the places are named that were not looked through. */
+const NAMED = 4;
+
+/** Says where there may be more than was found, and goes on there. */
+export function Further<Hit>({ of }: { readonly of: Lookups<Hit> }) {
+  const { hits, open, isRunning, error, further, stop } = of;
+  if (open.size === 0) return null;
+  const placeOf = (about: string, read: number) => (read > 0 ? `${about} (${read.toLocaleString()} read)` : about);
+  const places = [...new Set([...open].map(([{ about }, read]) => placeOf(about, read)))].sort();
+  const named = enumerate([...places.slice(0, NAMED), ...(places.length > NAMED ? ["elsewhere"] : [])]);
+  const isFull = hits.length >= MAX_HITS;
+  return (
+    <>
+      {error && <Notice tone="bad">{error.message}</Notice>}
+      <div class={`row small ${isRunning ? "loading" : ""}`}>
+        <p class="quiet grows" role="status">
+          {isRunning ? "Looking" : "There may be more"} among <bdi>{named}</bdi>
+          {isRunning ? " …" : isFull ? `. This list ends at ${MAX_HITS.toLocaleString()}.` : "."}
+        </p>
+        {!isFull && <button onClick={isRunning ? stop : further}>{isRunning ? "Stop" : "Look further"}</button>}
+      </div>
+    </>
+  );
+}

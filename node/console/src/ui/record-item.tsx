@@ -1,0 +1,74 @@
+/** A record as an item of a list, and how it stands. */
+
+import { type api, visible } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
+
+import { isObject, textOf } from "../formats/json.js";
+import type { RecordType } from "../registry/record-types.js";
+import { FieldValue } from "./field-value.js";
+import "./items.css";
+import { Mark } from "./notice.js";
+import { type RecordAddress, RecordLink } from "./record-link.js";
+
+/** Limit: how many fields an item shows. */
+const FIELDS = 4;
+
+type Summary = Pick<api.KeyedRecord, "content"> & Partial<Pick<api.KeyedRecord, "cancelled" | "links" | "owner">>;
+
+export function stateOf({ content }: Summary, { keyed }: RecordType): string | undefined {
+  const state = keyed?.states && isObject(content) ? content[keyed.states.field] : undefined;
+  return state === undefined ? undefined : textOf(state);
+}
+
+export function StateMark({ of, type }: { readonly of: Summary; readonly type: RecordType }) {
+  if (of.cancelled) return <Mark tone="bad">cancelled</Mark>;
+  const state = stateOf(of, type);
+  return state === undefined ? null : <Mark>{visible(state)}</Mark>;
+}
+
+export type ListedRecord = Summary & RecordAddress & { readonly key: string };
+
+interface RecordItemProps {
+  readonly of: ListedRecord;
+  readonly type: RecordType;
+  /** The field at the top level that was searched in. It is never left out. */
+  readonly found?: string | undefined;
+  /** What stands at its side. */
+  readonly children?: ComponentChildren;
+}
+
+export function RecordItem({ of, type, found, children }: RecordItemProps) {
+  const content = isObject(of.content) ? of.content : {};
+  const fields = new Map(type.fields.map((field) => [field.name, field]));
+  const isTold = (name: string) => fields.get(name)?.isKey === true || name === type.keyed?.states?.field;
+  const names = [...new Set([...fields.keys(), ...Object.keys(content)])].filter(
+    (name) => Object.hasOwn(content, name) && !isTold(name),
+  );
+  const shown = names.filter((name, at) => at < FIELDS || name === found);
+  return (
+    <li>
+      <div>
+        <RecordLink to={of}>
+          <bdi>{visible(`${type.title} ${of.key}`)}</bdi>
+        </RecordLink>{" "}
+        {of.owner && <span class="quiet">of {of.owner} </span>}
+        <StateMark of={of} type={type} /> {of.holders && <Mark>private</Mark>}
+        <p class="facts small">
+          {shown.map((name) => (
+            <span key={name}>
+              <bdi class="quiet">{visible(fields.get(name)?.title ?? name)}</bdi>{" "}
+              <FieldValue
+                field={fields.get(name)}
+                value={content[name]}
+                links={of.links}
+                holders={of.holders}
+                isBrief
+              />
+            </span>
+          ))}
+        </p>
+      </div>
+      {children}
+    </li>
+  );
+}

@@ -43,8 +43,8 @@ describe("documents", { skip }, () => {
     for await (const { transactions } of ledger.blocks({ start })) if (transactions[0]) return transactions[0].id;
   }
 
-  async function download(id, name) {
-    const page = await people.show("admin-Org03", `transaction/${id}`);
+  async function download(screen, name) {
+    const page = await people.show("admin-Org03", screen);
     const button = part(page, "Documents").getByRole("listitem").filter({ hasText: name }).getByRole("button");
     const [saved] = await Promise.all([page.waitForEvent("download"), button.click()]);
     assert.deepEqual(await violations(page), []);
@@ -52,12 +52,14 @@ describe("documents", { skip }, () => {
   }
 
   test("that of a plain record goes to another member", async () => {
-    assert.equal(await download(await submit("", { passed: true }, "report.txt"), "report.txt"), "report.txt");
+    const id = await submit("", { passed: true }, "report.txt");
+    assert.equal(await download(`transaction/${id}`, "report.txt"), "report.txt");
   });
 
-  test("an amendment shows its own, and those that its record had", async () => {
+  test("an amendment shows its own, and its record those of all revisions", async () => {
     await submit(LOT, { number: "L-1", kg: 500 }, "origin.txt");
     const id = await submit(LOT, { number: "L-1", kg: 480 }, "weighing.txt", { amend: true });
-    for (const name of ["origin.txt", "weighing.txt"]) assert.equal(await download(id, name), name);
+    assert.equal(await download(`transaction/${id}`, "weighing.txt"), "weighing.txt");
+    for (const name of ["origin.txt", "weighing.txt"]) assert.equal(await download(`record/${LOT}/L-1`, name), name);
   });
 });

@@ -191,6 +191,7 @@ describe("records with a key", { skip }, () => {
     await receipt.getByText("L-0300@Org01 is superseded by revision 2, which cancels it.").waitFor();
     await look(page, "superseded");
     await receipt.getByRole("listitem").filter({ hasText: "L-0042" }).getByRole("link").click();
+    await part(page, "History").getByRole("link", { name: "Revision 2" }).click();
     await page.getByRole("heading", { name: `Amend ${LOT} L-0042: kg 480 → 510` }).waitFor();
     assert.ok(page.url().endsWith(amended.transaction));
     assert.equal(await page.getByText("superseded").count(), 0);
@@ -271,6 +272,7 @@ describe("records with a key", { skip }, () => {
       .waitFor();
     await people.show("trader", `transaction/${first}`);
     await part(page, "Receipt").getByRole("listitem").filter({ hasText: "P-1" }).getByRole("link").click();
+    await part(page, "History").getByRole("link", { name: "Revision 2" }).click();
     await page.getByRole("heading", { name: `Amend a private ${LOT} of Org01 and Org03: revision 2` }).waitFor();
     await page.getByText("For ever, with all its revisions, at all holders.").waitFor();
     await page.getByText("This receipt holds").waitFor();

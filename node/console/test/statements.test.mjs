@@ -47,6 +47,14 @@ describe("statements", { skip }, () => {
     return page.getByRole("dialog");
   }
 
+  /** Goes from a transaction to the page of a record that it revised. */
+  async function openProofs(transaction, key) {
+    const page = await people.show("trader", `transaction/${transaction}`);
+    await page.getByRole("navigation", { name: "Pages of records" }).getByRole("link", { name: key }).click();
+    await page.getByRole("button", { name: "Prove" }).click();
+    return page.getByRole("dialog");
+  }
+
   async function fetchFrom(dialog) {
     const saved = await download(dialog.getByRole("button", { name: "Download statement" }));
     await dialog.getByText(/It holds.*none is missing/).waitFor();
@@ -157,16 +165,15 @@ describe("statements", { skip }, () => {
     await lots.load([{ number: "L-1" }, { number: "L/2", price: 1 }]);
     await (await lots.set("L/2", { price: 2 })).receipt();
     const { value: first } = await lots.history("L/2").next();
-    const dialog = await openDialog(`transaction/${first.transaction}`);
-    await dialog.getByLabel("Record").selectOption({ label: `${LOT} L/2@Org01` });
+    const dialog = await openProofs(first.transaction, "L/2");
     assert.deepEqual(await contentsOf(await fetchFrom(dialog)), [first.content, { number: "L/2", price: 2 }]);
 
     const partner = await Ledger.open(beside("admin-Org03"));
     const theirs = partner.records(LOT, { privateTo: ["Org01"] });
     await theirs.load([{ number: "P-1", price: 3, note: "secret" }]);
-    const { transaction } = await theirs.get("P-1").finally(() => partner.close());
+    const { id } = await theirs.set("P-1", { note: "more secret" }).finally(() => partner.close());
     await ledger.records(LOT, { privateTo: ["Org03"] }).load([{ number: "P-1", price: 4, _owner: "Org01" }]);
-    await (await openDialog(`transaction/${transaction}`)).getByLabel("price").check();
-    assert.deepEqual(await contentsOf(await fetchFrom(dialog)), [{ number: "P-1", price: 3 }]);
+    await (await openProofs(id, "P-1")).getByLabel("price").check();
+    assert.deepEqual(await contentsOf(await fetchFrom(dialog)), Array(2).fill({ number: "P-1", price: 3 }));
   });
 });

@@ -10,13 +10,20 @@ import { useSession } from "../ledger/session.js";
 import { Action } from "../ui/action.js";
 import { Notice } from "../ui/notice.js";
 
-export function StatementButton({ title, children }: { readonly title: string; readonly children: ComponentChildren }) {
+interface ButtonProps {
+  readonly label?: string;
+  /** Of the dialog. */
+  readonly title: string;
+  readonly children: ComponentChildren;
+}
+
+export function StatementButton({ label = "Statement", title, children }: ButtonProps) {
   const [isOpen, setOpen] = useState(false);
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), [isOpen]);
   return (
     <>
-      <button onClick={() => setOpen(true)}>Statement</button>
+      <button onClick={() => setOpen(true)}>{label}</button>
       {isOpen && (
         <dialog ref={dialog} aria-labelledby="statement" onClose={() => setOpen(false)}>
           <h2 id="statement">{title}</h2>

@@ -9,6 +9,7 @@ import { useHasAgreementRules, useProposalResource } from "../../ledger/proposal
 import { get } from "../../ledger/requests.js";
 import { type Session, hasRole, useSession } from "../../ledger/session.js";
 import { DraftView } from "../../operations/draft-view.js";
+import { EditedRecords } from "../../operations/edited-records.js";
 import { useTitle } from "../../operations/use-title.js";
 import { SignaturesTree } from "../../registry/policy-tree.js";
 import { WithRegistry } from "../../registry/registry.js";
@@ -63,6 +64,7 @@ function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
           <div class="proposed">
             {replaces && <Differences before={replaces} after={draft} />}
             <DraftView draft={draft} isSettled={proposal.complete || Boolean(ended)} />
+            <EditedRecords of={{ ...draft, content: draft.record }} isCommitted={ended?.outcome === "committed"} />
           </div>
         )}
       </ResourceView>

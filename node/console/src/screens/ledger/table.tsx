@@ -5,9 +5,11 @@ import { href } from "../../browser/router.js";
 import { clipped } from "../../formats/json.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { typesOf } from "../../operations/edit-titles.js";
+import { useEditedRecords } from "../../operations/edited-records.js";
 import { titleOf } from "../../operations/titles.js";
 import { type Keys, useKeys } from "../../registry/keys.js";
 import { Mark } from "../../ui/notice.js";
+import { RecordLink } from "../../ui/record-link.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Json, Member } from "../../ui/values.js";
 import { AUTHOR, type Order, type Row, valueAt } from "./rows.js";
@@ -110,6 +112,9 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
   const width = columns.length + Number(hasKinds);
   const isFailed = found.result.status === "failed";
   const title = () => titleOf(edit ? { revise: [edit] } : operation, { keys });
+  const recordsOf = useEditedRecords();
+  const [edited] = isFailed ? [] : recordsOf(edit ? { ...json, operation: { revise: [edit] } } : json, true);
+  const what = () => (edited ? <RecordLink to={edited}>{title()}</RecordLink> : title());
   return (
     <>
       <tr>
@@ -148,13 +153,13 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
         </td>
         {record === undefined ? (
           <td colSpan={width} class="deed">
-            <bdi>{title()}</bdi>
+            <bdi>{what()}</bdi>
           </td>
         ) : (
           <>
             {(edit ?? privateEditOf(operation.private)) ? (
               <td class="edit">
-                <bdi>{title()}</bdi>
+                <bdi>{what()}</bdi>
               </td>
             ) : (
               hasKinds && (

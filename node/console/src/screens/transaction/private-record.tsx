@@ -1,9 +1,9 @@
-import { type Transaction, type api, refusals, toHex } from "minidlt/browser";
+import { type Transaction, type api, refusals } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { useSession } from "../../ledger/session.js";
-import { Attachments } from "../../ui/attachments.js";
+import { PrivateAttachments } from "../../ui/attachments.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
@@ -49,7 +49,8 @@ function Held({ transaction, secret, again }: PrivateProps) {
           {content.state === "ready" && (
             <>
               <Fields of={content.value.record} />
-              {content.value.attachments.length > 0 && <Files id={id} of={content.value.attachments} />}
+              {content.value.attachments.length > 0 && <h2>Attachments</h2>}
+              <PrivateAttachments id={id} of={content.value.attachments} />
             </>
           )}
         </section>
@@ -106,22 +107,5 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
         hash.
       </p>
     </section>
-  );
-}
-
-function Files({ id, of }: { readonly id: string; readonly of: readonly api.Attachment[] }) {
-  const { ledger } = useSession();
-  const fetch = async (name: string) => {
-    const { sha256 } = of.find((file) => file.name === name) ?? {};
-    const content = (await ledger.attachment(id, name)) as Uint8Array<ArrayBuffer>;
-    const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", content));
-    if (toHex(hash) !== sha256) throw new Error(`${name} was damaged on the way: try again`);
-    return content;
-  };
-  return (
-    <>
-      <h2>Attachments</h2>
-      <Attachments of={of} fetch={fetch} />
-    </>
   );
 }

@@ -1,21 +1,21 @@
 /** The screen of one transaction: what it did, what came of it, and its proof. */
 
-import { type Transaction as Found, refusals } from "minidlt/browser";
+import { type Transaction as Found, documentsIn, refusals } from "minidlt/browser";
 import { useEffect, useRef } from "preact/hooks";
 
 import { type ScreenProps, href } from "../../browser/router.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
 import { typesOf } from "../../operations/edit-titles.js";
+import { EditedRecords } from "../../operations/edited-records.js";
 import { titleOf } from "../../operations/titles.js";
 import { useKeys } from "../../registry/keys.js";
-import { HistoryStatement } from "../../statements/history.js";
+import { Attachments } from "../../ui/attachments.js";
 import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { ResourceView, Mark, Notice } from "../../ui/notice.js";
 import { Json } from "../../ui/values.js";
 import { Contents } from "./contents.js";
-import { Documents } from "./documents.js";
 import { Facts } from "./facts.js";
 import { PrivateRecord } from "./private-record.js";
 import { Receipt } from "./receipt.js";
@@ -66,8 +66,10 @@ function Lookup({ id }: { readonly id: string }) {
 }
 
 function Details({ transaction, again }: { readonly transaction: Found; readonly again: () => void }) {
-  const { operation, height, result, json } = transaction;
+  const { ledger } = useSession();
+  const { id, operation, height, result, json } = transaction;
   const isFailed = result?.status === "failed";
+  const documents = isFailed ? [] : documentsIn(operation);
   const keys = useKeys(typesOf(operation.revise));
   const isSuperseded = supersededIn(transaction).length > 0;
   return (
@@ -88,19 +90,24 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
         </Notice>
       )}
       <Superseded transaction={transaction} />
+      <EditedRecords of={json} isCommitted={height !== undefined && !isFailed} />
       <Facts transaction={transaction} />
       {operation.private ? (
         <PrivateRecord transaction={transaction} secret={operation.private} again={again} />
       ) : (
         <Contents transaction={transaction} />
       )}
-      <Documents transaction={transaction} />
+      {documents.length > 0 && (
+        <section class="card" aria-labelledby="documents">
+          <h2 id="documents">Documents</h2>
+          <Attachments of={documents} fetch={(name) => ledger.document(id, name)} />
+        </section>
+      )}
       {height === undefined ? (
         <Notice>There is a receipt as soon as the transaction is in a block. This page waits for it.</Notice>
       ) : (
         <Receipt transaction={transaction} />
       )}
-      <HistoryStatement transaction={transaction} />
       <section class="card" aria-label="JSON">
         <More title="All of it as JSON">
           {() => <Json value={result === undefined ? json : { ...json, result }} />}

@@ -3,15 +3,12 @@
 import type { Transaction, api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { href } from "../../browser/router.js";
-import { keyOf } from "../../formats/keys.js";
-import { get } from "../../ledger/requests.js";
 import { plain } from "../../operations/edit-titles.js";
-import { useKeys } from "../../registry/keys.js";
-import { useResource } from "../../ui/load.js";
+import { useEditedRecords } from "../../operations/edited-records.js";
 import { Pager } from "../../ui/pager.js";
+import { type RecordAddress, RecordLink } from "../../ui/record-link.js";
 
-/** Limit: how many are shown at once. Each takes a request. */
+/** Limit: how many are shown at once. */
 const PAGE = 5;
 
 export function supersededIn({ revisions }: Transaction): readonly api.RevisionStatus[] {
@@ -27,6 +24,10 @@ interface SupersededProps {
 export function Superseded({ transaction, children }: SupersededProps) {
   const [first, setFirst] = useState(0);
   const superseded = supersededIn(transaction);
+  const secret = transaction.operation.private;
+  const recordsOf = useEditedRecords();
+  // Only who has the content of a private record knows its key.
+  const [held] = secret ? recordsOf(transaction.json, true) : [];
   const [count, all] = [superseded.length, transaction.revisions.length];
   if (count === 0) return null;
   return (
@@ -39,7 +40,7 @@ export function Superseded({ transaction, children }: SupersededProps) {
       )}
       <ul class="bare">
         {superseded.slice(first, first + PAGE).map((status) => (
-          <Successor key={`${status.type}/${status.name}`} status={status} transaction={transaction} />
+          <Revision key={`${status.type}/${status.name}`} status={status} record={secret ? held : status} />
         ))}
       </ul>
       <Pager count={count} size={PAGE} first={first} show={setFirst} />
@@ -47,41 +48,26 @@ export function Superseded({ transaction, children }: SupersededProps) {
   );
 }
 
-function Successor({
+function Revision({
   status,
-  transaction,
+  record,
 }: {
   readonly status: api.RevisionStatus;
-  readonly transaction: Transaction;
+  readonly record?: RecordAddress | undefined;
 }) {
-  const { type, revision } = status;
-  const secret = transaction.operation.private;
-  const keys = useKeys(secret ? [type] : []);
-  // Only who has the content of a private record knows its key.
-  const name = secret ? keyOf(keys.get(type) ?? [], transaction.json.content) : status.name;
-  const [found] = useResource(
-    async (signal) => {
-      if (name === undefined) return undefined;
-      const holders = secret ? `?holders=${secret.holders.join()}` : "";
-      const path = `/v1/records/${type}/${encodeURIComponent(name)}`;
-      if (secret) {
-        // Several holders may have a record with this key.
-        const history = `${path}/history${holders}&after=${revision - 1}&limit=1`;
-        const { revisions } = await get<api.RecordHistory>(history, signal);
-        if (revisions[0]?.transaction !== transaction.id) return undefined;
-      }
-      return get<api.KeyedRecord>(`${path}${holders}`, signal);
-    },
-    [type, name],
-  );
-  const latest = found.state === "ready" ? found.value : undefined;
-  const words = `revision ${latest?.revision ?? status.current}`;
+  const { type, revision, current, cancelled } = status;
   return (
     <li>
       Revision {revision} of{" "}
-      {name === undefined ? `this private ${type}` : <bdi>{`${type} ${plain(name, Infinity)}`}</bdi>} is superseded by{" "}
-      {latest ? <a href={href("transaction", latest.transaction)}>{words}</a> : words}
-      {(latest ?? status).cancelled && ", which cancels it"}.
+      {record ? (
+        <RecordLink to={record}>
+          <bdi>{`${type} ${plain(record.name, Infinity)}`}</bdi>
+        </RecordLink>
+      ) : (
+        `this private ${type}`
+      )}{" "}
+      is superseded by revision {current}
+      {cancelled && ", which cancels it"}.
     </li>
   );
 }

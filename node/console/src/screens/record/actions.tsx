@@ -1,0 +1,115 @@
+/** What this person can do with a record: the steps from its state, amend, cancel and prove. */
+
+import { type KeyedRecord, type Ledger, type api, visible } from "minidlt/browser";
+
+import { href } from "../../browser/router.js";
+import { enumerate } from "../../formats/words.js";
+import { send } from "../../ledger/requests.js";
+import { hasRole, useSession } from "../../ledger/session.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { isActive } from "../../registry/registry.js";
+import { useSigning } from "../../signing/provider.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView } from "../../ui/notice.js";
+import { stateOf } from "../../ui/record-item.js";
+import { Proofs } from "./proofs.js";
+import { recordsOf } from "./reading.js";
+
+/** A step, and what the node says of it. */
+interface Choice {
+  readonly step: api.Step;
+  readonly change: Readonly<Record<string, string>>;
+  readonly verdict: api.ComparedRow;
+}
+
+interface ActionsProps {
+  readonly record: KeyedRecord;
+  readonly type: RecordType;
+  readonly title: string;
+  /** Fetches the record again. */
+  readonly again: () => void;
+}
+
+export function Actions({ record, type, title, again }: ActionsProps) {
+  const session = useSession();
+  const sign = useSigning();
+  const { name, holders, revision, cancelled } = record;
+  const mayEdit = hasRole(session, "submitter") && isActive(type) && !cancelled;
+  const [advice, askAgain] = useResource(
+    async () => (mayEdit ? adviceFor(session.ledger, record, type) : undefined),
+    [mayEdit, revision, type],
+  );
+  // What the node said of an earlier revision does not hold for this one.
+  const { choices = [], cancellation } =
+    (advice.state === "ready" && advice.value?.revision === revision && advice.value) || {};
+  const edit = async (change: Choice["change"] | null, { waits_for }: api.ComparedRow) => {
+    await sign({
+      what: { draft: (ledger, options) => recordsOf(ledger, record).draft(record, change, options) },
+      ...(waits_for !== "" && { warning: `It also needs ${waits_for}, so it becomes a proposal.` }),
+    });
+    again();
+  };
+  return (
+    <div class="stack" role="group" aria-label="Actions">
+      <div class="row">
+        {choices
+          .filter(({ verdict }) => verdict.status === "changed")
+          .map(({ step, change, verdict }) => (
+            <button key={step.to} class={verdict.waits_for ? "" : "main"} onClick={() => void edit(change, verdict)}>
+              {verdict.waits_for ? "Propose as" : "Mark as"} <bdi>{visible(step.to)}</bdi>
+            </button>
+          ))}
+        {mayEdit && (
+          <a class="button" href={href("submit", type.name, "amend", name, ...(holders ? [holders.join()] : []))}>
+            Amend
+          </a>
+        )}
+        {mayEdit && (
+          <button
+            disabled={cancellation?.status !== "changed"}
+            title={cancellation?.refusal?.detail}
+            onClick={() => cancellation && void edit(null, cancellation)}
+          >
+            Cancel record
+          </button>
+        )}
+        <Proofs record={record} type={type} title={title} />
+      </div>
+      {choices.map((choice) => (
+        <Condition key={choice.step.to} of={choice} type={type} />
+      ))}
+      {advice.state === "failed" && (
+        <ResourceView of={advice} again={askAgain}>
+          {() => null}
+        </ResourceView>
+      )}
+    </div>
+  );
+}
+
+/** What there is to know of a step besides its button. */
+function Condition({ of: { step, verdict }, type }: { readonly of: Choice; readonly type: RecordType }) {
+  const titles = (step.fields ?? []).map((name) => type.fields.find((field) => field.name === name)?.title ?? name);
+  const sentences = [
+    verdict.refusal && `“${step.to}” is not possible now: ${verdict.refusal.detail}.`,
+    verdict.waits_for && `“${step.to}” needs ${verdict.waits_for}.`,
+    titles.length > 0 && `To give ${enumerate(titles, "or")} with “${step.to}”, choose Amend.`,
+  ].filter(Boolean);
+  return sentences.length === 0 ? null : <p class="quiet small">{visible(sentences.join(" "))}</p>;
+}
+
+/** Asks the node whom each step and a cancellation would need. */
+async function adviceFor(ledger: Ledger, record: KeyedRecord, type: RecordType) {
+  const { content, revision, owner, holders } = record;
+  const { field = "", steps = [] } = type.keyed?.states ?? {};
+  const possible = steps.filter(({ from }) => from === stateOf(record, type));
+  const rows = possible.map(({ to }) => ({ ...content, [field]: to, _revision: revision, _owner: owner }));
+  const toCancel = { rows: [{ content, revision, owner }], cancel: true, insist: true, holders };
+  const [verdicts, cancelled] = await Promise.all([
+    // A step may lead back to an earlier content.
+    recordsOf(ledger, record).compare(rows, { insist: true }),
+    send<api.ComparedRows>("POST", `/v1/record-types/${type.name}/compare`, toCancel),
+  ]);
+  const choices = possible.map((step, at): Choice => ({ step, change: { [field]: step.to }, verdict: verdicts[at]! }));
+  return { revision, choices, cancellation: cancelled.rows[0] };
+}

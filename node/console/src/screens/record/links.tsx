@@ -1,0 +1,102 @@
+/** What a record is made of and where it went: as a picture, and in words. */
+
+import { type KeyedRecord, type Ledger, type api, refusals } from "minidlt/browser";
+import { useMemo } from "preact/hooks";
+
+import { counted } from "../../formats/words.js";
+import { useRecordNews } from "../../ledger/record-news.js";
+import { useSession } from "../../ledger/session.js";
+import { useRecordTypes } from "../../registry/record-types.js";
+import { useRegistry } from "../../registry/registry.js";
+import { useLiveResource } from "../../ui/load.js";
+import { Notice, ResourceView } from "../../ui/notice.js";
+import { type LinkedRecord, Parties, withParties } from "./parties.js";
+import { Picture } from "./picture.js";
+
+/** Limit: most records in each direction: the nearest. */
+const MAX_LINKED = 2000;
+/** The depths that are tried in turn while the node finds a walk too large. */
+const DEPTHS = [undefined, 3, 1] as const;
+const NEWS_EVERY_MS = 10_000;
+
+interface Walk {
+  readonly records: readonly api.KeyedRecord[];
+  readonly isCut: boolean;
+}
+
+export function Links({ record }: { readonly record: KeyedRecord }) {
+  const { ledger } = useSession();
+  const { organisations } = useRegistry();
+  const [loaded] = useRecordTypes();
+  const types = loaded.state === "ready" ? loaded.value : [];
+  const [walks, again] = useLiveResource(
+    () => Promise.all([walk(ledger, record, "out"), walk(ledger, record, "in")]),
+    [record.revision],
+    useRecordNews(NEWS_EVERY_MS),
+  );
+  const neighbours = useMemo(() => {
+    const names = new Set(organisations.map(({ name }) => name));
+    const linked = (records: readonly api.KeyedRecord[] = []) =>
+      records.flatMap((one) => types.filter(({ name }) => name === one.type).map((of) => withParties(one, of, names)));
+    const [out, within] = walks.state === "ready" ? walks.value : [];
+    return { record: linked([record])[0]!, origins: linked(out?.records), destinations: linked(within?.records) };
+  }, [walks, loaded, organisations]);
+  const { record: own, origins, destinations } = neighbours;
+  const hasLinks = origins.length + destinations.length > 0;
+  const canLink = types.some(({ name, keyed }) =>
+    Object.values(keyed?.references ?? {}).some((named) => named === record.type || name === record.type),
+  );
+  if (!canLink && !hasLinks) return null;
+  return (
+    <section class="card" aria-label="Links">
+      <h2>Links</h2>
+      <ResourceView of={walks} again={again}>
+        {(walks) =>
+          hasLinks ? (
+            <>
+              {walks.map(({ records, isCut }, at) => isCut && <Cut key={at} count={records.length} isOut={at === 0} />)}
+              <div class="links">
+                <div class="stack parties">
+                  <Parties title="Where it went" of={[...named(own), ...destinations.flatMap(receivers)]} />
+                  <Parties title="Where it came from" of={origins.flatMap((one) => [owner(one), ...named(one)])} />
+                </div>
+                <Picture of={neighbours} />
+              </div>
+            </>
+          ) : (
+            <p class="quiet">It names no other record, and no public record names it.</p>
+          )
+        }
+      </ResourceView>
+    </section>
+  );
+}
+
+const named = (record: LinkedRecord) => record.parties.map((party) => [party, record] as const);
+const owner = (record: LinkedRecord) => [{ organisation: record.owner }, record] as const;
+/** A shipment goes to those whom it names. A lot names nobody, and is where it was made. */
+const receivers = (record: LinkedRecord) => (record.parties.length > 0 ? named(record) : [owner(record)]);
+
+function Cut({ count, isOut }: { readonly count: number; readonly isOut: boolean }) {
+  return (
+    <Notice tone="warn">
+      This is not all: only the nearest {counted(count, "record")} {isOut ? "that it came from" : "that it went to"} are
+      shown. Open one to go on from there. The command <code>minidlt record links</code> lists all.
+    </Notice>
+  );
+}
+
+async function walk(ledger: Ledger, from: KeyedRecord, direction: "out" | "in", attempt = 0): Promise<Walk> {
+  const depth = DEPTHS[attempt];
+  const records: api.KeyedRecord[] = [];
+  try {
+    for await (const { record } of ledger.records(from.type).links(from.name, { direction, ...(depth && { depth }) })) {
+      if (records.length === MAX_LINKED) return { records, isCut: true };
+      records.push(record);
+    }
+    return { records, isCut: depth !== undefined };
+  } catch (error) {
+    if (!(error instanceof refusals.TooManyLinks) || attempt + 1 === DEPTHS.length) throw error;
+    return walk(ledger, from, direction, attempt + 1);
+  }
+}

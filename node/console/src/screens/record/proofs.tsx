@@ -1,0 +1,62 @@
+/** The proof of what a record is now, and the statement of all that it was. */
+
+import type { KeyedRecord, Ledger } from "minidlt/browser";
+
+import { useSession } from "../../ledger/session.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { StatementButton, StatementForm } from "../../statements/dialog.js";
+import { Verification } from "../../statements/verification.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView } from "../../ui/notice.js";
+import { recordsOf } from "./reading.js";
+
+interface ProofsProps {
+  readonly record: KeyedRecord;
+  readonly type: RecordType;
+  readonly title: string;
+}
+
+export function Proofs({ record, type, title }: ProofsProps) {
+  const { ledger } = useSession();
+  const { name, holders, content } = record;
+  return (
+    <StatementButton label="Prove" title={`Prove ${title}`}>
+      {!holders && <Proof record={record} />}
+      <section class="stack" aria-label="All its revisions">
+        <h3>All its revisions</h3>
+        <p class="quiet">
+          A statement has its whole history, and proves that no revision is left out. {holders && "It shows the key."}
+        </p>
+        <StatementForm
+          name="history"
+          fields={holders && Object.keys(content).filter((field) => !type.keyed?.key.includes(field))}
+          fetch={async (options) => recordsOf(await provable(ledger, record), record).statement(name, options)}
+        />
+      </section>
+    </StatementButton>
+  );
+}
+
+function Proof({ record }: Pick<ProofsProps, "record">) {
+  const { ledger } = useSession();
+  const { type, name, revision } = record;
+  const [proof, again] = useResource(
+    async () => (await provable(ledger, record)).records(type).prove(name),
+    [revision],
+  );
+  return (
+    <section class="stack" aria-label="What it is now">
+      <h3>What it is now</h3>
+      <ResourceView of={proof} again={again}>
+        {(proof) => <Verification proof={proof} noun="proof" file={`${type}-${name}.json`} again={again} />}
+      </ResourceView>
+    </section>
+  );
+}
+
+/** Proofs are a block behind, so a new revision would be missing. Its receipt waits for that block. */
+async function provable(ledger: Ledger, { transaction }: KeyedRecord): Promise<Ledger> {
+  // A revision from before a recovery has none, and is old enough.
+  await ledger.receipt(transaction).catch(() => undefined);
+  return ledger;
+}

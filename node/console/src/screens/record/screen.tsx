@@ -1,0 +1,122 @@
+/** The page of a record with a key: `#/record/TYPE/NAME`, and behind that the holders of a private one. */
+
+import { type KeyedRecord, refusals, visible } from "minidlt/browser";
+import { useEffect } from "preact/hooks";
+
+import { type ScreenProps, href } from "../../browser/router.js";
+import { enumerate } from "../../formats/words.js";
+import { useRecordNews } from "../../ledger/record-news.js";
+import { useSession } from "../../ledger/session.js";
+import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
+import { WithRegistry } from "../../registry/registry.js";
+import { Members } from "../../ui/field-value.js";
+import { useLiveResource } from "../../ui/load.js";
+import { Mark, Notice, ResourceView } from "../../ui/notice.js";
+import { StateMark } from "../../ui/record-item.js";
+import { type RecordAddress, RecordLink } from "../../ui/record-link.js";
+import { Actions } from "./actions.js";
+import { Documents } from "./documents.js";
+import { Links } from "./links.js";
+import { Proposals } from "./proposals.js";
+import { recordAt } from "./reading.js";
+import "./screen.css";
+import { Timeline } from "./timeline.js";
+
+const NEWS_EVERY_MS = 1000;
+
+export function RecordScreen({ path }: ScreenProps) {
+  const [type = "", name = "", holders, revisedBy] = path;
+  const [types, again] = useRecordTypes();
+  const found = types.state === "ready" ? types.value.find((one) => one.name === type) : undefined;
+  if (found?.keyed && name !== "") {
+    const address = { type, name, holders: holders ? holders.split(",") : undefined, revisedBy };
+    return <Lookup key={path.join("/")} type={found} address={address} />;
+  }
+  return (
+    <>
+      <h1>Record</h1>
+      <ResourceView of={types} again={again}>
+        {() => (
+          <Notice tone="warn">
+            This address names no record of a type with a key. Choose a type in the menu, or search for the key.
+          </Notice>
+        )}
+      </ResourceView>
+    </>
+  );
+}
+
+function Lookup({ type, address }: { readonly type: RecordType; readonly address: RecordAddress }) {
+  const { ledger } = useSession();
+  const [record, again] = useLiveResource(() => recordAt(ledger, address), [], useRecordNews(NEWS_EVERY_MS));
+  const title = visible(`${type.title} ${record.state === "ready" ? record.value.key : address.name}`);
+  useEffect(() => void (document.title = `${title} · minidlt`), [title]);
+  if (record.state === "ready") return <Details record={record.value} type={type} title={title} again={again} />;
+  const error = record.state === "failed" ? record.error : undefined;
+  return (
+    <>
+      <h1 class="lines">{title}</h1>
+      {error instanceof refusals.NotFound || error instanceof refusals.AmbiguousKey ? (
+        <Notice tone="warn">
+          The node says: <bdi>{visible(error.problem.detail ?? error.message)}</bdi>.{" "}
+          <a href={href("search", address.name.replace(/@[^@]*$/, ""))}>Search for this key</a>
+        </Notice>
+      ) : (
+        <ResourceView of={record} again={again}>
+          {() => null}
+        </ResourceView>
+      )}
+    </>
+  );
+}
+
+interface DetailsProps {
+  readonly record: KeyedRecord;
+  readonly type: RecordType;
+  readonly title: string;
+  readonly again: () => void;
+}
+
+function Details({ record, type, title, again }: DetailsProps) {
+  const { key, owner, holders, cancelled, content, links, other_owners: others = [] } = record;
+  return (
+    <>
+      <header class="record-head">
+        <div>
+          <div class="row">
+            <h1 class="lines">{title}</h1>
+            <StateMark of={record} type={type} />
+            {holders && <Mark>private</Mark>}
+          </div>
+          <p class="quiet">
+            Created by {owner}. {holders && `Only ${enumerate(holders)} can read it.`}
+          </p>
+        </div>
+        <Actions record={record} type={type} title={title} again={again} />
+      </header>
+      {cancelled && <Notice tone="warn">It was cancelled, which is for ever. This is what it said until then.</Notice>}
+      {others.length > 0 && (
+        <Notice>
+          Others have a record with this key, too:{" "}
+          {others.map((other, at) => [
+            at > 0 && ", ",
+            <RecordLink to={{ type: type.name, name: `${key}@${other}`, holders }}>{other}</RecordLink>,
+          ])}
+          .
+        </Notice>
+      )}
+      <Proposals record={record} />
+      <WithRegistry>
+        <div class="columns wide">
+          <section class="card" aria-label="Fields">
+            <h2>Fields</h2>
+            <Members of={type.fields} value={content} links={links} holders={holders} />
+            <Documents record={record} />
+          </section>
+          <Timeline record={record} type={type} />
+        </div>
+        {!holders && <Links record={record} />}
+      </WithRegistry>
+    </>
+  );
+}

@@ -1,0 +1,92 @@
+/** The revisions of a record, the last one first: who signed each, and what it changed. */
+
+import { type KeyedRecord, type api, visible } from "minidlt/browser";
+import { useState } from "preact/hooks";
+
+import { href } from "../../browser/router.js";
+import { textOf } from "../../formats/json.js";
+import { enumerate } from "../../formats/words.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { memberOf, useRegistry } from "../../registry/registry.js";
+import { FieldValue } from "../../ui/field-value.js";
+import { useResource } from "../../ui/load.js";
+import { ResourceView } from "../../ui/notice.js";
+import { Pager } from "../../ui/pager.js";
+import { Time } from "../../ui/time.js";
+import { Member } from "../../ui/values.js";
+import { revisionsOf } from "./reading.js";
+
+/** Limit: how many are shown at once. */
+const PAGE = 10;
+
+interface TimelineProps {
+  readonly record: KeyedRecord;
+  readonly type: RecordType;
+}
+
+export function Timeline({ record, type }: TimelineProps) {
+  const [skipped, skip] = useState(0);
+  const last = record.revision - skipped;
+  const [revisions, again] = useResource(
+    (signal) => revisionsOf(record, Math.max(1, last - PAGE + 1), last, signal),
+    [last],
+  );
+  return (
+    <section class="card" aria-label="History">
+      <h2>History</h2>
+      <ResourceView of={revisions} again={again}>
+        {(revisions) => (
+          <ol class="timeline">
+            {revisions.toReversed().map((one) => (
+              <Revision key={one.revision} of={one} record={record} type={type} />
+            ))}
+          </ol>
+        )}
+      </ResourceView>
+      <Pager count={record.revision} size={PAGE} first={skipped} show={skip} />
+    </section>
+  );
+}
+
+function Revision({ of, record, type }: TimelineProps & { readonly of: api.HistoricRecord }) {
+  const { nodes } = useRegistry();
+  const { revision, transaction, author, endorsers, created, cancelled, changes, documents = [], links } = of;
+  const step = changes.find(({ field }) => field === type.keyed?.states?.field);
+  const deed = cancelled ? "Cancelled" : revision === 1 ? "Created" : step ? `Marked as ${textOf(step.to)}` : "Amended";
+  const added = documents.filter((one) => one.transaction === transaction).map(({ name }) => name);
+  // Nodes do not know them of a block from before a recovery.
+  const signers = [author, ...(endorsers ?? [])];
+  const people = signers.filter((who) => !memberOf(nodes, who));
+  const peers = [...new Set(signers.filter((who) => memberOf(nodes, who)).map((who) => who.organisation))];
+  return (
+    <li>
+      <div class="head">
+        <strong>{visible(deed)}</strong>
+        <span class="quiet small">
+          <Time ms={created} short />
+        </span>
+      </div>
+      {changes.map(({ field: name, from, to }) => {
+        const field = type.fields.find((one) => one.name === name);
+        return (
+          <div key={name} class="change">
+            <bdi class="quiet">{visible(field?.title ?? name)}</bdi>
+            <div class="quiet">
+              <FieldValue field={field} value={from} links={record.links} holders={record.holders} />
+            </div>
+            →
+            <div>
+              <FieldValue field={field} value={to} links={links} holders={record.holders} />
+            </div>
+          </div>
+        );
+      })}
+      {added.length > 0 && <p>Added {visible(enumerate(added))}</p>}
+      <p class="quiet small">
+        <a href={href("transaction", transaction)}>Revision {revision}</a>, signed by{" "}
+        {people.map((who, at) => [at > 0 && (at === people.length - 1 ? " and " : ", "), <Member of={who} />])}
+        {peers.length > 0 && `, endorsed by the nodes of ${enumerate(peers)}`}
+      </p>
+    </li>
+  );
+}

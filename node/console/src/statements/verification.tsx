@@ -1,0 +1,74 @@
+import { type Proof, type RecordProof, type api, adviceFor, explain } from "minidlt/browser";
+
+import { save } from "../browser/download.js";
+import { sizeInWords } from "../formats/words.js";
+import { useResource } from "../ui/load.js";
+import { More } from "../ui/more.js";
+import { Notice } from "../ui/notice.js";
+
+interface VerificationProps {
+  readonly proof: Proof | RecordProof;
+  readonly noun: "receipt" | "proof";
+  /** The name under which it is saved. */
+  readonly file: string;
+  readonly again: () => void;
+}
+
+/** Checks a proof in this browser, and tells what it proves. */
+export function Verification({ proof, noun, file, again }: VerificationProps) {
+  const network = (JSON.parse(proof.genesis) as api.Genesis).network;
+  const [checked] = useResource(async () => explain(await proof.verify(), network), [proof]);
+  if (checked.state === "loading") {
+    return <p class="quiet loading">Checking {sizeInWords(proof.text.length)} in this browser …</p>;
+  }
+  if (checked.state === "failed") {
+    return (
+      <Notice tone="bad">
+        ✗ This {noun} does not hold. {adviceFor(checked.error.message)} The reason: {checked.error.message}{" "}
+        <button onClick={again}>Ask again</button>
+      </Notice>
+    );
+  }
+  const { summary, rows, basis, limits } = checked.value;
+  return (
+    <>
+      <Notice tone="good">
+        ✓ This {noun} holds, by the genesis that this node gave. {summary}
+      </Notice>
+      <dl>
+        <dt>Proven by</dt>
+        <dd>{basis}</dd>
+        <dt>Not proven</dt>
+        <dd>{limits}</dd>
+      </dl>
+      <More title="All that it proves">
+        {() => (
+          <dl>
+            {rows.map(([name, value]) => (
+              <Row key={name} name={name} value={value} />
+            ))}
+          </dl>
+        )}
+      </More>
+      <div class="row">
+        <button onClick={() => save(file, proof.text)}>Download {noun}</button>
+        <button onClick={() => save("genesis.yaml", proof.genesis)}>Download genesis file</button>
+        <a href="/console/verify.html">Download page for auditors</a>
+      </div>
+      <p class="quiet small">
+        Anybody who has the genesis file can check the {noun} without a node:{" "}
+        <code>minidlt verify-receipt FILE --genesis genesis.yaml</code>. Others should not take this file from you
+        alone: they compare the network’s id above with what another member tells them.
+      </p>
+    </>
+  );
+}
+
+function Row({ name, value }: { readonly name: string; readonly value: string }) {
+  return (
+    <>
+      <dt>{name}</dt>
+      <dd class="lines">{value}</dd>
+    </>
+  );
+}

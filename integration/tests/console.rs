@@ -41,6 +41,19 @@ fn console_filters_adds_up_and_exports_the_records_of_a_type() {
 }
 
 #[test]
+fn console_has_a_home_a_search_and_a_page_for_each_record() {
+    let food = root().join("integration/data/food");
+    let file = fs::read_to_string(food.join("network.yaml")).expect("a network file");
+    let (members, _) = file.split_once("record_types:").expect("types");
+    let types = format!("lot: {0}/lot.yaml, shipment: {0}/shipment.yaml", food.display());
+    let auditor = "  - {name: auditor, organisation: Shop, roles: [auditor]}";
+    let file = format!("{members}{auditor}\nrecord_types: {{{types}}}\n");
+    let mut cluster = Cluster::init_from(&file, 4, Mode::Bft);
+    cluster.start_all();
+    run(&mut tests(&cluster, &["record"], "farmer"));
+}
+
+#[test]
 fn console_attaches_files_for_all_members() {
     run(&mut tests(&network(), &["documents"], "trader"));
 }

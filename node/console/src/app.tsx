@@ -17,6 +17,7 @@ import { type Session, SessionContext, hasRole, openSession } from "./ledger/ses
 import { StatusProvider } from "./ledger/status.js";
 import { RecordTypesProvider } from "./registry/record-types.js";
 import { Contracts } from "./screens/contracts/screen.js";
+import { Home } from "./screens/home/screen.js";
 import { Inbox } from "./screens/inbox/screen.js";
 import { YourKey } from "./screens/key/screen.js";
 import { LedgerScreen } from "./screens/ledger/screen.js";
@@ -24,8 +25,11 @@ import { Members } from "./screens/members/screen.js";
 import { Operation } from "./screens/operation/screen.js";
 import { Overview } from "./screens/overview/screen.js";
 import { Policies } from "./screens/policies/screen.js";
+import { RecordScreen } from "./screens/record/screen.js";
 import { RecordTypes } from "./screens/record-types/screen.js";
 import { Records } from "./screens/records/screen.js";
+import { SearchField } from "./screens/search/field.js";
+import { Search } from "./screens/search/screen.js";
 import { Submit } from "./screens/submit/screen.js";
 import { Transaction } from "./screens/transaction/screen.js";
 import { SigningProvider } from "./signing/provider.js";
@@ -43,6 +47,9 @@ interface Screen {
 }
 
 const SCREENS: Readonly<Record<string, Screen>> = {
+  home: { title: "Home", screen: Home, isEarly: true },
+  search: { title: "Search", screen: Search, isEarly: true },
+  record: { title: "Record", screen: RecordScreen },
   overview: { title: "Overview", screen: Overview, isEarly: true },
   ledger: { title: "Ledger", screen: LedgerScreen },
   transaction: { title: "Transaction", screen: Transaction, below: "ledger" },
@@ -67,7 +74,7 @@ const MENU: readonly (readonly [Section, readonly string[]])[] = [
 ];
 
 /** For addresses that name no screen, and at first. */
-const UNKNOWN: Screen = { title: "Overview", screen: Overview, below: "overview", isEarly: true };
+const UNKNOWN: Screen = { title: "Home", screen: Home, below: "home", isEarly: true };
 
 /** Between two questions for the node's status. The overview must name a node that is gone at once. */
 const STATUS_PAUSE_MS = { overview: 1000, others: 5000 };
@@ -129,6 +136,7 @@ function Frame({ session }: { readonly session: Session }) {
           <div class="frame">
             <Menu links={links} type={type} title={(SCREENS[below] ?? UNKNOWN).title} who={session.me.identity} />
             <main ref={place} tabIndex={-1} aria-label={title}>
+              <SearchField text={name === "search" ? path.join("/") : ""} />
               {/* The overview tells it itself. */}
               {Component !== Overview && <Connection />}
               <GuestNotice />

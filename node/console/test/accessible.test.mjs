@@ -11,6 +11,8 @@ import { faultsOf, launch, shut, open, skip } from "./browser.mjs";
 import { directory } from "./people.mjs";
 
 const SCREENS = [
+  "home",
+  "search/org",
   "overview",
   "ledger",
   "ledger/1",

@@ -56,7 +56,7 @@ describe("the frame", { skip }, () => {
   });
 
   test("reads without the genesis, which can be large", async () => {
-    const page = await open(browser, directory, "");
+    const page = await open(browser, directory, "overview");
     let goOn;
     const held = new Promise((resolve) => (goOn = resolve));
     await page.route("**/v1/genesis", async (route) => {
@@ -99,7 +99,7 @@ describe("the frame", { skip }, () => {
   });
 
   test("stays when a screen fails", async () => {
-    const page = await open(browser, directory, "");
+    const page = await open(browser, directory, "overview");
     await page.route("**/v1/activity", (route) => route.fulfill({ json: { every_s: 30, samples: [null] } }));
     await page.reload();
     await page.getByText("This screen cannot be shown").waitFor();

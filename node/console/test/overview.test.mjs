@@ -94,7 +94,7 @@ describe("the overview", { skip }, () => {
 
   for (const [name, { change, says, later }] of Object.entries(CASES)) {
     test(`tells of ${name}`, async () => {
-      const page = await open(browser, directory);
+      const page = await open(browser, directory, "overview");
       if (later) await page.clock.install();
       await showWith(page, change);
       if (later) await page.clock.runFor(later);
@@ -120,7 +120,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("moves nothing while it loads", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await page.addInitScript(() => {
       globalThis.shifted = 0;
       const add = (list) => list.getEntries().forEach(({ value }) => (globalThis.shifted += value));
@@ -138,7 +138,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("has an admin sign the consent to newer rules", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, known: 7, left_behind: [node] }));
     await page.getByRole("button", { name: "Propose version 7" }).click();
     const dialog = page.getByRole("dialog", { name: "Agree on version 7 of the rules" });
@@ -148,7 +148,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("does not call old numbers current if the node refuses to tell new ones", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await page.getByText(/^The network commits/).waitFor();
     await page.clock.install();
     const json = {
@@ -168,7 +168,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("keeps what is being read when something else is to be signed", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await showWith(page, ({ rules }) => Object.assign(rules, { version: 1, known: 7 }));
     let goOn;
     const held = new Promise((resolve) => (goOn = resolve));
@@ -195,7 +195,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("has the numbers of its charts as text", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await page.getByRole("img", { name: /^Transactions a second since/ }).waitFor();
     await page.getByRole("img", { name: /^Time from the proposal of a block to its commit/ }).waitFor();
     await page.getByText("The same as a table").click();
@@ -205,7 +205,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("says what to do when its own node is gone, and when it is back", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await page.getByText(/^The network commits, and all/).waitFor();
     await page.route("**/v1/status", (route) => route.abort());
     await page.getByText(/^This node has not answered since .* The other nodes may go on/).waitFor();
@@ -232,7 +232,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("names another node of the organisation when its own one is gone", async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await showWith(page, ({ peers }) => Object.assign(peers[2], { name: "node4", organisation: "Org01" }));
     await page.route("**/v1/status", (route) => route.abort());
     await page.getByText("Open the address of another node of your organisation: node4@Org01.").waitFor();
@@ -240,7 +240,7 @@ describe("the overview", { skip }, () => {
   });
 
   test("names a node that is killed within three seconds", { skip: !victim && "TEST_VICTIM is not set" }, async () => {
-    const page = await open(browser, directory);
+    const page = await open(browser, directory, "overview");
     await page.getByText(/^The network commits, and all/).waitFor();
     process.kill(Number(victim), "SIGKILL");
     const summary = page.getByText(/has not been connected since/);

@@ -1,0 +1,86 @@
+/** Hits as the items of lists. */
+
+import { visible } from "minidlt/browser";
+import type { ComponentChild } from "preact";
+
+import { href } from "../../browser/router.js";
+import { privateEditOf } from "../../formats/keys.js";
+import type { useEditedRecords } from "../../operations/edited-records.js";
+import { titleOf } from "../../operations/titles.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { FieldValue } from "../../ui/field-value.js";
+import { Mark } from "../../ui/notice.js";
+import { RecordItem } from "../../ui/record-item.js";
+import { recordHref } from "../../ui/record-link.js";
+import { Time } from "../../ui/time.js";
+import { Member } from "../../ui/values.js";
+import type { Hit } from "./hits.js";
+
+export const SECTIONS = ["By key", "By name or id", "By value"] as const;
+
+export interface Result {
+  readonly section: (typeof SECTIONS)[number];
+  readonly href: string;
+  /** What tells it from others, if several addresses lead to it. */
+  readonly id?: string;
+  readonly isExact: boolean;
+  readonly item: ComponentChild;
+}
+
+export function resultOf(
+  hit: Hit,
+  text: string,
+  types: readonly RecordType[],
+  recordsOf: ReturnType<typeof useEditedRecords>,
+): Result {
+  const isExact = hit.isExact === true;
+  if (hit.is === "name") {
+    const item = (
+      <li>
+        <div>
+          <a href={hit.href}>
+            <bdi>{visible(hit.title)}</bdi>
+          </a>{" "}
+          <Mark>{hit.kind}</Mark>
+        </div>
+      </li>
+    );
+    return { section: "By name or id", href: hit.href, isExact, item };
+  }
+  if (hit.is === "record") {
+    const item = <RecordItem of={hit.record} type={hit.type} found={hit.field} />;
+    return { section: hit.field === undefined ? "By key" : "By value", href: recordHref(hit.record), isExact, item };
+  }
+  const { transaction, record } = hit;
+  const [held] = record === undefined ? [] : recordsOf(transaction, true);
+  const type = types.find(({ name }) => name === held?.type);
+  if (held && type) {
+    // It may be an earlier revision, so its fields are left to its page.
+    const item = <RecordItem of={{ ...held, content: null }} type={type} />;
+    const section = held.key.toLowerCase().includes(text.toLowerCase()) ? "By key" : "By value";
+    const id = privateEditOf(transaction.operation.private)?.tag ?? transaction.id;
+    return { section, href: recordHref(held), id, isExact: held.key === text, item };
+  }
+  const address = href("transaction", transaction.id);
+  const item = (
+    <li>
+      <div>
+        <a href={address}>{titleOf(transaction.operation)}</a> <Mark>transaction</Mark>
+        <p class="small">{record !== undefined && <FieldValue value={record} isBrief />}</p>
+        <p class="quiet small">
+          <Time ms={transaction.created} short /> · <Member of={transaction.author} />
+        </p>
+      </div>
+    </li>
+  );
+  return { section: record === undefined ? "By name or id" : "By value", href: address, isExact, item };
+}
+
+/** What several questions have found is shown once. Exact hits come first. */
+export function distinct(results: readonly Result[]): readonly Result[] {
+  const seen = new Set<string>();
+  const rank = ({ isExact, section }: Result) => (isExact ? -1 : SECTIONS.indexOf(section));
+  return results
+    .toSorted((one, other) => rank(one) - rank(other))
+    .filter(({ href, id = href }) => !seen.has(id) && seen.add(id));
+}

@@ -1,0 +1,113 @@
+/** What has a key, a value, a name or an id: `#/search/TEXT`. */
+
+import { visible } from "minidlt/browser";
+import { useEffect, useMemo, useState } from "preact/hooks";
+
+import type { ScreenProps } from "../../browser/router.js";
+import { useDisplayNames } from "../../ledger/display-names.js";
+import { useLookups } from "../../ledger/lookups.js";
+import { useNodeStatus } from "../../ledger/status.js";
+import { useEditedRecords } from "../../operations/edited-records.js";
+import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
+import { WithRegistry, useRegistry } from "../../registry/registry.js";
+import { Further } from "../../ui/further.js";
+import { Mark, Notice, ResourceView } from "../../ui/notice.js";
+import { Pager } from "../../ui/pager.js";
+import { LONGEST_TEXT, type Question } from "./hits.js";
+import { byId } from "./ids.js";
+import { namesWith } from "./names.js";
+import { byIndex, byKey, byNodeIndex, byReading, byReadingTransactions } from "./records.js";
+import { type Result, SECTIONS, distinct, resultOf } from "./results.js";
+
+/** Limit: how many of a section are shown at once. */
+const PAGE = 10;
+
+export function Search({ path }: ScreenProps) {
+  const text = path.join("/").trim();
+  const [types, again] = useRecordTypes();
+  const { status, lost } = useNodeStatus();
+  if (text === "" || text.length > LONGEST_TEXT) {
+    return (
+      <>
+        <h1>Search</h1>
+        <Notice>Type a key, a value, a name or an id of up to {LONGEST_TEXT} characters into the field above.</Notice>
+      </>
+    );
+  }
+  return (
+    <>
+      <h1 class="lines">
+        Search for “<bdi>{visible(text)}</bdi>”
+      </h1>
+      <WithRegistry>
+        <ResourceView of={(status ?? lost) ? types : { state: "loading" }} again={again}>
+          {(types) => <Results key={text} text={text} types={types} />}
+        </ResourceView>
+      </WithRegistry>
+    </>
+  );
+}
+
+function Results({ text, types }: { readonly text: string; readonly types: readonly RecordType[] }) {
+  const registry = useRegistry();
+  const { status } = useNodeStatus();
+  const { names } = useDisplayNames();
+  const recordsOf = useEditedRecords();
+  // Those that can be exact come first, then the quick ones.
+  const questions = useMemo((): readonly Question[] => {
+    const organisations = registry.organisations.map(({ name }) => name);
+    const all = [
+      ...byId(text),
+      ...types.flatMap((type) => byKey(text, type, organisations)),
+      ...types.flatMap((type) => byIndex(text, type)),
+      ...(status?.indexes?.fields ?? []).map(({ field }) => byNodeIndex(text, field)),
+      ...byReadingTransactions(text),
+      ...types.flatMap((type) => byReading(text, type)),
+    ];
+    return all.toSorted((one, other) => Number(other.isDecisive ?? false) - Number(one.isDecisive ?? false));
+  }, []);
+  const found = useLookups(questions);
+  const hits = [...namesWith(text, registry, types, names), ...found.hits];
+  const results = distinct(hits.map((hit) => resultOf(hit, text, types, recordsOf)));
+  const exact = results.filter(({ isExact }) => isExact);
+  const isDecided = !questions.some((question) => question.isDecisive && found.unanswered.has(question));
+  useOpening(isDecided && exact.length === 1 ? exact[0]?.href : undefined);
+  return (
+    <>
+      {SECTIONS.map((title) => (
+        <Section key={title} title={title} of={results.filter(({ section }) => section === title)} />
+      ))}
+      {results.length === 0 && !found.isRunning && (
+        <Notice>
+          Nothing was found{found.open.size > 0 && " so far"}. Try a shorter text, or the filters of a record type in
+          the menu.
+        </Notice>
+      )}
+      <Further of={found} />
+    </>
+  );
+}
+
+/** Opens the only exact hit, once: who comes back wants to see the others. */
+function useOpening(address: string | undefined): void {
+  useEffect(() => {
+    if (address === undefined || history.state === "opened") return;
+    history.replaceState("opened", "");
+    location.hash = address;
+  }, [address]);
+}
+
+function Section({ title, of }: { readonly title: string; readonly of: readonly Result[] }) {
+  const [first, setFirst] = useState(0);
+  if (of.length === 0) return null;
+  return (
+    <section class="card" aria-label={title}>
+      <div class="row">
+        <h2>{title}</h2>
+        <Mark>{of.length.toLocaleString()}</Mark>
+      </div>
+      <ul class="items">{of.slice(first, first + PAGE).map(({ item }) => item)}</ul>
+      <Pager count={of.length} size={PAGE} first={first} show={setFirst} />
+    </section>
+  );
+}

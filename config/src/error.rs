@@ -54,7 +54,7 @@ impl ConfigError {
         Self::Key { key: one_line(&key.into()), origin, problem: Box::new(problem) }
     }
 
-    pub(crate) fn file(path: impl Into<PathBuf>, problem: Problem) -> Self {
+    pub fn file(path: impl Into<PathBuf>, problem: Problem) -> Self {
         Self::File { path: path.into(), problem: Box::new(problem) }
     }
 
@@ -104,6 +104,10 @@ pub enum Problem {
     PortZero(String),
     #[error("{0:?} can be reached from other machines; write a loopback address such as 127.0.0.1:3403")]
     NotLoopback(String),
+    #[error(
+        "{0} can be reached from other machines, and has no TLS; add sign_in.certificate and sign_in.key, or write a loopback address for your proxy"
+    )]
+    PlainHttp(std::net::SocketAddr),
     #[error("port {port} is that of {other} too; give each its own")]
     SamePort { port: u16, other: &'static str },
     #[error("{value} is not from {least} to {most}; choose one that is")]

@@ -20,19 +20,22 @@ impl RawOrigins {
     }
 }
 
-/// The origin as browsers write it in the header `Origin`: in lower case, without the scheme's usual port. Whoever is on
-/// the way can change a page that comes over http, so only one from the same machine may.
-fn as_browsers_write_it(text: &str) -> Option<String> {
-    let url = Url::parse(text).ok()?;
-    let is_local = match url.host()? {
+/// The origin as browsers write it in the header `Origin`: in lower case, without the scheme's usual port.
+pub(crate) fn as_browsers_write_it(text: &str) -> Option<String> {
+    let url = Url::parse(text).ok().filter(is_protected)?;
+    let origin = url.origin().ascii_serialization();
+    // Nothing but the origin itself: neither a path nor a user's name.
+    (url.as_str() == format!("{origin}/")).then_some(origin)
+}
+
+/// Whoever is on the way can read and change what comes over http, so only what is on the same machine may.
+pub fn is_protected(url: &Url) -> bool {
+    let is_local = url.host().is_some_and(|host| match host {
         Host::Domain(name) => name == "localhost",
         Host::Ipv4(address) => address.is_loopback(),
         Host::Ipv6(address) => address.is_loopback(),
-    };
-    let is_safe = url.scheme() == "https" || url.scheme() == "http" && is_local;
-    let origin = url.origin().ascii_serialization();
-    // Nothing but the origin itself: neither a path nor a user's name.
-    (is_safe && url.as_str() == format!("{origin}/")).then_some(origin)
+    });
+    url.scheme() == "https" || url.scheme() == "http" && is_local
 }
 
 #[cfg(test)]

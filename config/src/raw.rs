@@ -1,5 +1,7 @@
 //! The node file as it is written, before it is validated.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 /// Most indexed fields. Each costs one more write for each record.
@@ -11,7 +13,7 @@ pub const MAX_FIELD_BYTES: usize = 128;
 /// Longest wait before pruning, in seconds. It begins anew with each start of the node.
 pub const MAX_PRUNE_AFTER_SECONDS: u64 = 86_400;
 
-/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The three ports must
+/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The ports must
 /// differ. A file may have [`crate::files::MAX_FILE_BYTES`], unless its key says otherwise.
 ///
 /// This is its content after all layers were merged. The comments on the fields are the reference of the manual.
@@ -43,6 +45,10 @@ pub struct NodeFile {
     pub administrators: String,
     /// A loopback address and port for health and metrics.
     pub health_listen: String,
+    /// A second address for the console and the API, at which users of the node's organisation sign in without a
+    /// certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sign_in: Option<RawSignIn>,
     pub tls: RawTls,
     /// `off`, `error`, `warn`, `info`, `debug` or `trace`. `info` also shows connections, catching up, and users whose
     /// certificates were refused.
@@ -66,6 +72,38 @@ pub struct NodeFile {
     pub prune_after_seconds: RawSeconds,
     pub private: RawPrivate,
     pub limits: RawLimits,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RawSignIn {
+    /// IP address and port. Without a certificate it speaks plain HTTP, and must be on loopback.
+    pub address: String,
+    /// What people open, such as `https://ledger.example`. Passkeys are bound to its host. Without a certificate, the
+    /// default is `http://localhost:PORT`.
+    pub url: Option<String>,
+    /// An ordinary server certificate for that host, followed by its intermediate ones, as PEM. A renewed one is taken
+    /// up by itself.
+    pub certificate: Option<String>,
+    /// Its key, as PEM, not encrypted.
+    pub key: Option<String>,
+    /// The company's provider of OpenID Connect. With one, passkeys sign nobody in.
+    pub provider: Option<RawProvider>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RawProvider {
+    /// Exactly as the provider writes it. Its certificate must be from a CA of the system, or of `SSL_CERT_FILE`.
+    pub issuer: String,
+    /// The node's client id there. Its redirect address is `URL/v1/sign-in/callback`.
+    pub client: String,
+    /// A file with the client's secret, if it has one.
+    pub secret_file: Option<String>,
+    /// What programs' bearer tokens have in `aud`. By default the client id.
+    pub audience: Option<String>,
+    /// Subjects that need no invitation, such as those of programs, each with the name of its user.
+    pub users: Option<BTreeMap<String, String>>,
 }
 
 /// The items of a list that an environment variable has as one text, with commas between them.

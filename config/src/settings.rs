@@ -26,7 +26,8 @@ use crate::{
     layers::{Flags, Layers},
     limits::Limits,
     private::PrivateReading,
-    raw::{NodeFile, RawIdentity, RawTls},
+    raw::{NodeFile, RawIdentity, RawSignIn, RawTls},
+    sign_in::SignIn,
     tls::{NODE, Tls, TlsFiles},
 };
 
@@ -65,6 +66,7 @@ pub struct Settings {
     /// Whose administrators may stop this node, copy its ledger, and so on.
     pub administrators: Administrators,
     pub health_listen: SocketAddr,
+    pub sign_in: Option<SignIn>,
     /// The certificate and its key. The certificate may have expired, and its CA may be missing in the genesis.
     pub tls: Tls,
     pub log_level: LevelFilter,
@@ -169,11 +171,11 @@ impl Check {
         if !health_listen.ip().is_loopback() {
             return Err(self.wrong("health_listen", Problem::NotLoopback(raw.health_listen)));
         }
-        self.distinct_ports([
-            ("api_listen", api_listen),
-            ("peers_listen", peers_listen),
-            ("health_listen", health_listen),
-        ])?;
+        let sign_in = raw.sign_in.map(|raw| self.sign_in(raw)).transpose()?;
+        let mut listeners =
+            vec![("api_listen", api_listen), ("peers_listen", peers_listen), ("health_listen", health_listen)];
+        listeners.extend(sign_in.as_ref().map(|sign_in| ("sign_in.address", sign_in.address)));
+        self.distinct_ports(&listeners)?;
 
         let genesis_path = self.path("genesis", &raw.genesis);
         let (genesis, authority) = self.genesis(&genesis_path)?;
@@ -206,6 +208,7 @@ impl Check {
             api_origins,
             administrators,
             health_listen,
+            sign_in,
             tls,
             log_level,
             log_format,
@@ -242,7 +245,12 @@ impl Check {
         if address.port() == 0 { Err(self.wrong(key, Problem::PortZero(text.to_owned()))) } else { Ok(address) }
     }
 
-    fn distinct_ports(&self, listeners: [(&'static str, SocketAddr); 3]) -> Result<(), ConfigError> {
+    fn sign_in(&self, raw: RawSignIn) -> Result<SignIn, ConfigError> {
+        let address = self.address("sign_in.address", &raw.address)?;
+        raw.check(address, |key, text| self.path(key, text)).map_err(|(key, problem)| self.wrong(key, problem))
+    }
+
+    fn distinct_ports(&self, listeners: &[(&'static str, SocketAddr)]) -> Result<(), ConfigError> {
         for (at, (key, address)) in listeners.iter().enumerate() {
             let port = address.port();
             if let Some((other, _)) = listeners[..at].iter().find(|(_, earlier)| earlier.port() == port) {

@@ -331,7 +331,7 @@ fn fits(certificate: &X509Ref, key: &PKey<Private>) -> bool {
 }
 
 /// The private keys in a file: usually one, or two after an interrupted renewal.
-fn private_keys(pem: &[u8]) -> Vec<PKey<Private>> {
+pub(crate) fn private_keys(pem: &[u8]) -> Vec<PKey<Private>> {
     const BEGIN: &str = "-----BEGIN ";
     let text = String::from_utf8_lossy(pem);
     let starts = || text.match_indices(BEGIN).map(|(at, _)| at);

@@ -1,5 +1,5 @@
-//! The HTTP API for users, operators and programs: HTTPS with TLS 1.3 and client certificates. The registry on the
-//! ledger decides who may do what. The crate `minidlt-wire` has all that is asked and answered, and the limits.
+//! The HTTP API for users, operators and programs: HTTPS with TLS 1.3 and client certificates. At a second address,
+//! people sign in without one (`sign_in`). The registry on the ledger decides who may do what. The crate `minidlt-wire` has all that is asked and answered, and the limits.
 //!
 //! ```text
 //! connection → server: quota of its source → certificate → member?
@@ -15,6 +15,7 @@ mod console;
 pub mod health;
 mod routes;
 mod server;
+mod sign_in;
 
 use std::{
     io,
@@ -28,10 +29,10 @@ use actix::{Message, Recipient};
 use actix_web::{
     App, HttpServer,
     dev::ServerHandle,
-    http::KeepAlive,
     middleware::{Condition, from_fn},
     web,
 };
+use futures_util::future::join_all;
 use minidlt_config::{Administrators, PrivateReading};
 use minidlt_protocol::{
     genesis::{Genesis, Lineage, Origin},
@@ -68,14 +69,8 @@ use self::{
         activity::{self, Samples},
         events::Frames,
     },
-    server::{
-        auth,
-        connections::{self, Connections},
-        cors, middleware,
-        problem::Problem,
-        quota::Limit,
-        turns::Turns,
-    },
+    server::{auth, connections::Connections, cors, middleware, problem::Problem, quota::Limit, turns::Turns},
+    sign_in::SignIn,
 };
 
 pub use minidlt_services::ledger::Ledger;
@@ -146,6 +141,15 @@ pub struct Api {
     pub display_names: NameLinks,
 }
 
+/// The address for signing in.
+pub struct SignInAddress {
+    pub settings: minidlt_config::SignIn,
+    /// Already bound.
+    pub listener: TcpListener,
+    /// Where the logins are kept.
+    pub data_dir: PathBuf,
+}
+
 /// The state that all handlers share.
 struct State {
     api: Api,
@@ -158,6 +162,9 @@ struct State {
     origin: Option<Origin>,
     started: Instant,
     connections: Connections,
+    sign_in: Option<Arc<SignIn>>,
+    /// Told when a session or a login may have ended, so that streams look whether theirs has.
+    signed_out: watch::Sender<()>,
     strangers: Mutex<LogLimit>,
     /// Requests under way.
     requests: Limit,
@@ -195,7 +202,7 @@ struct State {
 }
 
 impl State {
-    fn new(api: Api, closing: watch::Receiver<bool>) -> Self {
+    fn new(api: Api, sign_in: Option<Arc<SignIn>>, closing: watch::Receiver<bool>) -> Self {
         let Limits { requests, body_bytes, bodies_bytes, answers_bytes, waiters, subscribers, .. } = api.limits;
         let (bodies, host) = (bodies_bytes / 1024, &api.me.organisation);
         let private = Arc::new(PrivateRecords {
@@ -213,6 +220,8 @@ impl State {
             lineage: Lineage::shared(api.genesis.clone()),
             origin: api.genesis.predecessor.as_ref().map(|predecessor| predecessor.origin()),
             started: Instant::now(),
+            sign_in,
+            signed_out: watch::Sender::new(()),
             strangers: Mutex::default(),
             connections: Connections::new(api.limits.workers * api.limits.connections_per_worker, host),
             requests: Limit::new(requests, host),
@@ -271,7 +280,7 @@ where
 /// A running server.
 pub struct Server {
     pub address: SocketAddr,
-    handle: ServerHandle,
+    handles: Vec<ServerHandle>,
     closing: watch::Sender<bool>,
 }
 
@@ -288,19 +297,48 @@ impl Server {
     /// time is over.
     pub async fn stop(self) {
         self.closing.send_replace(true);
-        self.handle.stop(true).await;
+        join_all(self.handles.iter().map(|handle| handle.stop(true))).await;
     }
 }
 
+/// Gives a server the limits that both addresses share. A function could not name the server's type.
+macro_rules! tuned {
+    ($server:expr, $limits:expr) => {
+        $server
+            .worker_max_blocking_threads($limits.blocking_threads)
+            .max_connection_rate($limits.handshakes_per_worker)
+            .tls_handshake_timeout($limits.handshake_time)
+            .client_request_timeout($limits.head_time)
+            .client_disconnect_timeout($crate::LINGER)
+            .keep_alive(actix_web::http::KeepAlive::Timeout($limits.keep_alive))
+            // Otherwise the end of a large answer waits for the caller to acknowledge what came before: 40 ms.
+            .tcp_nodelay(true)
+            .shutdown_timeout($crate::STOP_SECONDS)
+            .disable_signals()
+    };
+}
+use tuned;
+
 /// Serves the API on a listener that is already bound. The acceptor comes from [`Live::acceptor`]. Must be called
 /// within an actix system.
-pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> io::Result<Server> {
+pub fn start(
+    api: Api,
+    listener: TcpListener,
+    acceptor: SslAcceptorBuilder,
+    second: Option<SignInAddress>,
+) -> io::Result<Server> {
     let address = listener.local_addr()?;
     // The standard library has set the backlog to 128 when it bound the listener.
     SockRef::from(&listener).listen(BACKLOG)?;
     let (closing, closed) = watch::channel(false);
     let limits = api.limits;
-    let state = web::Data::new(State::new(api, closed));
+    let open = |SignInAddress { settings, listener, data_dir }| {
+        SignIn::open(settings, api.me.organisation.clone(), &data_dir).map(|sign_in| (Arc::new(sign_in), listener))
+    };
+    let second = second.map(open).transpose()?;
+    let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), closed));
+    let second = second.map(|(sign_in, listener)| sign_in::listener::serve(state.clone(), sign_in, listener));
+    let second = second.transpose()?;
     actix_web::rt::spawn(activity::observe(state.clone()));
     let connected = state.clone();
     let server = HttpServer::new(move || {
@@ -311,31 +349,21 @@ pub fn start(api: Api, listener: TcpListener, acceptor: SslAcceptorBuilder) -> i
             .wrap(Condition::new(!state.api.origins.is_empty(), cors::cross_origin(&state.api.origins)))
             .wrap(from_fn(middleware::outer))
             .configure(routes::configure)
-    })
-    .on_connect(move |connection, data| {
-        if connections::admit(&connected, connection, data) {
-            auth::on_connect(&connected, connection, data);
-        }
-    })
-    .workers(limits.workers)
-    .worker_max_blocking_threads(limits.blocking_threads)
-    .max_connections(limits.connections_per_worker)
-    .max_connection_rate(limits.handshakes_per_worker)
-    .tls_handshake_timeout(limits.handshake_time)
-    .client_request_timeout(limits.head_time)
-    .client_disconnect_timeout(LINGER)
-    .keep_alive(KeepAlive::Timeout(limits.keep_alive))
-    // Otherwise the end of a large answer waits for the caller to acknowledge what came before: 40 ms.
-    .tcp_nodelay(true)
-    .shutdown_timeout(STOP_SECONDS)
-    .disable_signals()
-    .listen_openssl(listener, acceptor)?
-    .run();
-    let handle = server.handle();
-    actix_web::rt::spawn(async move {
-        if let Err(error) = server.await {
-            log::error!(error:%; "API: {error}");
-        }
     });
-    Ok(Server { address, handle, closing })
+    let server = tuned!(server, limits)
+        .workers(limits.workers)
+        .max_connections(limits.connections_per_worker)
+        .on_connect(move |connection, data| auth::on_connect(&connected, connection, data))
+        .listen_openssl(listener, acceptor)?
+        .run();
+    let handles = second.into_iter().chain([server]).map(|server| {
+        let handle = server.handle();
+        actix_web::rt::spawn(async move {
+            if let Err(error) = server.await {
+                log::error!(error:%; "API: {error}");
+            }
+        });
+        handle
+    });
+    Ok(Server { address, handles: handles.collect(), closing })
 }

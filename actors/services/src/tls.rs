@@ -94,10 +94,22 @@ fn api_acceptor(credentials: &Credentials, authority: &Arc<Authority>) -> Result
     if let Some(names) = authority.names()? {
         acceptor.set_client_ca_list(names);
     }
-    // HTTP/2 is not offered. actix-http uses h2 0.3 for it, which gets no more fixes (RUSTSEC-2026-0258). Clients that
-    // offer both fall back to HTTP/1.1 by themselves.
-    acceptor.set_alpn_select_callback(|_, offered| select_next_proto(b"\x08http/1.1", offered).ok_or(AlpnError::NOACK));
+    offer_http_1(&mut acceptor);
     Ok(acceptor)
+}
+
+/// Makes the TLS acceptor of the address for signing in. It has TLS 1.2, too, for the proxies of companies.
+pub fn site_acceptor(credentials: &Credentials) -> Result<SslAcceptorBuilder, TlsError> {
+    let mut acceptor = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls_server())?;
+    credentials.install(&mut acceptor)?;
+    offer_http_1(&mut acceptor);
+    Ok(acceptor)
+}
+
+/// HTTP/2 is not offered. actix-http uses h2 0.3 for it, which gets no more fixes (RUSTSEC-2026-0258). Clients that offer
+/// both fall back to HTTP/1.1 by themselves.
+fn offer_http_1(acceptor: &mut SslAcceptorBuilder) {
+    acceptor.set_alpn_select_callback(|_, offered| select_next_proto(b"\x08http/1.1", offered).ok_or(AlpnError::NOACK));
 }
 
 fn harden(

@@ -3,11 +3,11 @@
 use std::{fs, net::TcpListener, num::NonZeroUsize, path::PathBuf, sync::Arc};
 
 use minidlt_api::{
-    self as api, Api, BadBlock, MempoolRecipients, NameLinks, ProposalLinks, Verification,
+    self as api, Api, BadBlock, MempoolRecipients, NameLinks, ProposalLinks, SignInAddress, Verification,
     health::{self, Health, HealthServer},
     readiness::Readiness,
 };
-use minidlt_config::{Administrators, Limits, PrivateReading};
+use minidlt_config::{Administrators, Limits, PrivateReading, SignIn};
 use minidlt_services::tls::Live;
 use minidlt_storage::{
     index::{Index, Indexer, IndexerHandle},
@@ -33,6 +33,7 @@ pub struct Settings {
     pub limits: Limits,
     pub origins: Vec<String>,
     pub display_names: NameLinks,
+    pub sign_in: Option<(SignIn, TcpListener)>,
 }
 
 pub struct Servers {
@@ -57,6 +58,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         limits,
         origins,
         display_names,
+        sign_in,
     } = settings;
     let stop = Arc::new(Notify::new());
     let api = Api {
@@ -90,7 +92,9 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         origins,
         display_names,
     };
-    let server = api::start(api, socket, acceptor).map_err(|error| StartError::Serve("the API", error))?;
+    let sign_in =
+        sign_in.map(|(settings, listener)| SignInAddress { settings, listener, data_dir: node.data_dir.clone() });
+    let server = api::start(api, socket, acceptor, sign_in).map_err(|error| StartError::Serve("the API", error))?;
     let index = follower.start().map_err(StartError::Indexer)?;
     let readiness = Readiness {
         members: node.members.clone(),

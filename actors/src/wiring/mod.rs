@@ -129,7 +129,9 @@ const OTHER_FILES: usize = 128;
 /// The largest number of file descriptors that a node uses, from its own limits.
 pub fn descriptors(settings: &Settings) -> u64 {
     let api = minidlt_api::Limits::chosen(settings.limits.requests, settings.limits.subscribers);
-    let connections = api.workers * api.connections_per_worker + health::CONNECTIONS + settings.limits.sessions;
+    let sign_in = if settings.sign_in.is_some() { minidlt_api::limits::SIGN_IN_CONNECTIONS } else { 0 };
+    let connections =
+        api.workers * api.connections_per_worker + sign_in + health::CONNECTIONS + settings.limits.sessions;
     (connections + ledger::MAX_OPEN_FILES + index::MAX_OPEN_FILES + vault::MAX_OPEN_FILES + OTHER_FILES) as u64
 }
 
@@ -177,7 +179,12 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
         data_dir: settings.data_dir,
         indexes: settings.indexes,
         private: limits.private,
-        ports: Ports { api: settings.api_listen, peers: settings.peers_listen, health: settings.health_listen },
+        ports: Ports {
+            api: settings.api_listen,
+            peers: settings.peers_listen,
+            health: settings.health_listen,
+            sign_in: settings.sign_in.as_ref().map(|sign_in| sign_in.address),
+        },
     })?;
     let disk_watch = DiskWatch::new(node.data_dir.clone(), node.metrics.clone());
     let credentials = Credentials { chain: vec![certificate], key: tls_key };
@@ -209,6 +216,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
         private: settings.private,
         limits,
         origins: settings.api_origins,
+        sign_in: settings.sign_in.zip(storage.ports.sign_in),
     };
     let Servers { server, health, index, readiness, stop } = api::start(&node, &network, &blocks, api_settings)?;
 

@@ -40,6 +40,7 @@ pub struct Ports<T> {
     pub api: T,
     pub peers: T,
     pub health: T,
+    pub sign_in: Option<T>,
 }
 
 pub struct Storage {
@@ -66,6 +67,7 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         api: bind("api_listen", ports.api)?,
         peers: bind("peers_listen", ports.peers)?,
         health: bind("health_listen", ports.health)?,
+        sign_in: ports.sign_in.map(|address| bind("sign_in.address", address)).transpose()?,
     };
     let members = Members::of(&reader);
     let (newest, known) = members.newest();

@@ -17,7 +17,7 @@
 
 #![forbid(unsafe_code)]
 
-mod atomic_file;
+pub mod atomic_file;
 pub mod contracts;
 pub mod disk;
 pub mod display_names;

@@ -35,6 +35,7 @@ mod query;
 mod record_lists;
 mod records;
 mod registry;
+mod sign_in;
 mod statements;
 mod submission;
 mod transactions;
@@ -43,8 +44,8 @@ pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transact
 
 pub use self::{
     admin::*, blocks::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, node::*, problem::*,
-    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, statements::*, submission::*,
-    transactions::*,
+    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*, statements::*,
+    submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -65,6 +66,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         proposals::endpoints,
         registry::endpoints,
         display_names::endpoints,
+        sign_in::endpoints,
         contracts::endpoints,
         admin::endpoints,
     ];

@@ -38,6 +38,13 @@ kinds! {
     BadRequest("bad-request", 400, "The request is not understood") => "Correct the request: the detail says how.",
     /// The caller shows no client certificate.
     CertificateRequired("certificate-required", 401, "Who asks is not known") => "Show that of a member.",
+    /// At the address for signing in: the caller has no session, or no good token.
+    SignInRequired("sign-in-required", 401, "Nobody is signed in") => "Sign in, or get a new token from the provider.",
+    /// A passkey, a link, an invitation or what the provider said does not count.
+    SignInRefused("sign-in-refused", 403, "The sign-in was refused") => "Begin again, or ask for a new invitation.",
+    /// Who has only signed in asks for a change that is not signed in itself.
+    ConfirmationRequired("confirmation-required", 403, "The signing key must confirm this")
+        => "Send the header `minidlt-confirmation`, or use a certificate.",
     /// The caller's certificate or roles do not permit it, or a browser asks for a page of another site.
     Forbidden("forbidden", 403, "The caller may not do this")
         => "See the caller's roles. The setting `api_origins` can name a site.",

@@ -51,6 +51,7 @@ pub enum Domain {
     Alive,
     RecoveryGenesis,
     Note,
+    Request,
 }
 
 impl Domain {
@@ -66,6 +67,7 @@ impl Domain {
             Self::Alive => "minidlt/alive/v1",
             Self::RecoveryGenesis => "minidlt/successor/v1",
             Self::Note => "minidlt/note/v1",
+            Self::Request => "minidlt/request/v1",
         }
     }
 }

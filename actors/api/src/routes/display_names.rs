@@ -41,6 +41,7 @@ pub async fn put(
     let new: NewDisplayName = body::json(&state, own, &request, payload).await?;
     let name = (!new.display_name.is_empty()).then(|| new.display_name.parse::<DisplayName>()).transpose();
     let name = name.map_err(|error| Problem::bad_request(format!("display_name: {error}")))?;
+    caller.confirms(&state, &request)?;
     is_up_to_date(&state).await?;
     let registry = state.api.members.registry();
     if !registry.users.contains_key(&user) {

@@ -1,4 +1,4 @@
-//! Who the caller is, by its certificate, and what the network is: what an application needs before it can sign.
+//! Who the caller is, and what the network is: what an application needs before it can sign.
 
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -9,17 +9,20 @@ use super::status;
 use crate::{
     State, blocking,
     server::{
-        auth::{self, By},
+        auth::{By, Proof},
         cache,
         json::encode,
         problem::Problem,
     },
 };
 
-pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) -> HttpResponse {
+pub async fn get(state: web::Data<State>, By(caller): By) -> HttpResponse {
     let registry = state.api.members.registry();
     let user = registry.users.get(&caller.identity).cloned();
-    let certificate = auth::connected(&request).ok().and_then(|member| member.validity()).map(status::validity);
+    let certificate = match &caller.proof {
+        Proof::Certificate(client) => client.validity().map(status::validity),
+        Proof::Ticket(_) => None,
+    };
     let (identity, roles) = (caller.identity.clone(), caller.roles.clone());
     HttpResponse::Ok().json(minidlt_wire::Caller { identity, roles, user, certificate })
 }

@@ -18,6 +18,7 @@ mod proposals;
 mod records;
 mod registry;
 mod search;
+mod sign_in;
 mod signed;
 mod statements;
 mod status;
@@ -32,7 +33,10 @@ use actix_web::{
 };
 use minidlt_wire::{JSON, OPENAPI};
 
-use self::contracts::{calls, state};
+use self::{
+    contracts::{calls, state},
+    sign_in::{invitations, logins},
+};
 use crate::{console, server::problem::Problem};
 
 /// The handler of the endpoint with this id.
@@ -84,6 +88,21 @@ fn handler(id: &str) -> Route {
         "getPolicyHistory" | "getRecordTypeHistory" | "getContractHistory" => web::to(history::get),
         "listDisplayNames" => web::to(display_names::list),
         "setDisplayName" => web::to(display_names::put),
+        "getSignIn" => web::to(sign_in::get),
+        "goToProvider" => web::to(sign_in::to_provider),
+        "returnFromProvider" => web::to(sign_in::from_provider),
+        "signInByPasskey" => web::to(sign_in::by_passkey),
+        "signInByLink" => web::to(sign_in::by_link),
+        "signOut" => web::to(sign_in::end),
+        "makeLink" => web::to(sign_in::make_link),
+        "listLogins" => web::to(logins::list),
+        "addLogin" => web::to(logins::add),
+        "removeLogin" => web::to(logins::remove),
+        "listInvitations" => web::to(invitations::list),
+        "invite" => web::to(invitations::invite),
+        "withdrawInvitation" => web::to(invitations::withdraw),
+        "readInvitation" => web::to(invitations::read),
+        "acceptInvitation" => web::to(invitations::accept),
         "getIntroduction" => web::to(registry::membership_proof),
         "getContractModule" => web::to(contracts::module),
         "listContractState" => web::to(state::list),

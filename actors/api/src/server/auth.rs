@@ -1,5 +1,5 @@
 //! Authentication and authorisation. The TLS certificate names the member, and the CA of its organisation must have
-//! issued it. What the member may do is decided only by the registry.
+//! issued it; or else the caller has signed in ([`crate::sign_in`]). What the member may do is decided only by the registry.
 
 use std::{
     any::Any,
@@ -28,7 +28,7 @@ use openssl::{ssl::SslRef, x509::X509};
 use thiserror::Error;
 
 use super::{connections, help, problem::Problem};
-use crate::{Api, State};
+use crate::{Api, State, sign_in::Ticket};
 
 /// Why a caller is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -76,25 +76,15 @@ impl Client {
     pub fn validity(&self) -> Option<Validity> {
         Validity::of(&self.certificate).ok()
     }
-
-    /// Why it may not use the API any more. `None` if it may.
-    pub fn why_dismissed(&self, state: &State) -> Option<&'static str> {
-        let reason = self.roles(&state.api).err()?;
-        Some(if reason.is_of_ca() { "its certificate is not trusted any more" } else { "no active member any more" })
-    }
 }
 
-/// Identifies the peer of a new connection, and limits how long sent bytes may stay unacknowledged. actix-http has no
-/// such limit: a peer that stops reading would keep its connection and its buffers for ever.
+/// Identifies the peer of a new connection.
 pub fn on_connect(state: &State, connection: &dyn Any, data: &mut Extensions) {
     let Some(stream) = connection.downcast_ref::<TlsStream<TcpStream>>() else { return };
-    let write_time = state.api.limits.write_time;
-    let keep_alive = socket2::TcpKeepalive::new().with_time(write_time).with_interval(write_time);
-    let socket = socket2::SockRef::from(stream.get_ref());
-    let set = socket.set_tcp_user_timeout(Some(write_time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive));
-    if let Err(error) = set {
-        log::warn!(error:%; "API: a connection goes without a write time limit: {error}");
+    if !connections::admit_source(state, &state.connections.sources, stream.get_ref(), data) {
+        return;
     }
+    connections::limit_writing(state, stream.get_ref());
     let peer = identify(&state.api, stream.ssl());
     if let Err(CallerRefusal::Certificate(TlsRefusal::NoCertificate)) = &peer {
         connections::admit_stranger(state, stream.get_ref(), data);
@@ -119,7 +109,7 @@ fn identify(Api { tls, members, .. }: &Api, ssl: &SslRef) -> Result<Client, Call
 }
 
 /// The roles of an active member.
-fn roles(identity: &Identity, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
+pub fn roles(identity: &Identity, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
     let user = registry.users.get(identity);
     let standing = user.map(|user| user.standing).or_else(|| Some(registry.nodes.get(identity)?.standing));
     match standing {
@@ -131,7 +121,7 @@ fn roles(identity: &Identity, registry: &Registry) -> Result<BTreeSet<Role>, Cal
 }
 
 /// Who is at the other end of the connection by which the request came.
-pub fn connected(request: &HttpRequest) -> Result<Arc<Client>, CallerRefusal> {
+fn connected(request: &HttpRequest) -> Result<Arc<Client>, CallerRefusal> {
     request.conn_data::<Peer>().map_or(Err(TlsRefusal::NoCertificate.into()), |peer| peer.0.clone())
 }
 
@@ -139,14 +129,19 @@ pub fn connected(request: &HttpRequest) -> Result<Arc<Client>, CallerRefusal> {
 pub fn member(state: &State, request: &ServiceRequest) -> Result<Caller, CallerRefusal> {
     let member = connected(request.request())?;
     // Checked again, since the member may have been suspended after it connected.
-    Ok(Caller { roles: member.roles(&state.api)?, identity: member.identity.clone() })
+    Ok(Caller {
+        roles: member.roles(&state.api)?,
+        identity: member.identity.clone(),
+        proof: Proof::Certificate(member),
+    })
 }
 
 /// The answer for those who are no members. Anybody may read how to become one.
 pub fn refusal(state: &State, request: &ServiceRequest, reason: &CallerRefusal) -> HttpResponse {
     match reason {
         _ if request.path() == "/" && request.method() == Method::GET => {
-            help::page((*reason != TlsRefusal::NoCertificate.into()).then(|| reason.to_string()))
+            let sign_in = state.sign_in.as_ref().map(|sign_in| sign_in.settings.url.as_str());
+            help::page((*reason != TlsRefusal::NoCertificate.into()).then(|| reason.to_string()), sign_in)
         }
         // So that others without a certificate find a free place.
         CallerRefusal::Certificate(TlsRefusal::NoCertificate) => closing(&Problem::certificate_required()),
@@ -172,14 +167,50 @@ fn closing(problem: &Problem) -> HttpResponse {
 }
 
 /// The member that sent the request.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     pub identity: Identity,
     /// Empty for a node.
     pub roles: BTreeSet<Role>,
+    pub proof: Proof,
+}
+
+/// By what a caller is known.
+pub enum Proof {
+    Certificate(Arc<Client>),
+    Ticket(Ticket),
 }
 
 impl Caller {
+    /// Why it may not use the API any more. `None` if it may.
+    pub fn why_dismissed(&self, state: &State) -> Option<&'static str> {
+        const INACTIVE: &str = "no active member any more";
+        match &self.proof {
+            Proof::Certificate(client) => {
+                let reason = client.roles(&state.api).err()?;
+                Some(if reason.is_of_ca() { "its certificate is not trusted any more" } else { INACTIVE })
+            }
+            Proof::Ticket(ticket) => {
+                let registry = state.api.members.registry();
+                if state
+                    .sign_in
+                    .as_ref()
+                    .is_some_and(|all| all.user(ticket, &registry).is_ok_and(|user| user == self.identity))
+                {
+                    return None;
+                }
+                Some(if roles(&self.identity, &registry).is_ok() { "not signed in any more" } else { INACTIVE })
+            }
+        }
+    }
+
+    /// Refuses a change that is not signed in itself, unless the caller has a certificate or its key confirms it. So
+    /// whoever captures a session or the provider only reads.
+    pub fn confirms(&self, state: &State, request: &HttpRequest) -> Result<(), Problem> {
+        let (Proof::Ticket(_), Some(sign_in)) = (&self.proof, &state.sign_in) else { return Ok(()) };
+        let key = sign_in.key_of(&self.identity.name, &state.api.members.registry());
+        sign_in.confirm(request, &state.network, &self.identity, &key.ok_or_else(|| Problem::internal("no such user"))?)
+    }
+
     pub fn require(&self, role: Role) -> Result<(), Problem> {
         if self.roles.contains(&role) {
             return Ok(());
@@ -190,6 +221,9 @@ impl Caller {
     /// Refuses who may not stop this node, copy its ledger, and so on.
     pub fn administers(&self, node: &Api) -> Result<(), Problem> {
         self.require(Role::Admin)?;
+        if matches!(self.proof, Proof::Ticket(_)) {
+            return Err(Problem::forbidden("administering a node needs a certificate; use the address of its API"));
+        }
         let own = &node.me.organisation;
         if node.administrators == Administrators::All || self.identity.organisation == *own {
             return Ok(());

@@ -6,12 +6,10 @@
 //! them, use a firewall.
 
 use std::{
-    any::Any,
     net::{IpAddr, Shutdown},
     sync::{Arc, Mutex, PoisonError},
 };
 
-use actix_tls::accept::openssl::TlsStream;
 use actix_web::{dev::Extensions, rt::net::TcpStream};
 use minidlt_protocol::types::{Identity, Name};
 use minidlt_services::{
@@ -19,7 +17,7 @@ use minidlt_services::{
     metrics,
     quota::{Budget, Quotas, Source, quota_of},
 };
-use socket2::SockRef;
+use socket2::{SockRef, TcpKeepalive};
 
 use crate::State;
 
@@ -31,7 +29,7 @@ const SOURCE_SHARE_FULL: &str = "source-share-full";
 const STRANGERS_SHARE_FULL: &str = "strangers-share-full";
 
 pub struct Connections {
-    sources: Arc<Quotas<Source>>,
+    pub sources: Arc<Quotas<Source>>,
     /// The same member may connect from many addresses.
     members: Arc<Quotas<Identity>>,
     organisations: Arc<Quotas<Name>>,
@@ -54,19 +52,28 @@ impl Connections {
     }
 }
 
+/// Limits how long sent bytes may stay unacknowledged. actix-http has no such limit: a peer that stops reading would keep
+/// its connection and its buffers for ever.
+pub fn limit_writing(state: &State, stream: &TcpStream) {
+    let (time, socket) = (state.api.limits.write_time, SockRef::from(stream));
+    let keep_alive = TcpKeepalive::new().with_time(time).with_interval(time);
+    if let Err(error) = socket.set_tcp_user_timeout(Some(time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive)) {
+        log::warn!(error:%; "API: a connection goes without a write time limit: {error}");
+    }
+}
+
 /// Called for each connection after its handshake. Closes it and returns `false` if its source already has its share.
 /// The place in the share is stored with the connection, and so released when it ends.
-pub fn admit(state: &State, connection: &dyn Any, data: &mut Extensions) -> bool {
-    let Some(stream) = connection.downcast_ref::<TlsStream<TcpStream>>() else { return true };
+pub fn admit_source(state: &State, sources: &Arc<Quotas<Source>>, stream: &TcpStream, data: &mut Extensions) -> bool {
     // A connection without a peer address has already ended.
-    let Ok(peer) = stream.get_ref().peer_addr() else { return true };
-    if let Some(place) = state.connections.sources.take(&peer.ip().into(), 1) {
+    let Ok(peer) = stream.peer_addr() else { return true };
+    if let Some(place) = sources.take(&peer.ip().into(), 1) {
         data.insert(place);
         return true;
     }
-    state.tell_refused(peer.ip());
+    state.tell_refused(peer.ip(), sources.quota());
     // If this fails, the connection has already ended.
-    let _ = SockRef::from(stream.get_ref()).shutdown(Shutdown::Both);
+    let _ = SockRef::from(stream).shutdown(Shutdown::Both);
     false
 }
 
@@ -102,11 +109,10 @@ fn place_or_close<T: 'static>(
 }
 
 impl State {
-    fn tell_refused(&self, from: IpAddr) {
+    fn tell_refused(&self, from: IpAddr, share: usize) {
         metrics::count(&self.api.metrics.requests_refused, SOURCE_SHARE_FULL);
-        let Connections { sources, log, .. } = &self.connections;
-        if let Some(more) = log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
-            let (source, share) = (Source::from(from), sources.quota());
+        if let Some(more) = self.connections.log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
+            let source = Source::from(from);
             log::warn!(
                 address:% = from, held_back = more;
                 "API: no connection with {source}: it has {share}, the most that one source may have{more}"

@@ -50,7 +50,7 @@ pub async fn inner(
         }
     };
     request.extensions_mut().insert(caller.clone());
-    quota::within_share(&state, &caller, request, next).await
+    quota::within_share(&state, &caller.identity, request, next).await
 }
 
 /// Handles HEAD like GET. The server then sends the response without its body.

@@ -7,7 +7,7 @@ pub mod cache;
 pub mod connections;
 pub mod cors;
 pub mod format;
-mod help;
+pub mod help;
 pub mod integers;
 pub mod json;
 pub mod middleware;

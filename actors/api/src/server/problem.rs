@@ -207,9 +207,10 @@ impl ResponseError for Problem {
         if let Some(seconds) = self.retry_after_s {
             builder.insert_header((header::RETRY_AFTER, seconds.to_string()));
         }
-        if self.kind == Kind::CertificateRequired {
+        if self.status_code() == StatusCode::UNAUTHORIZED {
             // How a caller can prove who it is (RFC 9110, section 11.6.1).
-            builder.insert_header((header::WWW_AUTHENTICATE, "Certificate"));
+            let scheme = if self.kind == Kind::SignInRequired { "Bearer" } else { "Certificate" };
+            builder.insert_header((header::WWW_AUTHENTICATE, scheme));
         }
         if self.status_code() == StatusCode::INTERNAL_SERVER_ERROR {
             builder.force_close();

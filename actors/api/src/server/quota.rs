@@ -24,7 +24,7 @@ use minidlt_protocol::types::{Identity, Name};
 use minidlt_services::quota::{self, QuotaUsage, Quotas, quota_of};
 use minidlt_wire::limits::SMALL_ANSWER_BYTES;
 
-use super::{auth::Caller, format::Format, problem::Problem};
+use super::{format::Format, problem::Problem};
 use crate::State;
 
 /// A limit on the total use of something, on each caller's share, and on that of each organisation.
@@ -99,7 +99,7 @@ pub fn reserve(state: &State, caller: &Identity, bytes: usize) -> Result<Option<
 /// Limits the requests and the responses of each caller to its share.
 pub async fn within_share(
     state: &State,
-    caller: &Caller,
+    caller: &Identity,
     mut request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
@@ -109,7 +109,7 @@ pub async fn within_share(
     };
     let most = state.requests.callers.most;
     let full = || format!("{most} requests are under way, the most this node serves");
-    let place = match take(&state.requests, &caller.identity, 1, full, "requests") {
+    let place = match take(&state.requests, caller, 1, full, "requests") {
         Ok(place) => place,
         Err(problem) => return Ok(request.into_response(problem.error_response())),
     };
@@ -120,7 +120,7 @@ pub async fn within_share(
         return Ok(until_sent(form.given(response, &held).await, held));
     }
     let size = response.response().body().size();
-    Ok(match room_for(state, &caller.identity, size) {
+    Ok(match room_for(state, caller, size) {
         // The room is for the answer as it was made. It is never much larger in the form that the caller wants.
         Ok(room) => {
             let held = Arc::new((place, room));

@@ -404,7 +404,7 @@ impl Node {
             origins: vec![APP.to_owned()],
             display_names: NameLinks { store: NameStore::open(directory.path()).into(), set: fake.clone().recipient() },
         };
-        let running = start(api, TcpListener::bind("127.0.0.1:0").unwrap(), acceptor).unwrap();
+        let running = start(api, TcpListener::bind("127.0.0.1:0").unwrap(), acceptor, None).unwrap();
         Self {
             network,
             chain,

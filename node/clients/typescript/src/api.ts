@@ -486,6 +486,85 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/invitations": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The invitations that are open or wait to be confirmed
+         * @description This and the next two are for admins and userinvokers of the node's organisation.
+         */
+        get: operations["listInvitations"];
+        put?: never;
+        /** Invite a new user, or one who has lost the key */
+        post: operations["invite"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invitations/{user}/withdraw": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Withdraw an invitation */
+        post: operations["withdrawInvitation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/logins": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The caller's ways to sign in at this node */
+        get: operations["listLogins"];
+        put?: never;
+        /** Add a passkey, or carry the session's login over to a new key */
+        post: operations["addLogin"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/logins/{id}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Remove a login, and end its sessions */
+        post: operations["removeLogin"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me": {
         parameters: {
             query?: {
@@ -1039,6 +1118,183 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/sign-in": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * How people sign in here, and who has
+         * @description At the address for signing in, anybody may use the routes below this path. All others need its cookie, or a bearer token of the provider. There, a change that is not signed in itself also needs the header `minidlt-confirmation: CHALLENGE.SIGNATURE`. The message is `minidlt/request/v1`, a zero byte, the network's id, and after its length in 8 bytes the lines `NAME@ORGANISATION`, the challenge, and `METHOD /path`. Bytes are base64url here.
+         */
+        get: operations["getSignIn"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in-links": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Make a link that signs the caller in, once */
+        post: operations["makeLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/acceptance": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Accept an invitation, which is then used up
+         * @description The new key confirms this request. The login counts once the ledger has that key for the user.
+         */
+        post: operations["acceptInvitation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/callback": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Where the provider sends people back */
+        get: operations["returnFromProvider"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/end": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** End the session */
+        post: operations["signOut"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/invitation": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** What an invitation offers */
+        post: operations["readInvitation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/link": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Sign in with a link, which is then used up */
+        post: operations["signInByLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/passkey": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Sign in with a passkey */
+        post: operations["signInByPasskey"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sign-in/provider": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Sign in with the company's account */
+        get: operations["goToProvider"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/status": {
         parameters: {
             query?: {
@@ -1326,6 +1582,10 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        Acceptance: {
+            login: components["schemas"]["NewLogin"];
+            token: string;
+        };
         /** @description What a node saw in the last hours. */
         Activity: {
             /** @description The time that a sample is about, in seconds. */
@@ -1366,6 +1626,13 @@ export interface components {
             name: components["schemas"]["Name"];
             /** @description The transaction that proposed it. So an approval is valid only for what its signers have seen, not for a later proposal. */
             proposal: components["schemas"]["Hash"];
+        };
+        /** @description What `navigator.credentials.get` answers to the bytes of a challenge. The passkey must have verified its user. */
+        Assertion: {
+            authenticator_data: string;
+            client_data: string;
+            id: string;
+            signature: string;
         };
         /** @description A file that belongs to a record. */
         Attachment: {
@@ -2110,6 +2377,20 @@ export interface components {
             /** @description The changes of validators up to the header, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
         };
+        Invitation: {
+            /** @description The account at the provider with which it was accepted: its e-mail address, or else its subject. */
+            account: string | null;
+            display_name: string | null;
+            expires: components["schemas"]["Time"];
+            invited_by: components["schemas"]["Identity"];
+            /** @description The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it. */
+            public_key: components["schemas"]["PublicKey"] | null;
+            roles: components["schemas"]["UserRole"][];
+            user: components["schemas"]["Identity"];
+        };
+        Invitations: {
+            invitations: components["schemas"]["Invitation"][];
+        };
         /** @description Calls a function of a contract. */
         Invocation: {
             /** @description Any JSON value. If it is left out, it is null. */
@@ -2171,6 +2452,10 @@ export interface components {
             transaction: components["schemas"]["Hash"];
             type: components["schemas"]["Name"];
         };
+        LinkToken: {
+            /** @description The last part of a link. */
+            token: string;
+        };
         /** @description A record type without its schema, which may be large. */
         ListedRecordType: {
             indexes?: string[];
@@ -2186,6 +2471,17 @@ export interface components {
         LogLevel: {
             /** @enum {string} */
             level: "off" | "error" | "warn" | "info" | "debug" | "trace";
+        };
+        Login: {
+            created: components["schemas"]["Time"];
+            device: string;
+            id: string;
+            /** @description The id of its passkey; null for the company's account. */
+            passkey: string | null;
+            sealed_key: string | null;
+        };
+        Logins: {
+            logins: components["schemas"]["Login"][];
         };
         ManyRecords: {
             contents: unknown[];
@@ -2252,6 +2548,32 @@ export interface components {
             /** @description Up to 100 characters of any script, without `@` and without control or invisible ones. Empty to erase it. */
             display_name: string;
         };
+        NewInvitation: {
+            display_name: string | null;
+            /** @description For a new user. They count only when an enrolment with them is signed. */
+            roles: components["schemas"]["UserRole"][];
+            /** @description The user's name in the node's organisation. */
+            user: components["schemas"]["Name"];
+        };
+        NewLink: {
+            /** @description The signing key, encrypted under a secret that the caller adds to the link. The node never sees that. */
+            sealed_key: string | null;
+        };
+        NewLogin: {
+            /** @description What the person knows it by, such as `Chrome on Windows`. */
+            device: string;
+            /** @description If left out, the login is the one of the session. */
+            passkey: components["schemas"]["NewPasskey"] | null;
+            /** @description The signing key. A login counts while the ledger has this key for its user. */
+            public_key: components["schemas"]["PublicKey"];
+            /** @description The signing key, encrypted under a secret that only the passkey gives. */
+            sealed_key: string | null;
+        };
+        NewPasskey: {
+            id: string;
+            /** @description What `getPublicKey()` answers: ES256, EdDSA or RS256. */
+            public_key: string;
+        };
         /** @description As PublicKey. To prepare a change, it may also be in PEM. In hexadecimal, a point with 02 or 03 is taken for one of secp256k1, even if it is one of P-256. */
         NewPublicKey: string;
         /** @description A node. */
@@ -2306,6 +2628,10 @@ export interface components {
             /** @description Files for all members. Send them as the attachments of a private record are sent. */
             documents?: components["schemas"]["Attachment"][];
             type?: components["schemas"]["Name"];
+        };
+        OpenedLink: {
+            sealed_key: string | null;
+            session: components["schemas"]["Session"];
         };
         /** @description What a transaction is to do, and for how many seconds it may wait. */
         Operation: components["schemas"]["RecordOperation"] | components["schemas"]["EvidenceOperation"] | components["schemas"]["ChangeOperation"] | components["schemas"]["ContractOperation"] | components["schemas"]["InvokeOperation"] | components["schemas"]["ReviseOperation"];
@@ -2808,6 +3134,21 @@ export interface components {
             /** @constant */
             status: "sent";
         };
+        /** @description Who has signed in. */
+        Session: {
+            /** @description Unless it is `active`: why, and what to do. */
+            detail: string | null;
+            /** @description The id of the passkey by which the person came, if any. */
+            passkey: string | null;
+            /** @description The key that the user has on the ledger, or will have once it is confirmed. */
+            public_key: components["schemas"]["PublicKey"] | null;
+            /**
+             * @description `unconfirmed`: an invitation is accepted, and the ledger lacks the key. `unknown`: the provider knows the person, and this node does not. `refused`: the user is suspended or revoked, or has another key now.
+             * @enum {string}
+             */
+            state: "active" | "unconfirmed" | "unknown" | "refused";
+            user: components["schemas"]["Identity"] | null;
+        };
         /** @description A new policy, or a new rule for an existing one. */
         SetPolicy: {
             name: components["schemas"]["Name"];
@@ -2840,6 +3181,24 @@ export interface components {
             owner?: components["schemas"]["Name"];
             /** @description The revision from which the row was exported. It then cannot undo a later one. */
             revision?: number;
+        };
+        SignIn: {
+            /** @description Good for one passkey or one confirmation, for ten minutes. */
+            challenge: string;
+            /** @description The id of the network, which a confirmation covers. */
+            network: components["schemas"]["Hash"];
+            /** @description Whose users sign in here. */
+            organisation: components["schemas"]["Name"];
+            /** @description The company's provider. With one, passkeys only unlock keys. */
+            provider: string | null;
+            /** @description Null if the request has none. */
+            session: components["schemas"]["Session"] | null;
+            /** @description Where people sign in; null if this node has no such address. */
+            url: string | null;
+        };
+        SignInLink: {
+            expires: components["schemas"]["Time"];
+            url: string;
         };
         /** @description 64 bytes; for ECDSA R and S. */
         Signature: string;
@@ -3300,11 +3659,13 @@ export interface components {
     headers: never;
     pathItems: never;
 }
+export type Acceptance = components['schemas']['Acceptance'];
 export type Activity = components['schemas']['Activity'];
 export type ActivitySample = components['schemas']['ActivitySample'];
 export type AddOrganisation = components['schemas']['AddOrganisation'];
 export type Answered = components['schemas']['Answered'];
 export type ApproveContract = components['schemas']['ApproveContract'];
+export type Assertion = components['schemas']['Assertion'];
 export type Attachment = components['schemas']['Attachment'];
 export type BackupDirectory = components['schemas']['BackupDirectory'];
 export type BadBlock = components['schemas']['BadBlock'];
@@ -3381,12 +3742,17 @@ export type IndexState = components['schemas']['IndexState'];
 export type IndexedField = components['schemas']['IndexedField'];
 export type Indexes = components['schemas']['Indexes'];
 export type Introduction = components['schemas']['Introduction'];
+export type Invitation = components['schemas']['Invitation'];
+export type Invitations = components['schemas']['Invitations'];
 export type Invocation = components['schemas']['Invocation'];
 export type InvokeOperation = components['schemas']['InvokeOperation'];
 export type KeyRules = components['schemas']['KeyRules'];
 export type KeyedRecord = components['schemas']['KeyedRecord'];
+export type LinkToken = components['schemas']['LinkToken'];
 export type ListedRecordType = components['schemas']['ListedRecordType'];
 export type LogLevel = components['schemas']['LogLevel'];
+export type Login = components['schemas']['Login'];
+export type Logins = components['schemas']['Logins'];
 export type ManyRecords = components['schemas']['ManyRecords'];
 export type MempoolStatus = components['schemas']['MempoolStatus'];
 export type Module = components['schemas']['Module'];
@@ -3396,6 +3762,10 @@ export type NeededPolicy = components['schemas']['NeededPolicy'];
 export type NeededSigner = components['schemas']['NeededSigner'];
 export type NetworkName = components['schemas']['NetworkName'];
 export type NewDisplayName = components['schemas']['NewDisplayName'];
+export type NewInvitation = components['schemas']['NewInvitation'];
+export type NewLink = components['schemas']['NewLink'];
+export type NewLogin = components['schemas']['NewLogin'];
+export type NewPasskey = components['schemas']['NewPasskey'];
 export type NewPublicKey = components['schemas']['NewPublicKey'];
 export type Node = components['schemas']['Node'];
 export type NodeAtHeight = components['schemas']['NodeAtHeight'];
@@ -3404,6 +3774,7 @@ export type Nodes = components['schemas']['Nodes'];
 export type Note = components['schemas']['Note'];
 export type NoteKind = components['schemas']['NoteKind'];
 export type OneRecord = components['schemas']['OneRecord'];
+export type OpenedLink = components['schemas']['OpenedLink'];
 export type Operation = components['schemas']['Operation'];
 export type Organisation = components['schemas']['Organisation'];
 export type OrganisationAtHeight = components['schemas']['OrganisationAtHeight'];
@@ -3456,9 +3827,12 @@ export type RevisionStatus = components['schemas']['RevisionStatus'];
 export type Rows = components['schemas']['Rows'];
 export type RulesStatus = components['schemas']['RulesStatus'];
 export type Sent = components['schemas']['Sent'];
+export type Session = components['schemas']['Session'];
 export type SetPolicy = components['schemas']['SetPolicy'];
 export type SetRecordType = components['schemas']['SetRecordType'];
 export type SheetRow = components['schemas']['SheetRow'];
+export type SignIn = components['schemas']['SignIn'];
+export type SignInLink = components['schemas']['SignInLink'];
 export type Signature = components['schemas']['Signature'];
 export type SignedNote = components['schemas']['SignedNote'];
 export type SignedOperation = components['schemas']['SignedOperation'];
@@ -4411,6 +4785,248 @@ export interface operations {
             };
             /** @description Such as `nothing-certified`. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listInvitations: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The oldest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Invitations"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    invite: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewInvitation"];
+            };
+        };
+        responses: {
+            /** @description The link to pass on. It takes the place of an earlier one for that user. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SignInLink"];
+                };
+            };
+            /** @description Such as `confirmation-required`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    withdrawInvitation: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The user's name. */
+                user: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description It is withdrawn, with the login of whoever accepted it. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Such as `confirmation-required`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listLogins: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Those for the key that the ledger has now. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Logins"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    addLogin: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewLogin"];
+            };
+        };
+        responses: {
+            /** @description It is on this node's disk. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Such as `confirmation-required`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    removeLogin: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The login's `id`. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description It is removed. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Such as `confirmation-required`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -5686,6 +6302,362 @@ export interface operations {
             };
             /** @description Such as `ambiguous-key`, `nothing-certified`. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getSignIn: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description With a new challenge. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SignIn"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    makeLink: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewLink"];
+            };
+        };
+        responses: {
+            /** @description Whoever has it reads as the caller. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SignInLink"];
+                };
+            };
+            /** @description Such as `confirmation-required`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    acceptInvitation: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Acceptance"];
+            };
+        };
+        responses: {
+            /** @description A cookie holds the session. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Session"];
+                };
+            };
+            /** @description Such as `sign-in-refused`, `confirmation-required`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    returnFromProvider: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description On to the console, with a session. */
+            303: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Such as `sign-in-refused`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    signOut: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description It has ended. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    readInvitation: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["LinkToken"];
+            };
+        };
+        responses: {
+            /** @description It is not accepted yet. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Invitation"];
+                };
+            };
+            /** @description Such as `sign-in-refused`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    signInByLink: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["LinkToken"];
+            };
+        };
+        responses: {
+            /** @description A cookie holds the session. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OpenedLink"];
+                };
+            };
+            /** @description Such as `sign-in-refused`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    signInByPasskey: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Assertion"];
+            };
+        };
+        responses: {
+            /** @description A cookie holds the session. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Session"];
+                };
+            };
+            /** @description Such as `sign-in-refused`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    goToProvider: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description On to the provider. */
+            303: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Such as `sign-in-refused`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };

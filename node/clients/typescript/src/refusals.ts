@@ -12,6 +12,21 @@ export class CertificateRequired extends Refused {
   static override readonly kind = "certificate-required";
 }
 
+/** At the address for signing in: the caller has no session, or no good token. Sign in, or get a new token from the provider. */
+export class SignInRequired extends Refused {
+  static override readonly kind = "sign-in-required";
+}
+
+/** A passkey, a link, an invitation or what the provider said does not count. Begin again, or ask for a new invitation. */
+export class SignInRefused extends Refused {
+  static override readonly kind = "sign-in-refused";
+}
+
+/** Who has only signed in asks for a change that is not signed in itself. Send the header `minidlt-confirmation`, or use a certificate. */
+export class ConfirmationRequired extends Refused {
+  static override readonly kind = "confirmation-required";
+}
+
 /** The caller's certificate or roles do not permit it, or a browser asks for a page of another site. See the caller's roles. The setting `api_origins` can name a site. */
 export class Forbidden extends Refused {
   static override readonly kind = "forbidden";

@@ -63,7 +63,7 @@ use crate::{
         search::query::with_conditions,
     },
     server::{
-        auth::{self, By, Client},
+        auth::{By, Caller},
         integers::{self, Integers},
         json::encode,
         problem::Problem,
@@ -139,11 +139,10 @@ pub async fn get(
     // Without `from`, the stream begins with the next block after this moment.
     let next = from.unwrap_or_else(|| state.api.ledger.head().height.next());
     let turns = state.replays.of(&caller.identity);
-    let reader = auth::connected(&request).map_err(|reason| Problem::forbidden(reason.to_string()))?;
     let integers = Integers::of(&request);
     let stream = Stream {
         state,
-        reader,
+        reader: caller,
         integers,
         session,
         taken,
@@ -232,7 +231,7 @@ const PART_BYTES: usize = 1 << 20;
 
 struct Stream {
     state: web::Data<State>,
-    reader: Arc<Client>,
+    reader: Arc<Caller>,
     integers: Integers,
     session: Session,
     taken: watch::Receiver<()>,
@@ -279,7 +278,7 @@ impl Stream {
 
     /// Sends everything from `next` on, until the stream ends.
     async fn deliver(&mut self) -> End {
-        let mut heads = self.state.api.ledger.heads();
+        let (mut heads, mut signed_out) = (self.state.api.ledger.heads(), self.state.signed_out.subscribe());
         loop {
             let head = heads.borrow_and_update().height;
             if let Err(end) = self.catch_up(head).await {
@@ -287,6 +286,7 @@ impl Stream {
             }
             let idle = tokio::select! {
                 changed = heads.changed() => changed.map_err(|_| End::Stopping),
+                _ = signed_out.changed() => Ok(()),
                 changes = next_change(&mut self.proposals) => {
                     self.say(&ProposalsNotice { proposals: ChangeCount { changes } }).await
                 }

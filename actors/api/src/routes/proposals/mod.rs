@@ -127,6 +127,7 @@ pub async fn withdraw(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<String>,
+    request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
     let author = Viewer::new(&state, &caller.identity).find(&id)?.transaction().author.clone();
@@ -140,6 +141,7 @@ pub async fn withdraw(
             "only a node of {organisation} can withdraw it for all: ask that; without one, it waits until it expires"
         )));
     }
+    caller.confirms(&state, &request)?;
     check_not_submitted(&state, id).await?;
     let inbox = state.api.proposals.inbox.clone();
     made_in_turn(&state.shown, &caller.identity, move || Ok(inbox.withdraw(&id)?)).await?;

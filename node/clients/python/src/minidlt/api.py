@@ -21,6 +21,15 @@ class Answered(TypedDict):
     """Usually JSON. Empty if it set none."""
 
 
+class Assertion(TypedDict):
+    """What `navigator.credentials.get` answers to the bytes of a challenge. The passkey must have verified its user."""
+
+    authenticator_data: str
+    client_data: str
+    id: str
+    signature: str
+
+
 class BadBlock(TypedDict):
     height: int
     reason: str
@@ -121,6 +130,11 @@ class Indexes(TypedDict):
     state: IndexState
 
 
+class LinkToken(TypedDict):
+    token: str
+    """The last part of a link."""
+
+
 class LogLevel(TypedDict):
     level: Literal["off", "error", "warn", "info", "debug", "trace"]
 
@@ -144,6 +158,17 @@ class NetworkName(TypedDict):
 class NewDisplayName(TypedDict):
     display_name: str
     """Up to 100 characters of any script, without `@` and without control or invisible ones. Empty to erase it."""
+
+
+class NewLink(TypedDict):
+    sealed_key: str | None
+    """The signing key, encrypted under a secret that the caller adds to the link. The node never sees that."""
+
+
+class NewPasskey(TypedDict):
+    id: str
+    public_key: str
+    """What `getPublicKey()` answers: ES256, EdDSA or RS256."""
 
 
 NewPublicKey: TypeAlias = str
@@ -583,6 +608,22 @@ class Identity(TypedDict):
     organisation: Name
 
 
+class Invitation(TypedDict):
+    account: str | None
+    """The account at the provider with which it was accepted: its e-mail address, or else its subject."""
+    display_name: str | None
+    expires: Time
+    invited_by: Identity
+    public_key: PublicKey | None
+    """The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it."""
+    roles: list[UserRole]
+    user: Identity
+
+
+class Invitations(TypedDict):
+    invitations: list[Invitation]
+
+
 class KeyedRecord(TypedDict):
     """One revision of a record with a key."""
 
@@ -610,6 +651,19 @@ class KeyedRecord(TypedDict):
     """The first is 1."""
     transaction: Hash
     type: Name
+
+
+class Login(TypedDict):
+    created: Time
+    device: str
+    id: str
+    passkey: str | None
+    """The id of its passkey; null for the company's account."""
+    sealed_key: str | None
+
+
+class Logins(TypedDict):
+    logins: list[Login]
 
 
 class ManyRecords(TypedDict):
@@ -641,6 +695,25 @@ class NeededSigner(TypedDict):
     """How many different people are missing. Left out for one."""
     organisation: Name
     role: SignerRole
+
+
+class NewInvitation(TypedDict):
+    display_name: str | None
+    roles: list[UserRole]
+    """For a new user. They count only when an enrolment with them is signed."""
+    user: Name
+    """The user's name in the node's organisation."""
+
+
+class NewLogin(TypedDict):
+    device: str
+    """What the person knows it by, such as `Chrome on Windows`."""
+    passkey: NewPasskey | None
+    """If left out, the login is the one of the session."""
+    public_key: PublicKey
+    """The signing key. A login counts while the ledger has this key for its user."""
+    sealed_key: str | None
+    """The signing key, encrypted under a secret that only the passkey gives."""
 
 
 class Node(TypedDict):
@@ -1005,6 +1078,20 @@ class RulesStatus(TypedDict):
     """Validators that are not connected, or whose programs do not know the newest."""
 
 
+class Session(TypedDict):
+    """Who has signed in."""
+
+    detail: str | None
+    """Unless it is `active`: why, and what to do."""
+    passkey: str | None
+    """The id of the passkey by which the person came, if any."""
+    public_key: PublicKey | None
+    """The key that the user has on the ledger, or will have once it is confirmed."""
+    state: Literal["active", "unconfirmed", "unknown", "refused"]
+    """`unconfirmed`: an invitation is accepted, and the ledger lacks the key. `unknown`: the provider knows the person, and this node does not. `refused`: the user is suspended or revoked, or has another key now."""
+    user: Identity | None
+
+
 class SetPolicy(TypedDict):
     """A new policy, or a new rule for an existing one."""
 
@@ -1012,6 +1099,26 @@ class SetPolicy(TypedDict):
     policy: Policy
     revision: NotRequired[int]
     """The current revision of the policy. Left out if there is no such policy yet."""
+
+
+class SignIn(TypedDict):
+    challenge: str
+    """Good for one passkey or one confirmation, for ten minutes."""
+    network: Hash
+    """The id of the network, which a confirmation covers."""
+    organisation: Name
+    """Whose users sign in here."""
+    provider: str | None
+    """The company's provider. With one, passkeys only unlock keys."""
+    session: Session | None
+    """Null if the request has none."""
+    url: str | None
+    """Where people sign in; null if this node has no such address."""
+
+
+class SignInLink(TypedDict):
+    expires: Time
+    url: str
 
 
 class SignedNote(TypedDict):
@@ -1162,6 +1269,11 @@ class WholeProposalContent(TypedDict):
     record: dict[str, Any]
     seed: Hash
     """32 random bytes, which only the holders know."""
+
+
+class Acceptance(TypedDict):
+    login: NewLogin
+    token: str
 
 
 class Activity(TypedDict):
@@ -1576,6 +1688,11 @@ class NeededPolicy(TypedDict):
     role: NotRequired[SignerRole]
     rule: str
     """In words."""
+
+
+class OpenedLink(TypedDict):
+    sealed_key: str | None
+    session: Session
 
 
 class Policies(TypedDict):

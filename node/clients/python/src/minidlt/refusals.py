@@ -18,6 +18,27 @@ class CertificateRequired(Refused, kind="certificate-required"):
     """
 
 
+class SignInRequired(Refused, kind="sign-in-required"):
+    """At the address for signing in: the caller has no session, or no good token.
+
+    Sign in, or get a new token from the provider.
+    """
+
+
+class SignInRefused(Refused, kind="sign-in-refused"):
+    """A passkey, a link, an invitation or what the provider said does not count.
+
+    Begin again, or ask for a new invitation.
+    """
+
+
+class ConfirmationRequired(Refused, kind="confirmation-required"):
+    """Who has only signed in asks for a change that is not signed in itself.
+
+    Send the header `minidlt-confirmation`, or use a certificate.
+    """
+
+
 class Forbidden(Refused, kind="forbidden"):
     """The caller's certificate or roles do not permit it, or a browser asks for a page of another site.
 

@@ -1,0 +1,149 @@
+//! Invitations. Accepting one grants nothing: its login counts once somebody who may has put its key on the ledger.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_protocol::{
+    display_names::DisplayName,
+    registry::{MemberStatus, Registry, Role},
+    types::Name,
+};
+use minidlt_wire::{self as wire, Acceptance, Invitations, Link, LinkToken, NewInvitation};
+
+use super::{Visit, at_home, change, logins::Additions};
+use crate::{
+    State,
+    server::{
+        audit,
+        auth::{By, Caller},
+        body,
+        parameters::part,
+        problem::Problem,
+    },
+    sign_in::{
+        SignIn, after, digest,
+        logins::{Credential, INVITATION_TIME, Invitation},
+        refused,
+        sessions::{Holder, Session},
+        token,
+    },
+};
+
+fn inviting<'a>(state: &'a State, caller: &Caller) -> Result<&'a SignIn, Problem> {
+    let sign_in = at_home(state, caller)?;
+    caller.require(Role::UserInvoker).or_else(|_| caller.require(Role::Admin))?;
+    Ok(sign_in)
+}
+
+/// Those that are open or wait to be confirmed.
+fn open(sign_in: &SignIn, registry: &Registry) -> Vec<(Name, Invitation)> {
+    let logins = sign_in.logins.now();
+    let open = |user: &Name| Some((user.clone(), logins.invitation(user, sign_in.key_of(user, registry))?.clone()));
+    logins.invitations.keys().filter_map(open).collect()
+}
+
+fn shown(sign_in: &SignIn, (user, invitation): (Name, Invitation)) -> wire::Invitation {
+    let Invitation { roles, display_name, invited_by, expires, public_key, account, .. } = invitation;
+    wire::Invitation { user: sign_in.identity(&user), roles, display_name, invited_by, expires, public_key, account }
+}
+
+pub async fn list(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
+    let sign_in = inviting(&state, &caller)?;
+    let mut all = open(sign_in, &state.api.members.registry());
+    all.sort_by_key(|(_, invitation)| invitation.expires);
+    Ok(HttpResponse::Ok().json(Invitations { invitations: all.into_iter().map(|one| shown(sign_in, one)).collect() }))
+}
+
+pub async fn invite(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let sign_in = inviting(&state, &caller)?;
+    let NewInvitation { user, roles, display_name } = body::json(&state, &caller.identity, &request, payload).await?;
+    let name = display_name.as_deref().map(str::parse::<DisplayName>).transpose();
+    name.map_err(|error| Problem::bad_request(format!("display_name: {error}")))?;
+    let (registry, identity) = (state.api.members.registry(), sign_in.identity(&user));
+    let is_revoked = registry.users.get(&identity).is_some_and(|user| user.standing == MemberStatus::Revoked);
+    if is_revoked || registry.nodes.contains_key(&identity) {
+        return Err(Problem::bad_request(format!("user: {identity} is a node or a revoked user; choose another name")));
+    }
+    caller.confirms(&state, &request)?;
+    let (token, expires) = (token(), after(INVITATION_TIME));
+    let invitation = Invitation {
+        token: Some(digest(&token)),
+        replaces: sign_in.key_of(&user, &registry),
+        roles,
+        display_name,
+        invited_by: caller.identity.clone(),
+        expires,
+        public_key: None,
+        account: None,
+    };
+    change(&state, |logins| logins.invite(user, invitation)).await?;
+    audit::note(&caller.identity, format_args!("has invited {identity}"));
+    Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/invitation/{token}", sign_in.settings.url), expires }))
+}
+
+pub async fn withdraw(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let (sign_in, user): (_, Name) = (inviting(&state, &caller)?, part("user", &path)?);
+    caller.confirms(&state, &request)?;
+    let identity = sign_in.identity(&user);
+    let none = Problem::not_found(format!("{identity} has no open invitation"));
+    change(&state, move |logins| logins.withdraw(&user).then_some(()).ok_or(none)).await?;
+    audit::note(&caller.identity, format_args!("has withdrawn the invitation of {identity}"));
+    Ok(HttpResponse::NoContent().finish())
+}
+
+fn used(sign_in: &SignIn) -> Problem {
+    refused(format!(
+        "this invitation was used, was withdrawn, or is too old; if you have used it, sign in; else ask an administrator \
+         of {} for a new one",
+        sign_in.organisation
+    ))
+}
+
+fn with_token(visit: &Visit, token: &str) -> Result<(Name, Invitation), Problem> {
+    let (all, token) = (open(&visit.sign_in, &visit.state.api.members.registry()), Some(digest(token)));
+    all.into_iter().find(|(_, invitation)| invitation.token == token).ok_or_else(|| used(&visit.sign_in))
+}
+
+pub async fn read(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let LinkToken { token } = visit.body(payload).await?;
+    Ok(HttpResponse::Ok().json(shown(&visit.sign_in, with_token(&visit, &token)?)))
+}
+
+pub async fn accept(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let Acceptance { token, login } = visit.body(payload).await?;
+    let ((user, Invitation { token, .. }), sign_in) = (with_token(&visit, &token)?, &visit.sign_in);
+    let (identity, public_key) = (sign_in.identity(&user), login.public_key);
+    // Otherwise the key that the user has on the ledger could be named, and the login would count at once.
+    sign_in.confirm(&visit.request, &visit.state.network, &identity, &public_key)?;
+    let at_provider = visit.session().and_then(|session| match session.holder.clone() {
+        Holder::Credential(account @ Credential::Account { .. }) => Some((account, session)),
+        _ => None,
+    });
+    let (account, session) = at_provider.unzip();
+    let additions = Additions::new(sign_in, &user, account, login)?;
+    let session = match sign_in.provider {
+        Some(_) => session.ok_or_else(|| refused("sign in with the company's account first"))?,
+        None => Session::of(additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?),
+    };
+    let (account, used) = (session.account.clone(), used(sign_in));
+    change(&visit.state, move |logins| {
+        // Two may accept it at once.
+        let invitation =
+            logins.invitations.get_mut(&user).filter(|invitation| invitation.token == token).ok_or(used)?;
+        (invitation.token, invitation.public_key, invitation.account) = (None, Some(public_key), account);
+        additions.add_to(logins)
+    })
+    .await?;
+    audit::note(&identity, format_args!("has accepted an invitation"));
+    let mut response = HttpResponse::Ok();
+    let person = visit.open(session, &mut response)?;
+    Ok(response.json(person))
+}

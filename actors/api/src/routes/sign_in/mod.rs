@@ -1,0 +1,242 @@
+//! Signing in and out. Anybody may use these routes at the address for signing in, and nobody elsewhere.
+
+pub mod invitations;
+pub mod logins;
+
+use std::{
+    future::{Ready, ready},
+    sync::Arc,
+};
+
+use actix_web::{FromRequest, HttpRequest, HttpResponse, HttpResponseBuilder, dev::Payload, http::header, web};
+use minidlt_protocol::{registry::MemberStatus, types::Name};
+use minidlt_wire::{self as wire, Assertion, Link, LinkToken, NewLink, OpenedLink, SessionState};
+use serde::{Deserialize, de::DeserializeOwned};
+
+use super::submit::is_up_to_date;
+use crate::{
+    State, blocking,
+    server::{
+        audit,
+        auth::{By, Caller, Proof},
+        body,
+        parameters::Query,
+        problem::Problem,
+    },
+    sign_in::{
+        SESSION_COOKIE, SignIn, Ticket, after, digest,
+        listener::shown,
+        logins::{Credential, Logins},
+        passkey,
+        provider::Provider,
+        refused,
+        sessions::{Holder, SESSION_TIME, Session},
+    },
+};
+
+/// Ties the return from the provider to the browser that went there.
+const STATE_COOKIE: &str = "state";
+
+/// A request to the address for signing in.
+pub struct Visit {
+    state: web::Data<State>,
+    sign_in: web::Data<SignIn>,
+    request: HttpRequest,
+}
+
+impl FromRequest for Visit {
+    type Error = Problem;
+    type Future = Ready<Result<Self, Problem>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        let (state, sign_in) = (request.app_data().cloned(), request.app_data().cloned());
+        let visit = state.zip(sign_in).map(|(state, sign_in)| Self { state, sign_in, request: request.clone() });
+        ready(visit.ok_or_else(|| Problem::not_found("people sign in at the url that /v1/sign-in names, not here")))
+    }
+}
+
+impl Visit {
+    async fn body<T: DeserializeOwned>(&self, payload: web::Payload) -> Result<T, Problem> {
+        body::json(&self.state, &self.sign_in.anybody(), &self.request, payload).await
+    }
+
+    fn ticket(&self) -> Option<Ticket> {
+        self.sign_in.cookie(&self.request, SESSION_COOKIE).map(|token| Ticket::Cookie(digest(token)))
+    }
+
+    fn session(&self) -> Option<Session> {
+        self.sign_in.session(&self.ticket()?)
+    }
+
+    fn person(&self, session: &Session) -> wire::Session {
+        self.sign_in.person(&session.holder, &self.state.api.members.registry())
+    }
+
+    /// Opens a session in place of the one that the browser has.
+    fn open(&self, session: Session, response: &mut HttpResponseBuilder) -> Result<wire::Session, Problem> {
+        let person = self.person(&session);
+        let token = self.sign_in.sessions.open(session, person.user.is_some())?;
+        self.end();
+        response.append_header(self.sign_in.set_cookie(SESSION_COOKIE, Some(&token)));
+        if let Some(user) = person.user.as_ref().filter(|_| person.state == SessionState::Active) {
+            log::info!(caller:% = user; "{user} has signed in");
+        }
+        Ok(person)
+    }
+
+    fn end(&self) {
+        if let Some(Ticket::Cookie(id)) = self.ticket() {
+            self.sign_in.sessions.end(&id);
+            self.state.signed_out.send_replace(());
+        }
+    }
+
+    fn provider(&self) -> Result<&Provider, Problem> {
+        self.sign_in.provider.as_ref().ok_or_else(|| Problem::not_found("this node has no provider; use your passkey"))
+    }
+
+    fn shown(&self, answer: Result<HttpResponse, Problem>) -> HttpResponse {
+        answer.unwrap_or_else(|problem| shown(&self.request, &self.sign_in, &problem))
+    }
+}
+
+pub async fn get(state: web::Data<State>, visit: Option<Visit>) -> HttpResponse {
+    let sign_in = state.sign_in.as_deref();
+    let session = visit.and_then(|visit| Some(visit.person(&visit.session()?)));
+    HttpResponse::Ok().json(wire::SignIn {
+        url: sign_in.map(|sign_in| sign_in.settings.url.clone()),
+        organisation: state.api.me.organisation.clone(),
+        network: state.network,
+        provider: sign_in.and_then(|sign_in| Some(sign_in.settings.provider.as_ref()?.issuer.clone())),
+        challenge: sign_in.map(|sign_in| sign_in.challenges.issue()).unwrap_or_default(),
+        // Its passkey was removed.
+        session: session.filter(|session| session.user.is_some() || session.passkey.is_none()),
+    })
+}
+
+pub async fn by_passkey(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let (assertion, sign_in): (Assertion, _) = (visit.body(payload).await?, &visit.sign_in);
+    // Otherwise whoever has left the company would still get in.
+    if sign_in.provider.is_some() {
+        return Err(refused("here, everybody signs in with the company's account"));
+    }
+    let credential = sign_in.logins.now().with_passkey(&assertion.id).map(|login| login.credential.clone());
+    let Some(ref credential @ Credential::Passkey { ref public_key, .. }) = credential else {
+        let organisation = &sign_in.organisation;
+        let advice = format!("choose another, or ask an administrator of {organisation} for an invitation");
+        return Err(refused(format!("this node does not know this passkey; {advice}")));
+    };
+    let challenge = passkey::verify(&assertion, public_key, &sign_in.settings.url);
+    let challenge = challenge.ok_or_else(|| refused("the passkey has not verified you for this page; try again"))?;
+    sign_in.challenges.spend(&challenge).map_err(refused)?;
+    let mut response = HttpResponse::Ok();
+    let person = visit.open(Session::of(credential.clone()), &mut response)?;
+    Ok(response.json(person))
+}
+
+pub async fn by_link(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let LinkToken { token } = visit.body(payload).await?;
+    let used =
+        || refused("this link was used before, or is too old; make a new one in Your key, or with minidlt console");
+    let (session, sealed_key) = visit.sign_in.sessions.follow(&token).ok_or_else(used)?;
+    let mut response = HttpResponse::Ok();
+    let session = visit.open(session, &mut response)?;
+    Ok(response.json(OpenedLink { session, sealed_key }))
+}
+
+pub async fn to_provider(visit: Visit) -> HttpResponse {
+    let answer = async {
+        let state = visit.sign_in.challenges.issue();
+        let address = visit.provider()?.address(&state, &visit.sign_in.challenges).await?;
+        let cookie = visit.sign_in.set_cookie(STATE_COOKIE, Some(&state));
+        Ok(HttpResponse::SeeOther().insert_header((header::LOCATION, address)).append_header(cookie).finish())
+    };
+    visit.shown(answer.await)
+}
+
+/// Providers add parameters of their own.
+#[derive(Deserialize)]
+pub struct Callback {
+    code: Option<String>,
+    state: Option<String>,
+}
+
+pub async fn from_provider(visit: Visit, Query(Callback { code, state }): Query<Callback>) -> HttpResponse {
+    let (sign_in, challenges) = (&visit.sign_in, &visit.sign_in.challenges);
+    let answer = async {
+        let provider = visit.provider()?;
+        let own = sign_in.cookie(&visit.request, STATE_COOKIE);
+        let state = state.filter(|state| Some(state.as_str()) == own && challenges.is_open(state));
+        let stale = "this sign-in was used before, took too long, or began in another browser; sign in again";
+        let state = state.ok_or_else(|| refused(stale))?;
+        let denied = "the provider has not signed you in; try again, or ask those who run it to let you use the ledger";
+        let session = provider.redeem(code.ok_or_else(|| refused(denied))?, &state, challenges).await?;
+        challenges.spend(&state).map_err(refused)?;
+        let mut response = HttpResponse::SeeOther();
+        visit.open(session, &mut response)?;
+        Ok(response
+            .insert_header((header::LOCATION, "/"))
+            .append_header(sign_in.set_cookie(STATE_COOKIE, None))
+            .finish())
+    };
+    visit.shown(answer.await)
+}
+
+pub async fn end(visit: Visit) -> HttpResponse {
+    visit.end();
+    HttpResponse::NoContent().append_header(visit.sign_in.set_cookie(SESSION_COOKIE, None)).finish()
+}
+
+pub async fn make_link(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let (sign_in, user) = (at_home(&state, &caller)?, caller.identity.name.clone());
+    let NewLink { sealed_key } = body::json(&state, &caller.identity, &request, payload).await?;
+    logins::check_size("sealed_key", sealed_key.as_deref())?;
+    caller.confirms(&state, &request)?;
+    // No session outlasts the one that it came from, or links would be a way around the provider.
+    let expires = match &caller.proof {
+        Proof::Certificate(_) => after(SESSION_TIME),
+        Proof::Ticket(ticket) => sign_in.session(ticket).map(|session| session.expires).unwrap_or_default(),
+    };
+    let keys = sign_in.key_of(&user, &state.api.members.registry()).into_iter().collect();
+    let session = Session { holder: Holder::Link { user, keys }, expires, account: None };
+    let (token, expires) = sign_in.sessions.link(session, sealed_key)?;
+    audit::note(&caller.identity, format_args!("has made a link to sign in"));
+    Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))
+}
+
+/// The node's sign-in, if the caller is one of those whom it is for.
+fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<&'a SignIn, Problem> {
+    let none = "nobody signs in at this node; its operator can give it the setting sign_in";
+    let (sign_in, who) = (state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?, &caller.identity);
+    if who.organisation != sign_in.organisation || !state.api.members.registry().users.contains_key(who) {
+        let detail = format!("only users of {} sign in here; ask a node of {}", sign_in.organisation, who.organisation);
+        return Err(Problem::forbidden(detail));
+    }
+    Ok(sign_in)
+}
+
+/// Changes the logins. A node that is behind does not: it would forget those of users whom it does not know yet.
+async fn change<T: Send + 'static>(
+    state: &State,
+    change: impl FnOnce(&mut Logins) -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    is_up_to_date(state).await?;
+    let sign_in: Arc<SignIn> = state.sign_in.clone().ok_or_else(|| Problem::internal("nobody signs in here"))?;
+    let members = state.api.members.clone();
+    let changed = blocking(move || {
+        let key_of = |user: &Name| {
+            let user =
+                members.registry().users.get(&sign_in.identity(user)).map(|user| (user.standing, user.public_key));
+            user.filter(|(standing, _)| *standing != MemberStatus::Revoked).map(|(_, key)| key)
+        };
+        sign_in.logins.change(key_of, change)
+    });
+    let changed = changed.await;
+    state.signed_out.send_replace(());
+    changed
+}

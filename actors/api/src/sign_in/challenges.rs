@@ -1,0 +1,97 @@
+//! Challenges that are good once. Each carries its own proof, so the node remembers only those that were answered, and
+//! a stranger who asks for millions takes no memory.
+
+use std::{
+    collections::BTreeSet,
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
+
+use hmac::{Hmac, Mac as _};
+use minidlt_protocol::types::Timestamp;
+use minidlt_services::clock;
+use sha2::Sha256;
+
+use super::{after, decode, encode, random};
+
+/// Limit: the time to answer a challenge, or to come back from the provider. Then it must be begun again.
+const CHALLENGE_TIME: Duration = Duration::from_secs(600);
+/// Limit: sign-ins and confirmations within the time of a challenge. Further ones are refused.
+const ANSWERED_CHALLENGES: usize = 65_536;
+
+const NONCE_BYTES: usize = 16;
+
+/// A challenge by its end, so that the oldest come first.
+type Challenge = (Timestamp, [u8; NONCE_BYTES]);
+
+pub struct Challenges {
+    secret: [u8; 32],
+    spent: Mutex<BTreeSet<Challenge>>,
+}
+
+impl Challenges {
+    pub fn new(secret: [u8; 32]) -> Self {
+        Self { secret, spent: Mutex::default() }
+    }
+
+    pub fn issue(&self) -> String {
+        self.ending(after(CHALLENGE_TIME))
+    }
+
+    fn ending(&self, end: Timestamp) -> String {
+        let body = [&end.millis().to_be_bytes()[..], &random()[..NONCE_BYTES]].concat();
+        encode(&[&body[..], &self.mac("challenge", &body).finalize().into_bytes()].concat())
+    }
+
+    /// A secret that belongs to a challenge, and that only this node can compute.
+    pub fn derive(&self, purpose: &str, challenge: &str) -> String {
+        encode(&self.mac(purpose, challenge.as_bytes()).finalize().into_bytes())
+    }
+
+    /// Whether [`Self::spend`] would take it.
+    pub fn is_open(&self, text: &str) -> bool {
+        self.read(text).is_some_and(|one| !self.spent.lock().unwrap_or_else(PoisonError::into_inner).contains(&one))
+    }
+
+    /// Call it only when the answer to the challenge is verified.
+    pub fn spend(&self, text: &str) -> Result<(), &'static str> {
+        let mut spent = self.spent.lock().unwrap_or_else(PoisonError::into_inner);
+        // Before it is read: what is forgotten here has ended by then.
+        *spent = spent.split_off(&(clock::now(), [0; NONCE_BYTES]));
+        if spent.len() >= ANSWERED_CHALLENGES {
+            return Err("too many have signed in just now; try again in some minutes");
+        }
+        let is_new = self.read(text).is_some_and(|challenge| spent.insert(challenge));
+        is_new.then_some(()).ok_or("this was used before, or took too long; begin again")
+    }
+
+    fn read(&self, text: &str) -> Option<Challenge> {
+        let bytes = decode(text)?;
+        let (body, tag) = bytes.split_at_checked(8 + NONCE_BYTES)?;
+        self.mac("challenge", body).verify_slice(tag).ok()?;
+        let (end, nonce) = body.split_first_chunk()?;
+        let end = Timestamp::from_millis(u64::from_be_bytes(*end));
+        Some((end, nonce.try_into().ok()?)).filter(|_| clock::now() < end)
+    }
+
+    fn mac(&self, purpose: &str, bytes: &[u8]) -> Hmac<Sha256> {
+        let mac = Hmac::<Sha256>::new_from_slice(&self.secret).expect("a key may have any length");
+        mac.chain_update(purpose).chain_update([0]).chain_update(bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn challenge_is_good_once_in_time_at_its_own_node() {
+        let (own, other) = (Challenges::new([1; 32]), Challenges::new([2; 32]));
+        let challenge = own.issue();
+        assert!(other.spend(&challenge).is_err());
+        assert!(own.is_open(&challenge) && own.spend(&challenge).is_ok());
+        assert!(!own.is_open(&challenge) && own.spend(&challenge).is_err());
+        assert!(own.spend(&own.ending(clock::now())).is_err());
+        assert!(own.spend(&own.issue()[..40]).is_err());
+    }
+}

@@ -1,0 +1,124 @@
+//! The address for signing in. It serves the same routes as the API, with threads and connections of its own, so what
+//! happens here leaves room for those who have a certificate.
+
+use std::{any::Any, io, net::TcpListener, sync::Arc};
+
+use actix_tls::accept::openssl::TlsStream;
+use actix_web::{
+    App, Error, HttpMessage as _, HttpRequest, HttpResponse, HttpServer, ResponseError as _,
+    body::{BoxBody, MessageBody},
+    dev::{Extensions, Server, ServiceRequest, ServiceResponse},
+    http::header,
+    middleware::{Next, from_fn},
+    rt::net::TcpStream,
+    web,
+};
+use minidlt_protocol::types::Identity;
+use minidlt_services::quota::{Quotas, Source, quota_of};
+use minidlt_storage::panics;
+use minidlt_wire::{SIGN_IN, limits::SIGN_IN_CONNECTIONS};
+
+use super::{SignIn, certificate, required};
+use crate::{
+    State, routes,
+    server::{
+        auth::{Caller, Proof, roles},
+        connections, cors, help, middleware,
+        problem::Problem,
+        quota,
+    },
+    tuned,
+};
+
+pub fn serve(state: web::Data<State>, sign_in: Arc<SignIn>, listener: TcpListener) -> io::Result<Server> {
+    let (limits, acceptor) = (state.api.limits, sign_in.settings.certificate.clone().map(certificate::acceptor));
+    let (connected, sources) = (state.clone(), Quotas::new(quota_of(SIGN_IN_CONNECTIONS)));
+    let server = HttpServer::new(move || {
+        panics::contain_thread();
+        App::new()
+            .app_data(state.clone())
+            .app_data(web::Data::from(sign_in.clone()))
+            .wrap(from_fn(guard))
+            .wrap(from_fn(middleware::outer))
+            .configure(routes::configure)
+    });
+    let server = tuned!(server, limits)
+        .workers(1)
+        .max_connections(SIGN_IN_CONNECTIONS)
+        .on_connect(move |connection, data| admit(&connected, &sources, connection, data));
+    Ok(match acceptor {
+        Some(acceptor) => server.listen_openssl(listener, acceptor?)?.run(),
+        None => server.listen(listener)?.run(),
+    })
+}
+
+fn admit(state: &State, sources: &Arc<Quotas<Source>>, connection: &dyn Any, data: &mut Extensions) {
+    // Without TLS, all come from this machine, or through its proxy.
+    if let Some(stream) = connection.downcast_ref::<TcpStream>() {
+        connections::limit_writing(state, stream);
+    } else if let Some(stream) = connection.downcast_ref::<TlsStream<TcpStream>>().map(|stream| stream.get_ref()) {
+        connections::limit_writing(state, stream);
+        connections::admit_source(state, sources, stream, data);
+    }
+}
+
+/// Finds out who sends a request. Only the console's files and the routes for signing in are for everybody.
+async fn guard(
+    state: web::Data<State>,
+    sign_in: web::Data<SignIn>,
+    request: ServiceRequest,
+    next: Next<impl MessageBody + 'static>,
+) -> Result<ServiceResponse<BoxBody>, Error> {
+    match sender(&state, &sign_in, &request).await {
+        Ok(sender) => quota::within_share(&state, &sender, request, next).await,
+        Err(problem) => {
+            let refusal = shown(request.request(), &sign_in, &problem);
+            Ok(request.into_response(refusal))
+        }
+    }
+}
+
+/// Whose share the request takes.
+async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Result<Identity, Problem> {
+    let url = &sign_in.settings.url;
+    // Without TLS, nothing else stops a page whose own name resolves to this machine (DNS rebinding).
+    let host = request.headers().get(header::HOST).map(|host| host.as_bytes()).unwrap_or_default();
+    if !host.eq_ignore_ascii_case(sign_in.authority().as_bytes()) {
+        return Err(Problem::forbidden(format!("open {url} in place of this; a proxy must pass on the header Host")));
+    }
+    let foreign = |_| Problem::forbidden(format!("a page of another site asks for this; open {url} itself"));
+    cors::check_origin(request, &[]).map_err(foreign)?;
+    cors::check_type(request)?;
+    let path = request.path();
+    let signs_in = path.strip_prefix(SIGN_IN).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    if signs_in || path == "/" || path.starts_with("/console/") {
+        return Ok(sign_in.anybody());
+    }
+    let ticket = sign_in.ticket(request.request()).await?;
+    let ticket = ticket.ok_or_else(|| required(format!("sign in at {url}, or send a token of its provider")))?;
+    let registry = state.api.members.registry();
+    let identity = sign_in.user(&ticket, &registry)?;
+    let roles = roles(&identity, &registry).map_err(|refusal| Problem::forbidden(refusal.to_string()))?;
+    request.extensions_mut().insert(Arc::new(Caller {
+        identity: identity.clone(),
+        roles,
+        proof: Proof::Ticket(ticket),
+    }));
+    Ok(identity)
+}
+
+impl SignIn {
+    /// All who have not signed in count as one caller, by this name.
+    pub fn anybody(&self) -> Identity {
+        self.identity(&"anybody".parse().expect("a name"))
+    }
+}
+
+/// A refusal as a page if a person will see it, and else as it is.
+pub fn shown(request: &HttpRequest, sign_in: &SignIn, problem: &Problem) -> HttpResponse {
+    let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
+    match accepted.is_some_and(|accepted| accepted.contains("text/html")) {
+        true => help::refusal(problem, &sign_in.settings.url),
+        false => problem.error_response(),
+    }
+}

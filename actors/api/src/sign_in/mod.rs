@@ -1,0 +1,247 @@
+//! Who somebody without a certificate is.
+//!
+//! ```text
+//! cookie → session ─┐                ┌─ passkey ─┐
+//!                   ├→ what is held ─┼─ account ─┴→ login → user and key ─┬→ registry: active, and has that key?
+//! bearer → token ───┘                └─ link ─────────────→ user and key ─┘
+//! ```
+//!
+//! This way is gone for each request. So nothing here is told of a suspension, a new key or an enrolment: the ledger
+//! decides, and a login that was only asked for is worth nothing.
+
+mod certificate;
+pub mod challenges;
+pub mod listener;
+pub mod logins;
+pub mod passkey;
+pub mod provider;
+pub mod sessions;
+
+use std::{io, path::Path};
+
+use actix_web::{HttpRequest, http::header};
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use minidlt_protocol::{
+    crypto::{Domain, PublicKey, Signature, Statement},
+    registry::Registry,
+    types::{Hash, Identity, Name, Timestamp},
+};
+use minidlt_services::clock;
+use minidlt_wire::{self as wire, CONFIRMATION_HEADER, ProblemKind, SessionState};
+use openssl::{rand::rand_bytes, sha::sha256};
+
+use self::{
+    challenges::Challenges,
+    logins::{Credential, LoginStore},
+    provider::Provider,
+    sessions::{Holder, Session, Sessions},
+};
+use crate::server::{auth::roles, problem::Problem};
+
+pub struct SignIn {
+    pub settings: minidlt_config::SignIn,
+    pub organisation: Name,
+    pub challenges: Challenges,
+    pub logins: LoginStore,
+    pub sessions: Sessions,
+    pub provider: Option<Provider>,
+}
+
+/// By what a request without a certificate names its sender.
+#[derive(Clone)]
+pub enum Ticket {
+    /// The digest of its cookie.
+    Cookie(Hash),
+    /// What a verified token says.
+    Bearer(Box<Session>),
+}
+
+impl SignIn {
+    pub fn open(settings: minidlt_config::SignIn, organisation: Name, data_dir: &Path) -> io::Result<Self> {
+        Ok(Self {
+            challenges: Challenges::new(random()),
+            logins: LoginStore::open(data_dir)?,
+            sessions: Sessions::default(),
+            provider: settings.provider.clone().map(|provider| Provider::new(provider, &settings.url)),
+            settings,
+            organisation,
+        })
+    }
+
+    pub fn identity(&self, user: &Name) -> Identity {
+        Identity::new(user.clone(), self.organisation.clone())
+    }
+
+    /// The key that the ledger has for a user of this organisation.
+    pub fn key_of(&self, user: &Name, registry: &Registry) -> Option<PublicKey> {
+        registry.users.get(&self.identity(user)).map(|user| user.public_key)
+    }
+
+    pub async fn ticket(&self, request: &HttpRequest) -> Result<Option<Ticket>, Problem> {
+        let said = request.headers().get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
+        // A proxy may add a header of another scheme.
+        let Some((_, token)) = said.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) else {
+            return Ok(self.cookie(request, SESSION_COOKIE).map(|token| Ticket::Cookie(digest(token))));
+        };
+        let provider = self.provider.as_ref();
+        let provider = provider.ok_or_else(|| required("this node has no provider, so it takes no tokens"))?;
+        Ok(Some(Ticket::Bearer(provider.bearer(token.trim()).await?.into())))
+    }
+
+    /// `None` if it has ended.
+    pub fn session(&self, ticket: &Ticket) -> Option<Session> {
+        let session = match ticket {
+            Ticket::Cookie(id) => self.sessions.get(id),
+            Ticket::Bearer(session) => Some(Session::clone(session)),
+        };
+        session.filter(|session| clock::now() < session.expires)
+    }
+
+    /// Who holds this, by the ledger as it is now.
+    pub fn person(&self, holder: &Holder, registry: &Registry) -> wire::Session {
+        let passkey = match holder {
+            Holder::Credential(credential) => credential.passkey().map(str::to_owned),
+            Holder::Link { .. } => None,
+        };
+        let nobody =
+            wire::Session { state: SessionState::Unknown, user: None, public_key: None, passkey, detail: None };
+        let admin = format!("an administrator of {}", self.organisation);
+        let Some((user, keys)) = self.user_and_keys(holder, registry) else {
+            let detail = format!("this node knows no user by this sign-in; ask {admin} for an invitation");
+            return wire::Session { detail: Some(detail), ..nobody };
+        };
+        let (identity, on_ledger) = (self.identity(&user), self.key_of(&user, registry));
+        let logins = self.logins.now();
+        let awaited = logins.invitation(&user, on_ledger).and_then(|invitation| invitation.public_key);
+        let awaited = awaited.filter(|key| keys.contains(key));
+        let (state, detail) = match roles(&identity, registry) {
+            _ if awaited.is_some() => (SessionState::Unconfirmed, Some(format!("{admin} has yet to confirm it"))),
+            Err(refusal) => (SessionState::Refused, Some(refusal.to_string())),
+            Ok(_) if on_ledger.is_some_and(|key| keys.contains(&key)) => (SessionState::Active, None),
+            Ok(_) => {
+                let detail = format!("{identity} has another signing key now; ask {admin} for a new invitation");
+                (SessionState::Refused, Some(detail))
+            }
+        };
+        wire::Session { state, user: Some(identity), public_key: awaited.or(on_ledger), detail, ..nobody }
+    }
+
+    /// A user, and the signing keys of which the ledger must have one.
+    fn user_and_keys(&self, holder: &Holder, registry: &Registry) -> Option<(Name, Vec<PublicKey>)> {
+        let credential = match holder {
+            Holder::Link { user, keys } => return Some((user.clone(), keys.clone())),
+            Holder::Credential(credential) => credential,
+        };
+        if let Some(user) = self.listed(credential) {
+            return Some((user.clone(), self.key_of(user, registry).into_iter().collect()));
+        }
+        let logins = self.logins.now();
+        let user = logins.with(credential).next()?.user.clone();
+        Some((user, logins.with(credential).map(|login| login.public_key).collect()))
+    }
+
+    /// The user whom the settings name for this account.
+    pub fn listed(&self, credential: &Credential) -> Option<&Name> {
+        let Credential::Account { subject, .. } = credential else { return None };
+        self.settings.provider.as_ref()?.users.get(subject)
+    }
+
+    /// The user of a ticket, if it may use the API now.
+    pub fn user(&self, ticket: &Ticket, registry: &Registry) -> Result<Identity, Problem> {
+        let session = self.session(ticket).ok_or_else(|| required("the session has ended; sign in again"))?;
+        match self.person(&session.holder, registry) {
+            wire::Session { state: SessionState::Active, user: Some(user), .. } => Ok(user),
+            wire::Session { state: SessionState::Refused, detail, .. } => {
+                Err(Problem::forbidden(detail.unwrap_or_default()))
+            }
+            wire::Session { detail, .. } => Err(required(detail.unwrap_or_default())),
+        }
+    }
+
+    /// Checks that this key has signed the request.
+    pub fn confirm(
+        &self,
+        request: &HttpRequest,
+        network: &Hash,
+        user: &Identity,
+        key: &PublicKey,
+    ) -> Result<(), Problem> {
+        let missing = || {
+            let detail = format!("signing in only lets {user} read; the signing key must confirm this request");
+            Problem::new(ProblemKind::ConfirmationRequired, detail)
+        };
+        let said = request.headers().get(CONFIRMATION_HEADER).and_then(|value| value.to_str().ok()?.split_once('.'));
+        let (challenge, signature) = said.ok_or_else(missing)?;
+        let text = format!("{user}\n{challenge}\n{} {}", request.method(), request.path());
+        let statement = Statement::new(Domain::Request, network, [text.as_bytes()]);
+        let signature = Signature::normalise(key.kind(), &decode(signature).unwrap_or_default());
+        signature.and_then(|signature| key.verify(&statement, &signature)).map_err(|_| missing())?;
+        self.challenges.spend(challenge).map_err(|why| Problem::new(ProblemKind::ConfirmationRequired, why))
+    }
+
+    pub fn cookie<'a>(&self, request: &'a HttpRequest, name: &str) -> Option<&'a str> {
+        let (name, lines) = (self.cookie_name(name), request.headers().get_all(header::COOKIE));
+        let pairs = lines.filter_map(|line| std::str::from_utf8(line.as_bytes()).ok()).flat_map(|line| line.split(';'));
+        pairs.filter_map(|pair| pair.trim().split_once('=')).find(|(one, _)| *one == name).map(|(_, value)| value)
+    }
+
+    /// The header that sets a cookie until the browser ends, or removes it.
+    pub fn set_cookie(&self, name: &str, value: Option<&str>) -> (header::HeaderName, String) {
+        let secure = if self.is_https() { "; Secure" } else { "" };
+        let end = if value.is_none() { "; Max-Age=0" } else { "" };
+        let (name, value) = (self.cookie_name(name), value.unwrap_or_default());
+        (header::SET_COOKIE, format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{end}"))
+    }
+
+    /// Browsers do not keep the ports of a host apart. With the prefix, no other host of the domain can set it.
+    fn cookie_name(&self, name: &str) -> String {
+        let prefix = if self.is_https() { "__Host-" } else { "" };
+        format!("{prefix}minidlt-{name}-{}", self.settings.address.port())
+    }
+
+    fn is_https(&self) -> bool {
+        self.settings.url.starts_with("https:")
+    }
+
+    /// The host and the port that people open.
+    pub fn authority(&self) -> &str {
+        self.settings.url.split_once("://").map_or("", |(_, authority)| authority)
+    }
+}
+
+pub const SESSION_COOKIE: &str = "session";
+
+pub fn required(detail: impl Into<String>) -> Problem {
+    Problem::new(ProblemKind::SignInRequired, detail)
+}
+
+pub fn refused(detail: impl Into<String>) -> Problem {
+    Problem::new(ProblemKind::SignInRefused, detail)
+}
+
+fn random() -> [u8; 32] {
+    let mut bytes = [0; 32];
+    rand_bytes(&mut bytes).expect("the system has random numbers");
+    bytes
+}
+
+/// A secret for a cookie or a link. The node keeps only its [`digest`].
+pub fn token() -> String {
+    encode(&random())
+}
+
+pub fn digest(token: &str) -> Hash {
+    Hash::from_bytes(sha256(token.as_bytes()))
+}
+
+pub fn after(time: std::time::Duration) -> Timestamp {
+    clock::now().plus_millis(time.as_secs() * 1_000)
+}
+
+fn encode(bytes: &[u8]) -> String {
+    URL_SAFE_NO_PAD.encode(bytes)
+}
+
+fn decode(text: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(text).ok()
+}

@@ -1,0 +1,158 @@
+//! Sessions, and the links that open one. Both are in memory only: they end with the node.
+
+use std::{
+    collections::HashMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use minidlt_protocol::{
+    crypto::PublicKey,
+    types::{Hash, Name, Timestamp},
+};
+use minidlt_services::clock;
+
+use super::{after, digest, logins::Credential, token};
+use crate::server::problem::Problem;
+
+/// Limit: how long a session lasts. Then the person signs in again.
+pub const SESSION_TIME: Duration = Duration::from_secs(12 * 3_600);
+/// Limit: how long a link that signs somebody in is good.
+const LINK_TIME: Duration = Duration::from_secs(3_600);
+/// Limit: sessions of a node. Those of people who are no users end first; then new ones get 429.
+const SIGNED_IN: usize = 16_384;
+/// Limit: sessions of one passkey or account, and sessions by link and open links of one user. Then the oldest ends.
+const SESSIONS_OF_ONE: usize = 16;
+
+/// What somebody has shown to hold.
+#[derive(Clone, PartialEq, Eq)]
+pub enum Holder {
+    Credential(Credential),
+    /// A link of this user. It counts while the ledger has one of these keys.
+    Link {
+        user: Name,
+        keys: Vec<PublicKey>,
+    },
+}
+
+#[derive(Clone)]
+pub struct Session {
+    pub holder: Holder,
+    pub expires: Timestamp,
+    /// What the provider calls the person.
+    pub account: Option<String>,
+}
+
+impl Session {
+    pub fn of(credential: Credential) -> Self {
+        Self { holder: Holder::Credential(credential), expires: after(SESSION_TIME), account: None }
+    }
+}
+
+struct Entry {
+    session: Session,
+    ends: Timestamp,
+    kind: Kind,
+}
+
+#[derive(PartialEq, Eq)]
+enum Kind {
+    OfUser,
+    /// Anybody may have an account at a provider.
+    OfStranger,
+    Link {
+        sealed_key: Option<String>,
+    },
+}
+
+#[derive(Default)]
+pub struct Sessions(Mutex<HashMap<Hash, Entry>>);
+
+impl Sessions {
+    /// Returns the cookie's value.
+    pub fn open(&self, session: Session, is_of_user: bool) -> Result<String, Problem> {
+        let kind = if is_of_user { Kind::OfUser } else { Kind::OfStranger };
+        self.insert(Entry { ends: session.expires, session, kind })
+    }
+
+    /// Returns the token of a link that opens this session, and until when it does.
+    pub fn link(&self, session: Session, sealed_key: Option<String>) -> Result<(String, Timestamp), Problem> {
+        let ends = after(LINK_TIME).min(session.expires);
+        Ok((self.insert(Entry { session, ends, kind: Kind::Link { sealed_key } })?, ends))
+    }
+
+    /// Uses a link up. Returns its session, which is not open yet, and its sealed key.
+    pub fn follow(&self, token: &str) -> Option<(Session, Option<String>)> {
+        let (mut all, id) = (self.all(), digest(token));
+        all.get(&id).filter(|entry| entry.is_link() && clock::now() < entry.ends)?;
+        let Entry { session, kind: Kind::Link { sealed_key }, .. } = all.remove(&id)? else { return None };
+        Some((session, sealed_key))
+    }
+
+    pub fn get(&self, id: &Hash) -> Option<Session> {
+        self.all().get(id).filter(|entry| !entry.is_link()).map(|entry| entry.session.clone())
+    }
+
+    pub fn set_holder(&self, id: &Hash, holder: Holder) {
+        self.all().entry(*id).and_modify(|entry| entry.session.holder = holder);
+    }
+
+    pub fn end(&self, id: &Hash) {
+        self.all().remove(id);
+    }
+
+    fn insert(&self, new: Entry) -> Result<String, Problem> {
+        let (mut all, now) = (self.all(), clock::now());
+        let is_full = all.len() >= SIGNED_IN;
+        all.retain(|_, entry| now < entry.ends && !(is_full && entry.kind == Kind::OfStranger));
+        let own =
+            all.iter().filter(|(_, one)| one.session.holder == new.session.holder && one.is_link() == new.is_link());
+        let own: Vec<_> = own.map(|(id, entry)| (entry.ends, *id)).collect();
+        if let Some((_, oldest)) = own.iter().min().filter(|_| own.len() >= SESSIONS_OF_ONE) {
+            all.remove(oldest);
+        }
+        if all.len() >= SIGNED_IN {
+            return Err(Problem::too_many_requests(format!("{SIGNED_IN} are signed in, the most this node serves")));
+        }
+        let token = token();
+        all.insert(digest(&token), new);
+        Ok(token)
+    }
+
+    fn all(&self) -> MutexGuard<'_, HashMap<Hash, Entry>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Entry {
+    fn is_link(&self) -> bool {
+        matches!(self.kind, Kind::Link { .. })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of(subject: &str) -> Session {
+        Session::of(Credential::Account { issuer: String::new(), subject: subject.into() })
+    }
+
+    #[test]
+    fn link_is_no_cookie_and_works_once() {
+        let sessions = Sessions::default();
+        let (link, cookie) = (sessions.link(of("a"), None).unwrap().0, sessions.open(of("a"), true).unwrap());
+        assert!(sessions.get(&digest(&link)).is_none() && sessions.follow(&cookie).is_none());
+        assert!(sessions.follow(&link).is_some() && sessions.follow(&link).is_none());
+        assert!(sessions.get(&digest(&cookie)).is_some());
+    }
+
+    #[test]
+    fn one_person_ends_only_own_sessions() {
+        let sessions = Sessions::default();
+        let other = sessions.open(of("b"), true).unwrap();
+        (0..100).for_each(|_| drop(sessions.open(of("a"), true).unwrap()));
+        assert_eq!(sessions.all().len(), 1 + SESSIONS_OF_ONE);
+        assert!(sessions.get(&digest(&other)).is_some());
+    }
+}

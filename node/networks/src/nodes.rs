@@ -57,7 +57,13 @@ pub enum StartError {
 }
 
 impl Node {
-    pub fn start(directory: &Path, health: SocketAddr, ctrl_c: CtrlC) -> Result<Self, StartError> {
+    /// `sign_in` is an address for signing in that its settings lack.
+    pub fn start(
+        directory: &Path,
+        health: SocketAddr,
+        sign_in: Option<SocketAddr>,
+        ctrl_c: CtrlC,
+    ) -> Result<Self, StartError> {
         let path = log_of(directory);
         let unwritable = |reason| StartError::Log { path: path.clone(), reason };
         let output = File::options().create(true).append(true).open(&path).map_err(unwritable)?;
@@ -65,6 +71,7 @@ impl Node {
         let failed = |reason| StartError::Run { directory: directory.into(), reason };
         let mut command = Command::new(env::current_exe().map_err(failed)?);
         command.arg("start").arg(directory).stdin(Stdio::null()).stdout(output).stderr(errors);
+        command.envs(sign_in.map(|address| ("MINIDLT_SIGN_IN__ADDRESS", address.to_string())));
         if ctrl_c == CtrlC::SparesNodes {
             command.process_group(0);
         }

@@ -6,6 +6,7 @@ mod bench;
 mod blocks;
 mod check_config;
 mod compare;
+mod console;
 mod contract;
 mod deliver;
 mod demo;
@@ -74,6 +75,7 @@ commands! {
     Archive(archive::ArchiveCommand),
     Restore(restore::Restore),
     Revive(revive::Revive),
+    Console(console::ConsoleCommand),
     Submit(submit::flags::Submit),
     Record(record::RecordCommand),
     Documents(documents::Documents),

@@ -54,7 +54,7 @@ impl Cluster {
         for node in &network.nodes {
             let health = SocketAddr::from((Ipv4Addr::LOCALHOST, node.health_port()));
             let directory = cluster.directory.join(node.name.as_str());
-            cluster.nodes.push(Node::start(&directory, health, CtrlC::ReachesNodes)?);
+            cluster.nodes.push(Node::start(&directory, health, None, CtrlC::ReachesNodes)?);
         }
         Ok(cluster)
     }

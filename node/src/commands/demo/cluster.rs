@@ -41,8 +41,8 @@ impl Cluster {
         let places = network::read(&site, wish)?;
         places.iter().try_for_each(Place::check_free)?;
         let mut cluster = Self { site, places, nodes: Vec::new(), left: false };
-        for Place { directory, health, .. } in &cluster.places {
-            let node = Node::start(directory, *health, CtrlC::SparesNodes)?;
+        for place @ Place { directory, health, .. } in &cluster.places {
+            let node = Node::start(directory, *health, place.free_for_sign_in(&cluster.places), CtrlC::SparesNodes)?;
             let id = node.process.id();
             cluster.nodes.push(node);
             Process::record(directory, id).map_err(|reason| DemoError::File { path: directory.clone(), reason })?;

@@ -41,7 +41,7 @@ use minidlt_config::{
 use minidlt_import::{Format, RecordError, Records};
 use minidlt_networks::{
     interrupt::{Interrupts, Signal},
-    layout::{LayoutError, P12_PASSWORD},
+    layout::LayoutError,
     nodes::{log_of, name_of},
 };
 use minidlt_protocol::{limits::MAX_VALIDATORS, types::Hash, vote::ConsensusMode};
@@ -243,7 +243,8 @@ impl Demo {
     ) -> Result<(), Failure> {
         interrupts.unless_told(cluster.ready()).await??;
         note(format_args!("{} nodes are ready", cluster.places.len()));
-        let printed = self.print_places(cluster, &Users::of(&cluster.site)?);
+        let users = Users::of(&cluster.site)?;
+        let printed = self.print_places(cluster, &users);
         // Detached nodes run on, even if nobody reads where they are.
         if !self.detach {
             printed?;
@@ -255,6 +256,9 @@ impl Demo {
             }
             None => None,
         };
+        if self.run_by.is_none() {
+            interrupts.unless_told(print_links(&users)).await?;
+        }
 
         if self.detach {
             cluster.leave();
@@ -292,8 +296,6 @@ impl Demo {
         }
         if let Some(user) = submitter.or(admin).filter(|_| self.run_by.is_none()) {
             writeln!(out, "or:   minidlt status --as {}", typed(user))?;
-            let how = format!("import {} (its password is {P12_PASSWORD})", user.join("tls.p12").display());
-            writeln!(out, "or:   in a browser, {how}, and open {}", first.url())?;
         }
         Ok(())
     }
@@ -315,6 +317,23 @@ impl Demo {
             Err(failure) => Ok(Some(failure.tell_now())),
         }
     }
+}
+
+/// Prints links that open the console. They come last, where people look.
+async fn print_links(users: &Users) {
+    let admin = users.admin.iter().filter(|admin| Some(*admin) != users.submitter.as_ref());
+    for user in users.submitter.iter().chain(admin) {
+        let link = async {
+            let session = Session::open(user, None, &[], say::notices())?;
+            Ok::<_, ClientError>((session.user.identity.clone(), session.console_link(true).await?))
+        };
+        match link.await {
+            // If nobody reads the output, the next write fails, too.
+            Ok((who, link)) => drop(writeln!(say::out(), "open the console as {who}:  {link}")),
+            Err(error) => return note(format_args!("no link to the console: {error}")),
+        }
+    }
+    note("each link works once; minidlt console --as USER prints another");
 }
 
 fn submitter(site: &Site) -> Result<Session, Failure> {

@@ -31,6 +31,8 @@ pub struct Place {
     pub api: SocketAddr,
     pub health: SocketAddr,
     peers: SocketAddr,
+    /// If its settings have one.
+    sign_in: Option<SocketAddr>,
 }
 
 /// Reads the network of a site. Refuses one that was not asked for.
@@ -87,7 +89,7 @@ impl Place {
     fn read(directory: PathBuf) -> Result<Self, DemoError> {
         let settings = minidlt_config::load(&directory, Flags::default())?;
         let (api, peers, health) = (settings.api_listen, settings.peers_listen, settings.health_listen);
-        Ok(Self { directory, api, health, peers })
+        Ok(Self { directory, api, health, peers, sign_in: settings.sign_in.map(|sign_in| sign_in.address) })
     }
 
     /// The URL of its API, with an address that this machine can reach and that its certificate has.
@@ -99,7 +101,19 @@ impl Place {
     /// Fails if others listen on its ports: nodes of another network would answer in place of this one's.
     pub fn check_free(&self) -> Result<(), DemoError> {
         let node = name_of(&self.directory);
-        [self.api, self.peers, self.health].into_iter().try_for_each(|address| check_free(&node, address))
+        self.addresses().try_for_each(|address| check_free(&node, address))
+    }
+
+    /// The port after its others, unless it has an address for signing in or that port is taken. It is not written to
+    /// the node's file, which earlier releases would then refuse.
+    pub fn free_for_sign_in(&self, all: &[Self]) -> Option<SocketAddr> {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.health.port().checked_add(1)?));
+        let is_of_a_node = all.iter().flat_map(Self::addresses).any(|one| one.port() == address.port());
+        (self.sign_in.is_none() && !is_of_a_node && listen(address).is_ok()).then_some(address)
+    }
+
+    fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        [self.api, self.peers, self.health].into_iter().chain(self.sign_in)
     }
 }
 

@@ -14,6 +14,7 @@ pub mod proposals;
 pub mod record_types;
 mod records;
 mod retry;
+mod sign_in;
 pub mod simulation;
 pub mod status;
 pub mod transactions;

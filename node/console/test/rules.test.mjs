@@ -92,7 +92,7 @@ describe("rules", { skip }, () => {
     await proposal.getByText("at least 0.5").waitFor();
     await people.signInInbox(title, "admin-Org02", "admin-Org03");
 
-    await page.getByRole("link", { name }).click();
+    await page.getByRole("main").getByRole("link", { name }).click();
     const entry = page.getByRole("region", { name: "Record type" });
     await entry.getByText("an admin of the organisation that the record names at /seller").waitFor();
     await part(page, "History")

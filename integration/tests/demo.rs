@@ -87,12 +87,10 @@ fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
     assert!(demo.saw("4 nodes are ready"), "{:?}", demo.seen);
     assert!(demo.seen.contains(&format!("{TRADES} committed, 0 rejected, 0 dumped")), "{:?}", demo.seen);
     assert!(!demo.seen.iter().any(|line| line.contains(r"\n")), "no line break is escaped: {:?}", demo.seen);
-    let bundle = network.join("users/trader/tls.p12");
-    assert!(
-        bundle.exists() && demo.saw(&format!("or:   in a browser, import {} ", bundle.display())),
-        "{:?}",
-        demo.seen
-    );
+    for user in ["trader@Org01", "admin@Org01"] {
+        let link = format!("open the console as {user}:  http://localhost:{}/#/link/", workspace.base_port + 3);
+        assert!(demo.saw(&link), "{:?}", demo.seen);
+    }
     let blocks: Vec<(u64, u64)> = demo.seen.iter().filter_map(|line| block(line)).collect();
     let heights: Vec<u64> = blocks.iter().map(|(height, _)| *height).collect();
     assert_eq!(heights, (1..=heights.len() as u64).collect::<Vec<_>>(), "each block is shown once, in order");
@@ -156,7 +154,7 @@ fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
     let curl = run(Command::new("sh").args(["-c", &format!("{} --fail", hint("try:  "))]));
     assert!(curl.contains("node0"), "{curl}");
     run(&mut workspace.minidlt(&hint("or:   minidlt ").split(' ').collect::<Vec<_>>()));
-    assert!(said.contains(&workspace.network().join("users/clerk/tls.p12").display().to_string()), "{said}");
+    assert!(said.contains("open the console as clerk@A:  http://localhost:"), "{said}");
     run(&mut workspace.minidlt(&["demo", "stop"]));
 
     fs::remove_dir_all(workspace.network().join("users/clerk")).expect("removed");

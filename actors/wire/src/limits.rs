@@ -99,9 +99,10 @@ impl Limits {
     }
 }
 
-/// Connections at the address for signing in. Further ones wait. With TLS, one source may have a quarter. All who have not
-/// signed in count as one caller.
+/// Connections at the address for signing in. Further ones wait. With TLS, one source may have a quarter.
 pub const SIGN_IN_CONNECTIONS: usize = 1_024;
+/// Largest body of somebody who is signing in. Beyond it: 413. It must come within `head_time`.
+pub const SIGN_IN_BYTES: usize = 8 << 10;
 /// Answers above this size count as large.
 pub const SMALL_ANSWER_BYTES: u64 = 64 << 10;
 /// Frames in memory that streams do not share: of old or large blocks, with private records, of a contract's events.

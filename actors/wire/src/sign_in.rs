@@ -61,9 +61,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<Logins>(200, "Those for the key that the ledger has now.")
             .problems([NotFound]),
         confirmed("addLogin", "POST /v1/logins", "Add a passkey, or carry the session's login over to a new key")
+            .details("A new key confirms this request, too. The header then has both, with a comma between them.")
             .takes::<NewLogin>()
             .answers_nothing(204, "It is on this node's disk."),
-        confirmed("removeLogin", "POST /v1/logins/{id}/remove", "Remove a login, and end its sessions")
+        confirmed("removeLogin", "POST /v1/logins/{id}/remove", "Remove a login, and end the user's other sessions")
             .variable::<String>("The login's `id`.")
             .answers_nothing(204, "It is removed."),
         Endpoint::new("listInvitations", "GET /v1/invitations", "The invitations that are open or wait to be confirmed")

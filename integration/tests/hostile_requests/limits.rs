@@ -13,12 +13,12 @@ use std::{
 
 use minidlt_integration::{
     Author, CBOR, Client, Cluster, Load, Mode, PATIENCE, Plan, commands::done, contracts::deploy, figures::knob,
-    peer::Credentials, root, until,
+    free_base_port, peer::Credentials, root, until,
 };
 use minidlt_protocol::transaction::{Content, Operation};
 use serde_json::json;
 
-use self::Trial::{Inner, Quick, Slow};
+use self::Trial::{Elsewhere, Inner, Quick, Slow};
 use super::{
     assert_unharmed,
     wire::{Wire, head, held, loopback, socket, subscription, websocket_head},
@@ -30,6 +30,7 @@ const KIB: usize = 1 << 10;
 const MIB: usize = 1 << 20;
 const SUBMIT: &str = "/v1/transactions";
 const PREPARE: &str = "/v1/transactions/prepare";
+const LINKS: &str = "/v1/sign-in-links";
 const SPIN: &str = "/v1/contracts/spinner/query/spin";
 
 enum Trial {
@@ -37,6 +38,8 @@ enum Trial {
     Slow(fn(&mut Site)),
     /// No caller can ask for more of it.
     Inner,
+    /// It needs a provider, hours or thousands of people. The console's tests of signing in, or its module's, try it.
+    Elsewhere,
 }
 
 /// The names of limits, and their trial. In brackets is what has no constant.
@@ -106,6 +109,17 @@ const LIMITS: &[(&str, Trial)] = &[
     ("PING_EVERY", Inner),
     ("SCANNED_CALLS", Inner),
     ("EVENT_MESSAGE_BYTES", Quick(large_frame)),
+    ("SIGN_IN_CONNECTIONS", Slow(|site| silent_crowd(site.sign_in, 10_240, 1_024))),
+    (
+        "LOGIN_FIELD_BYTES",
+        Quick(|site| site.at_once(1, LINKS, &json!({ "sealed_key": "a".repeat(14_000) }).to_string(), &[400])),
+    ),
+    ("SIGN_IN_BYTES", Quick(|site| assert_eq!(site.signs_in_with(&"a".repeat(80 * KIB)), Some(413)))),
+    ("SESSIONS_OF_ONE", Quick(links)),
+    ("INVITATIONS", Slow(invitations)),
+    ("ANSWERED_CHALLENGES CHALLENGE_TIME INVITATION_TIME LOGINS LOGINS_OF_ONE SIGNED_IN", Elsewhere),
+    ("PROVIDER_TIME PROVIDER_PAUSE", Elsewhere),
+    ("PROVIDER_BYTES PROVIDER_KEYS_TIME REDEMPTIONS SITE_CERTIFICATE_TIME SESSION_TIME LINK_TIME", Inner),
     ("CONNECTIONS TIME", Slow(health_port)),
     ("ANSWER", Inner),
     ("UNDECIDED", Inner),
@@ -115,6 +129,8 @@ const LIMITS: &[(&str, Trial)] = &[
 struct Site {
     cluster: Cluster,
     admin: Credentials,
+    /// The port for signing in.
+    sign_in: u16,
     /// The paths of a transaction of 900 kB, and of an attachment.
     large: String,
     attachment: String,
@@ -122,7 +138,9 @@ struct Site {
 
 impl Site {
     fn start() -> Self {
-        let cluster = Cluster::start(2, Mode::Bft);
+        let (mut cluster, sign_in) = (Cluster::init(2, Mode::Bft), free_base_port(1));
+        cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{sign_in}'}}\n"));
+        cluster.start_all();
         let spinner = r#"(module (memory (export "memory") 1) (func (export "spin") (loop (br 0))))"#;
         deploy(&cluster, "spinner", &wat::parse_str(spinner).expect("WebAssembly"));
         let admin = Author::of(&cluster, "admin");
@@ -139,7 +157,7 @@ impl Site {
         let said = done(&cluster, "admin", &private);
         let id = said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("its id");
         let attachment = format!("/v1/transactions/{id}/attachments/record.json");
-        Self { admin: Credentials::of(&cluster.user("admin")), cluster, large, attachment }
+        Self { admin: Credentials::of(&cluster.user("admin")), cluster, sign_in, large, attachment }
     }
 
     fn api(&self) -> u16 {
@@ -164,6 +182,14 @@ impl Site {
             let chunk = format!("{chunked}{size:x}\r\n{}", " ".repeat(limit + 1));
             assert_eq!(self.sending(chunk).status(), Some(413), "{path}");
         }
+    }
+
+    fn signs_in_with(&self, token: &str) -> Option<u16> {
+        let body = json!({ "token": token }).to_string();
+        let request = head("POST", "/v1/sign-in/link", &format!("Content-Length: {}\r\n", body.len()));
+        let mut wire = Wire::plain(self.sign_in, 2);
+        wire.send(request.replace("localhost", &format!("localhost:{}", self.sign_in)) + &body);
+        wire.status()
     }
 
     fn sequence(&self, query: &str, items: usize) -> u16 {
@@ -396,7 +422,7 @@ fn limits_hold_at_ten_times_their_size() {
         let trial = match trial {
             Quick(trial) => trial,
             Slow(trial) if is_long() => trial,
-            Slow(_) | Inner => continue,
+            Slow(_) | Inner | Elsewhere => continue,
         };
         if catch_unwind(AssertUnwindSafe(|| trial(&mut site))).is_err() {
             broken.push(name);
@@ -407,6 +433,26 @@ fn limits_hold_at_ten_times_their_size() {
         println!("{:5.1} s {:4} MiB  {name}", began.elapsed().as_secs_f64(), site.cluster.peak_memory(0));
     }
     assert!(broken.is_empty(), "{broken:?}");
+}
+
+/// The answer of the admin's node to each of these bodies, one after the other.
+fn post_each(site: &Site, path: &str, bodies: impl Iterator<Item = String>) -> Vec<(u16, String)> {
+    let (mut client, head) = (Client::new(&site.cluster, 0, "admin"), format!("POST {path} HTTP/1.1\r\n"));
+    bodies.map(|body| client.request(&head, body.as_bytes(), PATIENCE).expect("an answer")).collect()
+}
+
+fn links(site: &mut Site) {
+    let opens = |(_, link): &(u16, String)| {
+        let token = link.split_once("/#/link/").and_then(|(_, rest)| rest.split('"').next()).expect("a token");
+        site.signs_in_with(token) == Some(200)
+    };
+    assert_eq!(post_each(site, LINKS, (0..160).map(|_| "{}".into())).iter().filter(|link| opens(link)).count(), 16);
+}
+
+fn invitations(site: &mut Site) {
+    let answers =
+        post_each(site, "/v1/invitations", (0..10_000).map(|at| json!({ "user": format!("u{at}") }).to_string()));
+    assert!(answers.iter().enumerate().all(|(at, (status, _))| *status == if at < 1_000 { 200 } else { 429 }));
 }
 
 fn many_rows(site: &mut Site) {

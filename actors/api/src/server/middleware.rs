@@ -28,9 +28,13 @@ pub async fn outer(
         Ok(()) => next.call(request).await?.map_into_boxed_body(),
         Err(problem) => request.into_response(problem.error_response()),
     };
-    let mut response = problem::finish(&state, response);
+    Ok(finish(&state, response))
+}
+
+pub fn finish(state: &State, response: ServiceResponse) -> ServiceResponse {
+    let mut response = problem::finish(state, response);
     cache::nowhere_by_default(response.headers_mut());
-    Ok(response)
+    response
 }
 
 /// Refuses forms and strangers, and callers that use more than their share.
@@ -62,7 +66,7 @@ pub async fn head_as_get<B: MessageBody>(
     next.call(request).await
 }
 
-fn take_head_as_get(request: &mut ServiceRequest) {
+pub fn take_head_as_get(request: &mut ServiceRequest) {
     if request.method() == Method::HEAD {
         request.head_mut().method = Method::GET;
     }

@@ -2,21 +2,22 @@
 //! a stranger who asks for millions takes no memory.
 
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
     sync::{Mutex, PoisonError},
     time::Duration,
 };
 
 use hmac::{Hmac, Mac as _};
-use minidlt_protocol::types::Timestamp;
+use minidlt_protocol::types::{Hash, Timestamp};
 use minidlt_services::clock;
 use sha2::Sha256;
 
-use super::{after, decode, encode, random};
+use super::{after, decode, digest, encode, random};
 
 /// Limit: the time to answer a challenge, or to come back from the provider. Then it must be begun again.
 const CHALLENGE_TIME: Duration = Duration::from_secs(600);
-/// Limit: sign-ins and confirmations within the time of a challenge. Further ones are refused.
+/// Limit: sign-ins and confirmations within the time of a challenge. One person may have a 64th. Further ones
+/// are refused.
 const ANSWERED_CHALLENGES: usize = 65_536;
 
 const NONCE_BYTES: usize = 16;
@@ -26,7 +27,8 @@ type Challenge = (Timestamp, [u8; NONCE_BYTES]);
 
 pub struct Challenges {
     secret: [u8; 32],
-    spent: Mutex<BTreeSet<Challenge>>,
+    /// Each with the digest of who answered it.
+    spent: Mutex<BTreeMap<Challenge, Hash>>,
 }
 
 impl Challenges {
@@ -50,18 +52,22 @@ impl Challenges {
 
     /// Whether [`Self::spend`] would take it.
     pub fn is_open(&self, text: &str) -> bool {
-        self.read(text).is_some_and(|one| !self.spent.lock().unwrap_or_else(PoisonError::into_inner).contains(&one))
+        self.read(text).is_some_and(|one| !self.spent.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&one))
     }
 
     /// Call it only when the answer to the challenge is verified.
-    pub fn spend(&self, text: &str) -> Result<(), &'static str> {
+    pub fn spend(&self, text: &str, who: &str) -> Result<(), &'static str> {
         let mut spent = self.spent.lock().unwrap_or_else(PoisonError::into_inner);
         // Before it is read: what is forgotten here has ended by then.
         *spent = spent.split_off(&(clock::now(), [0; NONCE_BYTES]));
-        if spent.len() >= ANSWERED_CHALLENGES {
-            return Err("too many have signed in just now; try again in some minutes");
+        let who = digest(who);
+        let own = spent.values().filter(|one| **one == who).count();
+        if spent.len() >= ANSWERED_CHALLENGES || own >= ANSWERED_CHALLENGES / 64 {
+            return Err("there were too many sign-ins just now; try again in some minutes");
         }
-        let is_new = self.read(text).is_some_and(|challenge| spent.insert(challenge));
+        let is_new = self
+            .read(text)
+            .is_some_and(|challenge| !spent.contains_key(&challenge) && spent.insert(challenge, who).is_none());
         is_new.then_some(()).ok_or("this was used before, or took too long; begin again")
     }
 
@@ -88,10 +94,23 @@ mod tests {
     fn challenge_is_good_once_in_time_at_its_own_node() {
         let (own, other) = (Challenges::new([1; 32]), Challenges::new([2; 32]));
         let challenge = own.issue();
-        assert!(other.spend(&challenge).is_err());
-        assert!(own.is_open(&challenge) && own.spend(&challenge).is_ok());
-        assert!(!own.is_open(&challenge) && own.spend(&challenge).is_err());
-        assert!(own.spend(&own.ending(clock::now())).is_err());
-        assert!(own.spend(&own.issue()[..40]).is_err());
+        assert!(other.spend(&challenge, "a").is_err());
+        assert!(own.is_open(&challenge) && own.spend(&challenge, "a").is_ok());
+        assert!(!own.is_open(&challenge) && own.spend(&challenge, "b").is_err());
+        assert!(own.spend(&own.ending(clock::now()), "a").is_err());
+        assert!(own.spend(&own.issue()[..40], "a").is_err());
+    }
+
+    #[test]
+    fn answered_challenges_take_a_share_until_they_end() {
+        let challenges = Challenges::new([1; 32]);
+        let taken = |count: usize, end| {
+            let spent = (0..count as u128).map(|nonce| ((end, nonce.to_be_bytes()), digest("a")));
+            *challenges.spent.lock().unwrap() = spent.collect();
+            ["a", "b"].map(|who| challenges.spend(&challenges.issue(), who).is_ok())
+        };
+        assert_eq!(taken(ANSWERED_CHALLENGES / 64, after(CHALLENGE_TIME)), [false, true]);
+        assert_eq!(taken(ANSWERED_CHALLENGES, after(CHALLENGE_TIME)), [false, false]);
+        assert_eq!(taken(ANSWERED_CHALLENGES, clock::now().minus_millis(1)), [true, true]);
     }
 }

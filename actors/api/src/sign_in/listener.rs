@@ -18,7 +18,7 @@ use minidlt_services::quota::{Quotas, Source, quota_of};
 use minidlt_storage::panics;
 use minidlt_wire::{SIGN_IN, limits::SIGN_IN_CONNECTIONS};
 
-use super::{SignIn, certificate, required};
+use super::{SignIn, certificate, expiry, required};
 use crate::{
     State, routes,
     server::{
@@ -32,6 +32,7 @@ use crate::{
 
 pub fn serve(state: web::Data<State>, sign_in: Arc<SignIn>, listener: TcpListener) -> io::Result<Server> {
     let (limits, acceptor) = (state.api.limits, sign_in.settings.certificate.clone().map(certificate::acceptor));
+    actix_web::rt::spawn(expiry::follow(state.clone(), sign_in.clone()));
     let (connected, sources) = (state.clone(), Quotas::new(quota_of(SIGN_IN_CONNECTIONS)));
     let server = HttpServer::new(move || {
         panics::contain_thread();
@@ -39,7 +40,6 @@ pub fn serve(state: web::Data<State>, sign_in: Arc<SignIn>, listener: TcpListene
             .app_data(state.clone())
             .app_data(web::Data::from(sign_in.clone()))
             .wrap(from_fn(guard))
-            .wrap(from_fn(middleware::outer))
             .configure(routes::configure)
     });
     let server = tuned!(server, limits)
@@ -62,24 +62,27 @@ fn admit(state: &State, sources: &Arc<Quotas<Source>>, connection: &dyn Any, dat
     }
 }
 
-/// Finds out who sends a request. Only the console's files and the routes for signing in are for everybody.
 async fn guard(
     state: web::Data<State>,
     sign_in: web::Data<SignIn>,
-    request: ServiceRequest,
+    mut request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    match sender(&state, &sign_in, &request).await {
-        Ok(sender) => quota::within_share(&state, &sender, request, next).await,
+    middleware::take_head_as_get(&mut request);
+    let response = match sender(&state, &sign_in, &request).await {
+        Ok(Some(sender)) => quota::within_share(&state, &sender, request, next).await?,
+        // These take nothing but their connection: their bodies are small, and the large answers are constants.
+        Ok(None) => next.call(request).await?.map_into_boxed_body(),
         Err(problem) => {
             let refusal = shown(request.request(), &sign_in, &problem);
-            Ok(request.into_response(refusal))
+            request.into_response(refusal)
         }
-    }
+    };
+    Ok(middleware::finish(&state, response))
 }
 
-/// Whose share the request takes.
-async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Result<Identity, Problem> {
+/// Who sends a request. `None` for the console's files and the routes for signing in, which are for everybody.
+async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Result<Option<Identity>, Problem> {
     let url = &sign_in.settings.url;
     // Without TLS, nothing else stops a page whose own name resolves to this machine (DNS rebinding).
     let host = request.headers().get(header::HOST).map(|host| host.as_bytes()).unwrap_or_default();
@@ -92,7 +95,7 @@ async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Re
     let path = request.path();
     let signs_in = path.strip_prefix(SIGN_IN).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     if signs_in || path == "/" || path.starts_with("/console/") {
-        return Ok(sign_in.anybody());
+        return Ok(None);
     }
     let ticket = sign_in.ticket(request.request()).await?;
     let ticket = ticket.ok_or_else(|| required(format!("sign in at {url}, or send a token of its provider")))?;
@@ -104,14 +107,7 @@ async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Re
         roles,
         proof: Proof::Ticket(ticket),
     }));
-    Ok(identity)
-}
-
-impl SignIn {
-    /// All who have not signed in count as one caller, by this name.
-    pub fn anybody(&self) -> Identity {
-        self.identity(&"anybody".parse().expect("a name"))
-    }
+    Ok(Some(identity))
 }
 
 /// A refusal as a page if a person will see it, and else as it is.

@@ -188,3 +188,44 @@ impl LoginStore {
         Ok(made)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use minidlt_protocol::crypto::SecretKey;
+
+    use super::*;
+
+    fn key(seed: u8) -> PublicKey {
+        SecretKey::from_bytes(&[seed; 32]).unwrap().public_key()
+    }
+
+    fn login(user: &str, subject: usize) -> Login {
+        let credential = Credential::Account { issuer: String::new(), subject: subject.to_string() };
+        let (user, id, device) = (user.parse().unwrap(), String::new(), String::new());
+        Login { id, credential, user, public_key: key(1), sealed_key: None, device, created: clock::now() }
+    }
+
+    #[test]
+    fn credential_has_one_user_and_a_user_few_credentials() {
+        let mut logins = Logins::default();
+        let taken = (0..10 * LOGINS_OF_ONE).filter(|subject| logins.add(login("a", *subject)).is_ok()).count();
+        assert_eq!(taken, LOGINS_OF_ONE);
+        assert!(logins.add(login("b", 0)).is_err());
+        assert!(logins.add(login("b", taken)).is_ok());
+        logins.logins.resize(LOGINS, login("a", 0));
+        assert!(logins.add(login("c", taken + 1)).is_err());
+    }
+
+    #[test]
+    fn login_outlasts_a_restart_and_not_its_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let open = || LoginStore::open(directory.path());
+        let old = Login { created: clock::now().minus_millis(INVITATION_TIME.as_secs() * 1_000), ..login("a", 0) };
+        open().unwrap().change(|_| None, |logins| logins.add(old)).unwrap();
+        let left = |on_ledger| open().unwrap().change(|_| Some(on_ledger), |all| Ok(all.logins.len())).unwrap();
+        assert_eq!([left(key(1)), left(key(2)), left(key(1))], [1, 0, 0]);
+
+        fs::write(directory.path().join(FILE), "{").unwrap();
+        assert!(open().err().unwrap().to_string().contains("logins.json cannot be read"));
+    }
+}

@@ -6,11 +6,12 @@
 //! bearer → token ───┘                └─ link ─────────────→ user and key ─┘
 //! ```
 //!
-//! This way is gone for each request. So nothing here is told of a suspension, a new key or an enrolment: the ledger
-//! decides, and a login that was only asked for is worth nothing.
+//! Each request goes this whole way. So a suspension, a new key or an enrolment counts at once, and a login that was only
+//! asked for is worth nothing.
 
 mod certificate;
 pub mod challenges;
+mod expiry;
 pub mod listener;
 pub mod logins;
 pub mod passkey;
@@ -170,13 +171,18 @@ impl SignIn {
             let detail = format!("signing in only lets {user} read; the signing key must confirm this request");
             Problem::new(ProblemKind::ConfirmationRequired, detail)
         };
-        let said = request.headers().get(CONFIRMATION_HEADER).and_then(|value| value.to_str().ok()?.split_once('.'));
-        let (challenge, signature) = said.ok_or_else(missing)?;
-        let text = format!("{user}\n{challenge}\n{} {}", request.method(), request.path());
-        let statement = Statement::new(Domain::Request, network, [text.as_bytes()]);
-        let signature = Signature::normalise(key.kind(), &decode(signature).unwrap_or_default());
-        signature.and_then(|signature| key.verify(&statement, &signature)).map_err(|_| missing())?;
-        self.challenges.spend(challenge).map_err(|why| Problem::new(ProblemKind::ConfirmationRequired, why))
+        let is_signed = |(challenge, signature): &(&str, &str)| {
+            let text = format!("{user}\n{challenge}\n{} {}", request.method(), request.path());
+            let statement = Statement::new(Domain::Request, network, [text.as_bytes()]);
+            let signature = Signature::normalise(key.kind(), &decode(signature).unwrap_or_default());
+            signature.is_ok_and(|signature| key.verify(&statement, &signature).is_ok())
+        };
+        // Two, where a new key confirms it beside the old one.
+        let said = request.headers().get(CONFIRMATION_HEADER).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let mut said = said.splitn(2, ',').filter_map(|one| one.trim().split_once('.'));
+        let (challenge, _) = said.find(is_signed).ok_or_else(missing)?;
+        let spent = self.challenges.spend(challenge, user.name.as_str());
+        spent.map_err(|why| Problem::new(ProblemKind::ConfirmationRequired, why))
     }
 
     pub fn cookie<'a>(&self, request: &'a HttpRequest, name: &str) -> Option<&'a str> {

@@ -4,11 +4,12 @@
 use std::{
     error::Error,
     io,
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
 use minidlt_protocol::types::Timestamp;
+use minidlt_services::log_limit::LogLimit;
 use openidconnect::{
     AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
     EndpointSet, HttpRequest, HttpResponse, IssuerUrl, JsonWebTokenType, Nonce, NonceVerifier, PkceCodeChallenge,
@@ -18,7 +19,7 @@ use openidconnect::{
         CoreJwsSigningAlgorithm as Algorithm, CoreProviderMetadata,
     },
 };
-use tokio::sync::{Mutex, Semaphore};
+use tokio::{sync::Semaphore, time::timeout};
 
 use super::{challenges::Challenges, logins::Credential, refused, required, sessions::Session};
 use crate::server::problem::Problem;
@@ -27,7 +28,7 @@ use crate::server::problem::Problem;
 const PROVIDER_TIME: Duration = Duration::from_secs(5);
 /// Limit: the largest answer of the provider. Beyond it: 503.
 const PROVIDER_BYTES: usize = 1 << 20;
-/// Limit: codes that are being redeemed at the provider. Beyond it: 429.
+/// Limit: codes that are being redeemed at the provider. Others wait for their turn, as long as for an answer; then 429.
 const REDEMPTIONS: usize = 16;
 /// Limit: how long the provider's keys are believed without asking again. A key that it has dropped counts that long.
 const PROVIDER_KEYS_TIME: Duration = Duration::from_secs(60);
@@ -43,15 +44,25 @@ type Client =
 pub struct Provider {
     settings: minidlt_config::Provider,
     callback: String,
-    /// What the provider said of itself last, and when. `None` in it if it did not answer.
-    described: Mutex<Option<(Instant, Option<Arc<CoreProviderMetadata>>)>>,
+    /// What the provider said of itself last, and when.
+    described: Mutex<Option<(Instant, Arc<CoreProviderMetadata>)>>,
+    /// Held while it is asked for that. When that failed last.
+    asking: tokio::sync::Mutex<Option<Instant>>,
     redeeming: Semaphore,
+    log: Mutex<LogLimit>,
 }
 
 impl Provider {
     pub fn new(settings: minidlt_config::Provider, url: &str) -> Self {
         let callback = format!("{url}/v1/sign-in/callback");
-        Self { settings, callback, described: Mutex::default(), redeeming: Semaphore::new(REDEMPTIONS) }
+        Self {
+            settings,
+            callback,
+            described: Mutex::default(),
+            asking: None.into(),
+            redeeming: Semaphore::new(REDEMPTIONS),
+            log: Mutex::default(),
+        }
     }
 
     /// Where the browser goes to sign in. `state` is a challenge.
@@ -66,7 +77,7 @@ impl Provider {
     /// The session of whoever came back with this code.
     pub async fn redeem(&self, code: String, state: &str, challenges: &Challenges) -> Result<Session, Problem> {
         let busy = |_| Problem::too_many_requests("too many are signing in at this moment; try again");
-        let _turn = self.redeeming.try_acquire().map_err(busy)?;
+        let _turn = timeout(PROVIDER_TIME, self.redeeming.acquire()).await.map_err(busy)?;
         let ((verifier, nonce), client) = (secrets(state, challenges), self.client().await?);
         let request = client.exchange_code(AuthorizationCode::new(code)).map_err(|error| self.down(&error))?;
         let tokens = request.set_pkce_verifier(verifier).request_async(&send).await.map_err(|error| match error {
@@ -80,8 +91,11 @@ impl Provider {
         let token = tokens.id_token().ok_or_else(|| refused("the provider gave no ID token; it must allow openid"))?;
         let claims = self.verify(token, false, &nonce).await?;
         let claims = claims.map_err(|why| refused(format!("the provider's token {why}; sign in again")))?;
-        let account = claims.email().map_or(claims.subject().as_str(), |email| email.as_str());
-        Ok(Session { account: Some(account.chars().take(256).collect()), ..self.session(&claims) })
+        // At some providers, people can enter any address.
+        let doubt = if claims.email_verified() == Some(true) { "" } else { " (not verified)" };
+        let account = claims.email().map_or(claims.subject().as_str(), |email| email.as_str()).chars().take(256);
+        let account = account.chain(doubt.chars().filter(|_| claims.email().is_some())).collect();
+        Ok(Session { account: Some(account), ..self.session(&claims) })
     }
 
     /// The session that a program's token stands for.
@@ -90,7 +104,8 @@ impl Provider {
         let token: CoreIdToken = token.parse().map_err(|_| wrong("is no JWT with iss, sub, aud, iat and exp"))?;
         let claims = self.verify(&token, true, |_: Option<&Nonce>| Ok(())).await?.map_err(|why| wrong(&why))?;
         let expires = Timestamp::from_millis(claims.expiration().timestamp_millis().try_into().unwrap_or_default());
-        Ok(Session { expires, ..self.session(&claims) })
+        let session = self.session(&claims);
+        Ok(Session { expires: expires.min(session.expires), ..session })
     }
 
     fn session(&self, claims: &CoreIdTokenClaims) -> Session {
@@ -121,8 +136,13 @@ impl Provider {
         // The library's own words would repeat what the token claims.
         Ok(judged.map_err(|error| match error {
             ClaimsVerificationError::Expired(_) => "has expired".into(),
-            ClaimsVerificationError::InvalidAudience(_) => format!("is not for the audience {audience}"),
-            ClaimsVerificationError::InvalidIssuer(_) => format!("is not from the issuer {}", self.settings.issuer),
+            ClaimsVerificationError::InvalidAudience(_) => {
+                format!("is not for the audience {audience}, which the node's setting sign_in.provider names")
+            }
+            ClaimsVerificationError::InvalidIssuer(_) => format!(
+                "is not from the issuer {}, which the node's setting sign_in.provider names",
+                self.settings.issuer
+            ),
             ClaimsVerificationError::SignatureVerification(_) => "is not signed by a key that the provider has".into(),
             _ => "is not for this sign-in".into(),
         }))
@@ -139,23 +159,32 @@ impl Provider {
 
     /// The provider's addresses and keys, at most so old. One caller asks, and the others wait for that answer.
     async fn description(&self, age: Duration) -> Result<Arc<CoreProviderMetadata>, Problem> {
-        let mut described = self.described.lock().await;
-        match &*described {
-            Some((at, Some(description))) if at.elapsed() < age => return Ok(description.clone()),
-            Some((at, None)) if at.elapsed() < PROVIDER_PAUSE => return Err(self.unavailable()),
-            _ => {}
+        let described = || self.described.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = || described().clone().filter(|(at, _)| at.elapsed() < age).map(|(_, description)| description);
+        if let Some(description) = known() {
+            return Ok(description);
+        }
+        let mut failed = self.asking.lock().await;
+        match known() {
+            Some(description) => return Ok(description),
+            None if failed.is_some_and(|at| at.elapsed() < PROVIDER_PAUSE) => return Err(self.unavailable()),
+            None => {}
         }
         let issuer = IssuerUrl::new(self.settings.issuer.clone()).map_err(|error| self.down(&error))?;
-        let answer = CoreProviderMetadata::discover_async(issuer, &send).await.map(Arc::new);
-        *described = Some((Instant::now(), answer.as_ref().ok().cloned()));
-        answer.map_err(|error| self.down(&error))
+        let answer = CoreProviderMetadata::discover_async(issuer, &send).await;
+        *failed = answer.is_err().then(Instant::now);
+        let description = Arc::new(answer.map_err(|error| self.down(&error))?);
+        *described() = Some((Instant::now(), description.clone()));
+        Ok(description)
     }
 
     fn down(&self, error: &dyn Error) -> Problem {
         let causes: Vec<_> =
             std::iter::successors(Some(error), |&error| error.source()).map(ToString::to_string).collect();
         let (issuer, error) = (&self.settings.issuer, causes.join(": "));
-        log::warn!(error; "sign-in: the provider {issuer} cannot be used: {error}");
+        if let Some(more) = self.log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
+            log::warn!(error, held_back = more; "sign-in: the provider {issuer} cannot be used: {error}{more}");
+        }
         self.unavailable()
     }
 
@@ -201,5 +230,5 @@ async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
             headers.fold(response, |response, (name, value)| response.header(name.as_str(), value.as_bytes()));
         response.body(body.to_vec()).map_err(|error| failed(&error))
     };
-    tokio::time::timeout(PROVIDER_TIME, exchange).await?
+    timeout(PROVIDER_TIME, exchange).await?
 }

@@ -52,17 +52,14 @@ impl Session {
 struct Entry {
     session: Session,
     ends: Timestamp,
+    /// Whose it was when it began. Anybody may have an account at a provider.
+    user: Option<Name>,
     kind: Kind,
 }
 
-#[derive(PartialEq, Eq)]
 enum Kind {
-    OfUser,
-    /// Anybody may have an account at a provider.
-    OfStranger,
-    Link {
-        sealed_key: Option<String>,
-    },
+    Open,
+    Link { sealed_key: Option<String> },
 }
 
 #[derive(Default)]
@@ -70,15 +67,19 @@ pub struct Sessions(Mutex<HashMap<Hash, Entry>>);
 
 impl Sessions {
     /// Returns the cookie's value.
-    pub fn open(&self, session: Session, is_of_user: bool) -> Result<String, Problem> {
-        let kind = if is_of_user { Kind::OfUser } else { Kind::OfStranger };
-        self.insert(Entry { ends: session.expires, session, kind })
+    pub fn open(&self, session: Session, user: Option<Name>) -> Result<String, Problem> {
+        self.insert(Entry { ends: session.expires, session, user, kind: Kind::Open })
     }
 
     /// Returns the token of a link that opens this session, and until when it does.
-    pub fn link(&self, session: Session, sealed_key: Option<String>) -> Result<(String, Timestamp), Problem> {
+    pub fn link(
+        &self,
+        session: Session,
+        user: Name,
+        sealed_key: Option<String>,
+    ) -> Result<(String, Timestamp), Problem> {
         let ends = after(LINK_TIME).min(session.expires);
-        Ok((self.insert(Entry { session, ends, kind: Kind::Link { sealed_key } })?, ends))
+        Ok((self.insert(Entry { session, ends, user: Some(user), kind: Kind::Link { sealed_key } })?, ends))
     }
 
     /// Uses a link up. Returns its session, which is not open yet, and its sealed key.
@@ -97,14 +98,25 @@ impl Sessions {
         self.all().entry(*id).and_modify(|entry| entry.session.holder = holder);
     }
 
-    pub fn end(&self, id: &Hash) {
-        self.all().remove(id);
+    /// Returns whether there was such a session.
+    pub fn end(&self, id: &Hash) -> bool {
+        self.all().remove(id).is_some()
+    }
+
+    /// Ends the sessions and links of a user, but for one.
+    pub fn end_of(&self, user: &Name, but: Option<&Hash>) {
+        self.all().retain(|id, entry| entry.user.as_ref() != Some(user) || Some(id) == but);
+    }
+
+    /// Ends all links, and the sessions that came by one.
+    pub fn end_links(&self) {
+        self.all().retain(|_, entry| !matches!(entry.session.holder, Holder::Link { .. }));
     }
 
     fn insert(&self, new: Entry) -> Result<String, Problem> {
         let (mut all, now) = (self.all(), clock::now());
         let is_full = all.len() >= SIGNED_IN;
-        all.retain(|_, entry| now < entry.ends && !(is_full && entry.kind == Kind::OfStranger));
+        all.retain(|_, entry| now < entry.ends && !(is_full && entry.user.is_none()));
         let own =
             all.iter().filter(|(_, one)| one.session.holder == new.session.holder && one.is_link() == new.is_link());
         let own: Vec<_> = own.map(|(id, entry)| (entry.ends, *id)).collect();
@@ -138,21 +150,41 @@ mod tests {
         Session::of(Credential::Account { issuer: String::new(), subject: subject.into() })
     }
 
+    fn open(sessions: &Sessions, user: &str) -> Result<Hash, Problem> {
+        sessions.open(of(user), user.parse().ok()).map(|cookie| digest(&cookie))
+    }
+
     #[test]
     fn link_is_no_cookie_and_works_once() {
         let sessions = Sessions::default();
-        let (link, cookie) = (sessions.link(of("a"), None).unwrap().0, sessions.open(of("a"), true).unwrap());
+        let (link, _) = sessions.link(of("a"), "a".parse().unwrap(), None).unwrap();
+        let cookie = sessions.open(of("a"), None).unwrap();
         assert!(sessions.get(&digest(&link)).is_none() && sessions.follow(&cookie).is_none());
         assert!(sessions.follow(&link).is_some() && sessions.follow(&link).is_none());
         assert!(sessions.get(&digest(&cookie)).is_some());
     }
 
     #[test]
+    fn strangers_make_room_and_users_do_not() {
+        for user in [None, "a".parse().ok()] {
+            let sessions = Sessions::default();
+            sessions.all().extend((0..SIGNED_IN).map(|at| at.to_string()).map(|at| {
+                (
+                    digest(&at),
+                    Entry { session: of(&at), ends: after(SESSION_TIME), user: user.clone(), kind: Kind::Open },
+                )
+            }));
+            assert_eq!(open(&sessions, "late").is_err(), user.is_some());
+        }
+    }
+
+    #[test]
     fn one_person_ends_only_own_sessions() {
         let sessions = Sessions::default();
-        let other = sessions.open(of("b"), true).unwrap();
-        (0..100).for_each(|_| drop(sessions.open(of("a"), true).unwrap()));
+        let other = open(&sessions, "b").unwrap();
+        let last = (0..100).map(|_| open(&sessions, "a").unwrap()).fold(other, |_, last| last);
         assert_eq!(sessions.all().len(), 1 + SESSIONS_OF_ONE);
-        assert!(sessions.get(&digest(&other)).is_some());
+        sessions.end_of(&"a".parse().unwrap(), Some(&last));
+        assert!(sessions.all().len() == 2 && sessions.get(&other).is_some() && sessions.get(&last).is_some());
     }
 }

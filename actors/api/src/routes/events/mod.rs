@@ -290,7 +290,7 @@ impl Stream {
                 changes = next_change(&mut self.proposals) => {
                     self.say(&ProposalsNotice { proposals: ChangeCount { changes } }).await
                 }
-                () = tokio::time::sleep(PING_EVERY) => self.say_something().await,
+                () = tokio::time::sleep_until(self.heard + PING_EVERY) => self.say_something().await,
             };
             if let Err(end) = idle {
                 return end;

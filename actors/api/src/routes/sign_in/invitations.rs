@@ -8,7 +8,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{self as wire, Acceptance, Invitations, Link, LinkToken, NewInvitation};
 
-use super::{Visit, at_home, change, logins::Additions};
+use super::{Visit, at_home, change, end_sessions, logins::Additions};
 use crate::{
     State,
     server::{
@@ -142,6 +142,10 @@ pub async fn accept(visit: Visit, payload: web::Payload) -> Result<HttpResponse,
         additions.add_to(logins)
     })
     .await?;
+    // The account's login goes on with the new key, and so would its sessions.
+    if sign_in.provider.is_some() {
+        end_sessions(&visit.state, sign_in, &identity.name, None);
+    }
     audit::note(&identity, format_args!("has accepted an invitation"));
     let mut response = HttpResponse::Ok();
     let person = visit.open(session, &mut response)?;

@@ -5,7 +5,7 @@ use minidlt_protocol::types::Name;
 use minidlt_services::clock;
 use minidlt_wire::{self as wire, NewLogin, NewPasskey};
 
-use super::{at_home, change};
+use super::{at_home, change, end_sessions};
 use crate::{
     State,
     server::{
@@ -114,11 +114,18 @@ pub async fn add(
         Some(Holder::Credential(credential)) => Some(credential),
         _ => None,
     };
-    let keys = sign_in.key_of(&user, &state.api.members.registry()).into_iter().chain([new.public_key]).collect();
+    let (on_ledger, key) = (sign_in.key_of(&user, &state.api.members.registry()), new.public_key);
+    // Otherwise a thief of the old key could name the one that is about to replace it.
+    if on_ledger != Some(key) {
+        sign_in.confirm(&request, &state.network, &caller.identity, &key)?;
+    }
     let (is_by_link, additions) = (held.is_none(), Additions::new(sign_in, &user, held, new)?);
+    // From now on it signs the person in, so a later key must be carried over to it.
+    let passkey = additions.passkey().filter(|_| sign_in.provider.is_none() && on_ledger == Some(key));
     change(&state, |logins| additions.add_to(logins)).await?;
     if is_by_link {
-        sign_in.sessions.set_holder(session, Holder::Link { user, keys });
+        let link = Holder::Link { user, keys: on_ledger.into_iter().chain([key]).collect() };
+        sign_in.sessions.set_holder(session, passkey.map_or(link, Holder::Credential));
     }
     audit::note(&caller.identity, format_args!("has added a login"));
     Ok(HttpResponse::NoContent().finish())
@@ -130,7 +137,7 @@ pub async fn remove(
     id: web::Path<String>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    at_home(&state, &caller)?;
+    let sign_in = at_home(&state, &caller)?;
     caller.confirms(&state, &request)?;
     let who = caller.identity.clone();
     change(&state, move |all| {
@@ -140,6 +147,8 @@ pub async fn remove(
         Ok(())
     })
     .await?;
+    let own = if let Proof::Ticket(Ticket::Cookie(own)) = &caller.proof { Some(own) } else { None };
+    end_sessions(&state, sign_in, &caller.identity.name, own);
     audit::note(&caller.identity, format_args!("has removed a login"));
     Ok(HttpResponse::NoContent().finish())
 }

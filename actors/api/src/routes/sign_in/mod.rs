@@ -9,9 +9,15 @@ use std::{
 };
 
 use actix_web::{FromRequest, HttpRequest, HttpResponse, HttpResponseBuilder, dev::Payload, http::header, web};
-use minidlt_protocol::{registry::MemberStatus, types::Name};
-use minidlt_wire::{self as wire, Assertion, Link, LinkToken, NewLink, OpenedLink, SessionState};
+use minidlt_protocol::{
+    registry::MemberStatus,
+    types::{Hash, Name},
+};
+use minidlt_wire::{
+    self as wire, Assertion, Link, LinkToken, NewLink, OpenedLink, SessionState, limits::SIGN_IN_BYTES,
+};
 use serde::{Deserialize, de::DeserializeOwned};
+use tokio::time::timeout;
 
 use super::submit::is_up_to_date;
 use crate::{
@@ -20,13 +26,13 @@ use crate::{
         audit,
         auth::{By, Caller, Proof},
         body,
-        parameters::Query,
+        parameters::{self, Query},
         problem::Problem,
     },
     sign_in::{
         SESSION_COOKIE, SignIn, Ticket, after, digest,
         listener::shown,
-        logins::{Credential, Logins},
+        logins::{Credential, Login, Logins},
         passkey,
         provider::Provider,
         refused,
@@ -57,7 +63,10 @@ impl FromRequest for Visit {
 
 impl Visit {
     async fn body<T: DeserializeOwned>(&self, payload: web::Payload) -> Result<T, Problem> {
-        body::json(&self.state, &self.sign_in.anybody(), &self.request, payload).await
+        let read = timeout(self.state.api.limits.head_time, payload.to_bytes_limited(SIGN_IN_BYTES)).await;
+        let read = read.map_err(|_| Problem::request_timeout("the body did not come in time; try again"))?;
+        let read = read.map_err(|_| Problem::body_too_large(SIGN_IN_BYTES))?;
+        parameters::json(&read.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?)
     }
 
     fn ticket(&self) -> Option<Ticket> {
@@ -75,7 +84,7 @@ impl Visit {
     /// Opens a session in place of the one that the browser has.
     fn open(&self, session: Session, response: &mut HttpResponseBuilder) -> Result<wire::Session, Problem> {
         let person = self.person(&session);
-        let token = self.sign_in.sessions.open(session, person.user.is_some())?;
+        let token = self.sign_in.sessions.open(session, person.user.clone().map(|user| user.name))?;
         self.end();
         response.append_header(self.sign_in.set_cookie(SESSION_COOKIE, Some(&token)));
         if let Some(user) = person.user.as_ref().filter(|_| person.state == SessionState::Active) {
@@ -85,8 +94,9 @@ impl Visit {
     }
 
     fn end(&self) {
-        if let Some(Ticket::Cookie(id)) = self.ticket() {
-            self.sign_in.sessions.end(&id);
+        if let Some(Ticket::Cookie(id)) = self.ticket()
+            && self.sign_in.sessions.end(&id)
+        {
             self.state.signed_out.send_replace(());
         }
     }
@@ -120,15 +130,17 @@ pub async fn by_passkey(visit: Visit, payload: web::Payload) -> Result<HttpRespo
     if sign_in.provider.is_some() {
         return Err(refused("here, everybody signs in with the company's account"));
     }
-    let credential = sign_in.logins.now().with_passkey(&assertion.id).map(|login| login.credential.clone());
-    let Some(ref credential @ Credential::Passkey { ref public_key, .. }) = credential else {
+    let logins = sign_in.logins.now();
+    let Some(Login { user, credential: credential @ Credential::Passkey { public_key, .. }, .. }) =
+        logins.with_passkey(&assertion.id)
+    else {
         let organisation = &sign_in.organisation;
         let advice = format!("choose another, or ask an administrator of {organisation} for an invitation");
         return Err(refused(format!("this node does not know this passkey; {advice}")));
     };
     let challenge = passkey::verify(&assertion, public_key, &sign_in.settings.url);
     let challenge = challenge.ok_or_else(|| refused("the passkey has not verified you for this page; try again"))?;
-    sign_in.challenges.spend(&challenge).map_err(refused)?;
+    sign_in.challenges.spend(&challenge, user.as_str()).map_err(refused)?;
     let mut response = HttpResponse::Ok();
     let person = visit.open(Session::of(credential.clone()), &mut response)?;
     Ok(response.json(person))
@@ -159,9 +171,10 @@ pub async fn to_provider(visit: Visit) -> HttpResponse {
 pub struct Callback {
     code: Option<String>,
     state: Option<String>,
+    error: Option<String>,
 }
 
-pub async fn from_provider(visit: Visit, Query(Callback { code, state }): Query<Callback>) -> HttpResponse {
+pub async fn from_provider(visit: Visit, Query(Callback { code, state, error }): Query<Callback>) -> HttpResponse {
     let (sign_in, challenges) = (&visit.sign_in, &visit.sign_in.challenges);
     let answer = async {
         let provider = visit.provider()?;
@@ -169,9 +182,10 @@ pub async fn from_provider(visit: Visit, Query(Callback { code, state }): Query<
         let state = state.filter(|state| Some(state.as_str()) == own && challenges.is_open(state));
         let stale = "this sign-in was used before, took too long, or began in another browser; sign in again";
         let state = state.ok_or_else(|| refused(stale))?;
-        let denied = "the provider has not signed you in; try again, or ask those who run it to let you use the ledger";
+        let said: String = error.unwrap_or_default().chars().take(64).collect();
+        let denied = format!("the provider has not signed you in ({said}); try again, or ask those who run it");
         let session = provider.redeem(code.ok_or_else(|| refused(denied))?, &state, challenges).await?;
-        challenges.spend(&state).map_err(refused)?;
+        challenges.spend(&state, session.account.as_deref().unwrap_or_default()).map_err(refused)?;
         let mut response = HttpResponse::SeeOther();
         visit.open(session, &mut response)?;
         Ok(response
@@ -203,8 +217,8 @@ pub async fn make_link(
         Proof::Ticket(ticket) => sign_in.session(ticket).map(|session| session.expires).unwrap_or_default(),
     };
     let keys = sign_in.key_of(&user, &state.api.members.registry()).into_iter().collect();
-    let session = Session { holder: Holder::Link { user, keys }, expires, account: None };
-    let (token, expires) = sign_in.sessions.link(session, sealed_key)?;
+    let session = Session { holder: Holder::Link { user: user.clone(), keys }, expires, account: None };
+    let (token, expires) = sign_in.sessions.link(session, user, sealed_key)?;
     audit::note(&caller.identity, format_args!("has made a link to sign in"));
     Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))
 }
@@ -236,7 +250,11 @@ async fn change<T: Send + 'static>(
         };
         sign_in.logins.change(key_of, change)
     });
-    let changed = changed.await;
+    changed.await
+}
+
+/// A device that is lost may hold any session of its user, or a link.
+fn end_sessions(state: &State, sign_in: &SignIn, user: &Name, but: Option<&Hash>) {
+    sign_in.sessions.end_of(user, but);
     state.signed_out.send_replace(());
-    changed
 }

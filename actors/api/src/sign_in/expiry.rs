@@ -1,0 +1,29 @@
+//! Ends the sessions that a change on the ledger would only pause.
+
+use std::sync::Arc;
+
+use actix_web::web;
+
+use super::SignIn;
+use crate::State;
+
+/// Whoever was suspended for a stolen cookie must not get it back by being resumed. And a stolen certificate may have made
+/// a link, which must not outlast its CA.
+pub async fn follow(state: web::Data<State>, sign_in: Arc<SignIn>) {
+    let (mut heads, mut before) = (state.api.ledger.heads(), state.api.members.registry());
+    while tokio::select! { changed = heads.changed() => changed.is_ok(), () = state.closed() => false } {
+        let (now, own) = (state.api.members.registry(), &sign_in.organisation);
+        if Arc::ptr_eq(&before, &now) {
+            continue;
+        }
+        let inactive = before.users.values().filter(|user| user.organisation == *own && !user.standing.is_active());
+        let resumed =
+            inactive.filter(|user| now.users.get(&user.identity()).is_some_and(|user| user.standing.is_active()));
+        resumed.for_each(|user| sign_in.sessions.end_of(&user.name, None));
+        if before.organisations.get(own) != now.organisations.get(own) {
+            sign_in.sessions.end_links();
+            state.signed_out.send_replace(());
+        }
+        before = now;
+    }
+}

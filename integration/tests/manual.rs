@@ -55,6 +55,8 @@ const SQL: &str = "<!-- run by integration/tests/manual.rs: sql -->";
 const ORDER_TYPE: &str = "<!-- run by integration/tests/manual.rs: order type -->";
 /// Marks the blocks in which they do.
 const ORDER: &str = "<!-- run by integration/tests/manual.rs: order -->";
+/// Marks the block that prints a link to the console.
+const SIGN_IN: &str = "<!-- run by integration/tests/manual.rs: sign-in -->";
 
 /// Most words of a page that is not generated.
 const PAGE_WORDS: usize = 1_500;
@@ -78,6 +80,31 @@ fn manual_shows_the_usual_way() {
         let at_first_node = format!("proposals sign --node https://localhost:{}", cluster.base_port);
         let printed = type_in(&cluster, &script.replace("proposals sign", &at_first_node));
         assert!(printed.contains(expected), "{page}: {printed}");
+    }
+}
+
+#[test]
+fn manual_gives_a_node_an_address_for_signing_in() {
+    let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1).to_string());
+    let page = fs::read_to_string(root().join("node/docs/operate/sign-in.md")).expect("the page");
+    let settings: String = page.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
+    cluster.configure(0, &settings.replace("0.0.0.0", "127.0.0.1").replace("3404", &port));
+    let files = "cd network/node0; umask 077; echo secret > provider.secret; n=ledger.example
+        openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$n -addext subjectAltName=DNS:$n -keyout $n.key -out $n.crt";
+    type_in(&cluster, files);
+    cluster.start_all();
+
+    let link = type_in(&cluster, &marked("node/docs/operate/sign-in.md", SIGN_IN, &[]));
+    let (url, rest) = link.trim().split_once("/#/link/").expect("a link");
+    let (token, _secret) = rest.split_once('/').expect("it carries the key");
+    let curl = format!(
+        "curl -sS --cacert network/node0/ledger.example.crt --resolve ledger.example:{port}:127.0.0.1 --noproxy '*' -b jar -c jar"
+    );
+    let open = format!(r#"{curl} {url}/v1/sign-in/link -d '{{"token": "{token}"}}'"#);
+    let said =
+        type_in(&cluster, &format!("{open}; {curl} {url}/v1/me; {curl} -X POST {url}/v1/admin/stop; {open}; cat jar"));
+    for expected in [r#""identity":{"name":"admin""#, "needs a certificate", "was used before", "__Host-minidlt"] {
+        assert!(said.contains(expected), "{expected}: {said}");
     }
 }
 

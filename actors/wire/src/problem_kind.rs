@@ -112,7 +112,7 @@ kinds! {
     /// It was signed for another network.
     WrongNetwork("wrong-network", 422, REFUSED) => "Check the genesis that the program uses.",
     /// Its time is over.
-    ExpiredTransaction("expired-transaction", 422, REFUSED) => "Check the author's clock, and sign it anew.",
+    ExpiredTransaction("expired-transaction", 422, REFUSED) => "Check the author's clock. Unless it is committed, sign it anew.",
     /// Its time has not come.
     FarFutureTransaction("far-future-transaction", 422, REFUSED) => "Check the author's clock, or submit it later.",
     /// The author's signature does not hold.

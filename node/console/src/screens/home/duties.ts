@@ -31,6 +31,8 @@ interface Rule extends Omit<Duty, "record"> {
 
 /** Looks for the records whose next step asks for this person. */
 export function dutiesOf(me: Person, types: readonly RecordType[]): readonly Lookup<Duty>[] {
+  // Others cannot begin a step. They are asked by a proposal.
+  if (!hasRole(me, "submitter")) return [];
   const rules = types.filter(isActive).flatMap((type) => rulesOf(type, me));
   const lookups = rules.map(({ type, to, values, owner }) => {
     const where = values.map(([field, value]) => `${field}:eq:${writeJson(value)}`);
@@ -51,7 +53,7 @@ function rulesOf(type: RecordType, me: Person): readonly Rule[] {
     return [
       ...pointers.map((pointer): Rule => ({ ...all, values: [...all.values, [fieldAt(pointer), own]] })),
       // Without a policy of its own, a step needs a submitter of the record's owner, too.
-      ...(!policy && hasRole(me, "submitter") ? [{ ...all, owner: own }] : []),
+      ...(policy ? [] : [{ ...all, owner: own }]),
     ];
   });
 }

@@ -106,7 +106,7 @@ describe("the overview", { skip }, () => {
   }
 
   test("keeps its form on a phone when nodes are gone", async () => {
-    const page = await open(browser, directory, "", { viewport: { width: 390, height: 800 } });
+    const page = await open(browser, directory, "overview", { viewport: { width: 390, height: 800 } });
     await showWith(page, ({ peers }) => peers.slice(1).forEach(lost));
     await page.getByText("The same as a table").click();
     for (const width of [390, 1280]) {

@@ -43,7 +43,13 @@ import {
   partiesOf,
   proposeAll,
 } from "./proposals/parties.js";
-import { type ProposalResult, Proposals, type ProposalsQuery, type ProposeOptions } from "./proposals/proposals.js";
+import {
+  PROPOSE_OPTIONS,
+  type ProposalResult,
+  Proposals,
+  type ProposalsQuery,
+  type ProposeOptions,
+} from "./proposals/proposals.js";
 import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
 import { followChain } from "./queries/chain.js";
 import { Contents } from "./queries/contents.js";
@@ -241,10 +247,17 @@ export class Ledger {
    * Has the nodes keep a draft, and pass it on to everybody whose signature it needs. When nobody is missing any more, they
    * submit it. A private one stays with its holders.
    *
-   * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first.
+   * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first, with `attachments` as its documents.
    */
-  propose(what: Draft | Operation, options: ProposeOptions = {}): Promise<api.WholeProposal> {
-    return this.#proposals.propose(what, options);
+  async propose(
+    what: Draft | Operation,
+    { attachments, ...options }: ProposeOptions & Pick<SubmitOptions, "attachments"> = {},
+  ): Promise<api.WholeProposal> {
+    if (!attachments) return this.#proposals.propose(what, options);
+    if (what instanceof Draft) throw new TypeError("a draft has its attachments: leave them out");
+    const { lifetimeMs, ...others } = known(options, PROPOSE_OPTIONS);
+    const signed = await this.#signPublic(what, what, { attachments }, this.#proposals.lifetimeOr(lifetimeMs));
+    return this.#proposals.propose(await Draft.ofKept(signed.kept, this.user.genesis), others);
   }
 
   /** Returns how long a proposal waits by default: 14 days, or one before version 3 of the rules. */

@@ -8,7 +8,7 @@ import { Ledger } from "minidlt";
 
 import { violations } from "./axe.mjs";
 import { keyOf, launch, skip } from "./browser.mjs";
-import { directory, fresh, pagesOf, part, setRecordType } from "./people.mjs";
+import { directory, fresh, pagesOf, part, setRecordType, unfold } from "./people.mjs";
 
 const LOT = fresh("lot");
 const file = (name, text) => ({ name, mimeType: "", buffer: Buffer.from(text) });
@@ -30,6 +30,7 @@ describe("documents", { skip }, () => {
     const start = (await ledger.status()).height + 1;
     const page = await people.show("trader", "submit");
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
+    await unfold(page, "Readers");
     await page.getByLabel("Documents for all members").setInputFiles(file(name, name));
     await page.locator(".drop input").setInputFiles(file("record.json", JSON.stringify(record)));
     if (amend) await page.getByLabel("Amend 1 record").check();

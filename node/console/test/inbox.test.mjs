@@ -7,7 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { Ledger } from "minidlt";
 
 import { launch, skip } from "./browser.mjs";
-import { directory, fresh, look, pagesOf, part, setRecordType, sign } from "./people.mjs";
+import { directory, fresh, look, pagesOf, part, setRecordType, sign, unfold } from "./people.mjs";
 
 const [HANDOVER, SELLER] = [fresh("handover"), "admin-Org02"];
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -51,6 +51,7 @@ describe("proposals", { skip }, () => {
   async function drop(receivers, holders) {
     const page = await people.show("trader", "submit");
     await page.getByRole("combobox", { name: "Record type" }).selectOption(HANDOVER);
+    await unfold(page, "Readers");
     await page.getByLabel("Who gets the records").selectOption(holders ? "some" : "all");
     for (const holder of holders ?? []) await page.getByLabel(holder).check();
     await page.locator(".drop input").setInputFiles(sheet(receivers));
@@ -197,7 +198,7 @@ describe("proposals", { skip }, () => {
     await look(inbox, "declined");
 
     await button(page, "Correct").click();
-    assert.equal(await page.getByLabel("to", { exact: true }).inputValue(), "Org02");
+    assert.equal(await page.getByLabel("to", { exact: true }).locator(":checked").innerText(), "Org02");
     await page.getByLabel("lot", { exact: true }).fill("7");
     await page.getByLabel("Attach files").setInputFiles(file("order.pdf", "%PDF 90 kg"));
     await page.getByLabel("What you corrected").fill("The right lot.");

@@ -9,7 +9,7 @@ import { after, before, describe, test } from "node:test";
 import { Failed, Ledger, edits } from "minidlt";
 
 import { keyOf, launch, skip } from "./browser.mjs";
-import { directory, fresh, look, pagesOf, part, setRecordType, sign } from "./people.mjs";
+import { directory, fresh, look, pagesOf, part, setRecordType, sign, unfold } from "./people.mjs";
 
 const [LOT, SHIPMENT] = [fresh("lot"), fresh("shipment")];
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -105,7 +105,7 @@ describe("records with a key", { skip }, () => {
     const page = await drop(LOT, sheet("week1.csv", [HEADING, ...lots(300)]));
     await page.getByText("say “Order of dates” dmy").first().waitFor();
     await map(page, "Weight=kg, Remark=");
-    await page.getByText("300 new").waitFor();
+    await page.getByRole("button", { name: "300 new" }).waitFor();
     await submit(page).click();
     await page.getByRole("heading", { name: `Create 300 records of type ${LOT}` }).waitFor();
     await agree(page, "300 created.");
@@ -116,14 +116,14 @@ describe("records with a key", { skip }, () => {
     next[7] = next[7].replace("2/1/2024", "3/1/2024");
     await drop(LOT, sheet("week2.csv", next));
     await map(page, "Weight=kg, Remark=");
-    await page.getByText("10 new, 1 different, 298 unchanged").waitFor();
+    await page.getByText("10 new, 1 changed, 298 unchanged").waitFor();
     const rows = part(page, "Records");
-    await rows.getByText("kg 480 → 510").waitFor();
+    await rows.getByText("kg: 480 → 510").waitFor();
     await look(page, "sheet");
     await rows.getByLabel("picked, line 8").fill("2024-01-02");
     await rows.getByLabel("picked, line 8").blur();
     await rows.getByRole("row", { name: "line 2 has the same key" }).getByRole("button", { name: "Leave out" }).click();
-    await page.getByText("10 new, 1 different, 299 unchanged").waitFor();
+    await page.getByText("10 new, 1 changed, 299 unchanged").waitFor();
     assert.ok(await submit(page).isDisabled());
     await page.getByLabel("Amend 1 record").check();
     await submit(page).click();
@@ -246,6 +246,7 @@ describe("records with a key", { skip }, () => {
   test("private records with a key are loaded, and told as far as one may see them", async () => {
     const load = async (kg) => {
       const page = await people.show("trader", "submit");
+      await unfold(page, "Readers");
       await page.getByLabel("Who gets the records").selectOption("some");
       await page.getByLabel("Org03").check();
       return drop(LOT, sheet("private.csv", ["number,kg,picked", `P-1,${kg},2024-01-02`]));
@@ -254,6 +255,7 @@ describe("records with a key", { skip }, () => {
     await submit(page).click();
     await page.getByRole("dialog").getByText("Only Org01 and Org03 can read it.").waitFor();
     await agree(page, "1 created.");
+    await unfold(page, "1 transaction");
     const first = await page.getByRole("list", { name: "Transactions" }).getByRole("link").innerText();
     await others(page);
     await load(6);

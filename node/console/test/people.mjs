@@ -30,6 +30,12 @@ export async function setRecordType(set) {
 /** A part of a screen that has a title. */
 export const part = (page, title) => page.getByRole("region", { name: title });
 
+/** Opens what is folded away under a line that begins so. */
+export async function unfold(page, title) {
+  const summary = page.locator("summary", { hasText: new RegExp(`^${title}`) });
+  if (!(await summary.evaluate(({ parentElement }) => parentElement.open))) await summary.click();
+}
+
 /** Checks what is shown by the rules of WCAG. With TEST_SCREENSHOTS, it also saves pictures there, wide and narrow. */
 export async function look(page, name) {
   assert.deepEqual(await violations(page), [], name);

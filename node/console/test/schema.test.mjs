@@ -10,7 +10,8 @@ const { compareFields, fieldsOf, inlined, isSameSchema, jsonOf, partsOf, shapeOf
   export * from "./formats/schema-changes.js";
   export { inlined } from "./formats/schema-references.js";
   export { partsOf } from "./screens/submit/faults.js";
-  export { jsonOf, shapeOf } from "./screens/submit/shape.js";
+  export { shapeOf } from "./screens/submit/form/shape.js";
+  export { jsonOf } from "./screens/submit/form/value.js";
 `);
 
 test("the items of lists, and of lists in them", () => {
@@ -44,24 +45,26 @@ test("the parts of a schema ask for the same as the whole", () => {
 });
 
 test("groups and lists are written in a form, and what was left empty is left out", () => {
-  const shape = shapeOf({
+  const schema = {
     required: ["lots", "note", "seller"],
     properties: {
       buyer: { type: "object", required: ["name"], properties: { name: { type: "string" }, age: { type: "integer" } } },
       lots: { type: "array", items: { properties: { price: { type: "number" }, kind: { enum: ["a", 1] } } } },
-      marks: { items: { type: "string" } },
+      marks: { type: "array", items: { type: "string" } },
       note: { type: ["string", "null"] },
       pair: { type: "array", prefixItems: [{ type: "string" }] },
     },
-  });
+  };
+  const shape = shapeOf({ schema }, { organisations: [], owner: "Farm" });
   const kinds = shape.fields.map(({ name, shape }) => `${name} ${shape.is}`).join(", ");
-  assert.equal(kinds, "buyer group, lots list, marks list, note text, pair json, seller json");
-  const written = { lots: [{ price: "1.50", kind: "1" }, {}], buyer: { name: "" }, seller: '"Alpha"' };
-  assert.deepEqual(jsonOf(shape, written, true), {
+  assert.equal(kinds, "lots list, note text, seller json, buyer group, marks list, pair json");
+  const written = { lots: [{ price: "1.50", kind: "1" }, {}], buyer: { name: "" }, marks: [""], seller: '"Alpha"' };
+  assert.deepEqual(jsonOf(shape, written), {
     json: '{"lots":[{"price":1.50,"kind":1},{}],"note":null,"seller":"Alpha"}',
+    faults: new Map(),
   });
-  const { wrong } = jsonOf(shape, { ...written, lots: [{}, { price: "much" }] }, true);
-  assert.equal(wrong, "lots / 2 / price: “much” is not a number. Write it like 1234.5");
+  const { faults } = jsonOf(shape, { ...written, lots: [{}, { price: "much" }] });
+  assert.deepEqual([...faults], [["/lots/1/price", "“much” is not a number. Write it like 1234.5"]]);
 });
 
 test("what is new in a schema, whatever the order of its keywords", () => {

@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises";
 import { Draft, Ledger, parseKey, readUser } from "minidlt";
 
 import { faultsOf, keyOf, launch, shut, open, skip } from "./browser.mjs";
-import { beside, directory, part, setRecordType } from "./people.mjs";
+import { beside, directory, part, setRecordType, unfold } from "./people.mjs";
 
 /** Has a user's key replace itself by another one. */
 async function replaceKey(user, publicKey) {
@@ -250,6 +250,7 @@ describe("signing", { skip }, () => {
   test("a private record goes to its holders, with a file", async (context) => {
     if (!hasNewRules) return context.skip("the network has version 1 of the rules");
     const page = await open(browser, directory, "submit");
+    await unfold(page, "Readers");
     await page.getByLabel("Who gets the records").selectOption("Only some organisations");
     await page.getByLabel("Org03").check();
     const invoice = { name: "invoice.txt", mimeType: "text/plain", buffer: Buffer.from("Invoice 17: 27.18") };
@@ -280,6 +281,7 @@ describe("signing", { skip }, () => {
         return route.request().method() === "POST" ? resolve() : route.continue();
       });
     });
+    await unfold(page, "Readers");
     await page.getByLabel("Who gets the records").selectOption("Only some organisations");
     await page.getByLabel("Org03").check();
     const invoice = { name: "invoice.txt", mimeType: "text/plain", buffer: Buffer.from("Invoice 18: 27.19") };

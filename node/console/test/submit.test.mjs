@@ -10,7 +10,7 @@ import { Ledger, parseKey, verify } from "minidlt";
 
 import { violations } from "./axe.mjs";
 import { faultsOf, keyOf, launch, shut, open, openBeside, skip } from "./browser.mjs";
-import { directory, part, setRecordType } from "./people.mjs";
+import { directory, part, setRecordType, unfold } from "./people.mjs";
 
 const WORKBOOK = new URL("../../../config/import/src/table/samples/trades.xlsx", import.meta.url);
 const HIDDEN = new URL("hidden.xlsx", WORKBOOK);
@@ -142,7 +142,7 @@ describe("the screen Submit", { skip }, () => {
     await page.getByText("2 with faults").waitFor();
     const submit = page.getByRole("button", { name: "Sign and submit" });
     assert.ok(await submit.isDisabled());
-    await page.getByText("at /price: must be <=40, but got 41.2").waitFor();
+    await page.getByText("price: Must be at most 40.").waitFor();
     await page.getByLabel("price, line 4").fill("39.95");
     await page.getByLabel("qty, line 5").fill("much");
     await page.getByLabel("qty, line 5").blur();
@@ -166,28 +166,25 @@ describe("the screen Submit", { skip }, () => {
   test("a record is written in a form", async () => {
     await page.getByRole("button", { name: "Submit others" }).click();
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
-    await page.getByText("Fill in a form instead").click();
     await page.getByLabel("price").fill("50");
     await page.getByLabel("qty").fill("60");
-    await page.getByRole("button", { name: "Add the record" }).click();
-    await page.getByText("at /price: must be <=40, but got 50").waitFor();
+    await page.getByRole("button", { name: "Check and sign" }).click();
+    await page.getByText("Must be at most 40.").waitFor();
     await page.getByLabel("price").fill("5");
     await page.getByLabel("gate").fill("3");
     await page.getByLabel("place").fill("Oslo");
-    await page.getByRole("button", { name: "Add to marks" }).click();
-    await page.getByRole("button", { name: "Add to marks" }).click();
     await page.getByLabel("marks 1", { exact: true }).fill("wet");
     await page.getByLabel("marks 2", { exact: true }).fill("cold");
     await page.getByRole("button", { name: "Remove marks 1" }).click();
     await page.getByRole("button", { name: "Add to parts" }).click();
     await page.getByRole("group", { name: "parts 1" }).getByLabel("weight").fill("2.5");
     assert.deepEqual(await violations(page), []);
-    await page.getByRole("button", { name: "Add the record" }).click();
-    await page.getByText("1 record ready").waitFor();
-    const record = await page.locator(".record-table code").textContent();
+    await page.getByRole("button", { name: "Check and sign" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Sign and submit" }).click();
+    await page.getByText("All of them are on the ledger.").waitFor();
+    const [record] = await recordsOf(ledger, { recordType: type, where: [["price", "eq", 5]], from });
     const expected = { price: 5, qty: 60, delivery: { place: "Oslo", gate: "3" }, marks: ["cold"], parts: [{ weight: 2.5 }] }; // prettier-ignore
-    assert.deepEqual(JSON.parse(record), expected);
-    page.on("dialog", (dialog) => dialog.accept());
+    assert.deepEqual(record, expected);
     await shut(page);
   });
 
@@ -229,11 +226,11 @@ describe("the screen Submit", { skip }, () => {
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     assert.ok(await drop(page, "lots.csv", "price,qty\n41,1\n12,much\n", "h1"));
     // All faults of a row are told at once.
-    await page.getByText("at /price: must be <=40, but got 41").waitFor();
-    await page.getByText("at /qty: must be >=60, but got 1").waitFor();
+    await page.getByText("price: Must be at most 40.").waitFor();
+    await page.getByText("qty: Must be at least 60.").waitFor();
     await page.getByLabel("price, line 2").fill("39");
     await page.getByLabel("price, line 2").blur();
-    await page.getByText("at /price").waitFor({ state: "detached" });
+    await page.getByText("price: Must").waitFor({ state: "detached" });
     await page.getByLabel("qty, line 3").fill("lots");
     await page.getByLabel("qty, line 3").blur();
     await page.getByText("“lots” is not a number").waitFor();
@@ -246,7 +243,7 @@ describe("the screen Submit", { skip }, () => {
     assert.equal(await page.getByRole("combobox", { name: "Record type" }).inputValue(), type);
     // Other rules apply to what was corrected, too.
     await page.getByRole("combobox", { name: "Record type" }).selectOption("");
-    await page.getByText("at /qty").waitFor({ state: "detached" });
+    await page.getByText("qty: Must").waitFor({ state: "detached" });
     await page.getByText("2 records ready").waitFor();
     assert.equal(await page.getByLabel("price, line 2").inputValue(), "39");
 
@@ -417,6 +414,7 @@ describe("the screen Submit", { skip }, () => {
       await dialog.getByRole("button", { name: "Sign and submit" }).click();
       await page.getByText("All of them are on the ledger.").waitFor();
     };
+    await unfold(page, "Readers");
     await holders.selectOption("Only some organisations");
     await page.getByLabel("Org03").check();
     await interrupt(page, "secret.json", secret);
@@ -453,6 +451,7 @@ describe("the screen Submit", { skip }, () => {
       const holders = page.getByLabel("Who gets the records");
       assert.equal(await holders.locator("option:checked").textContent(), "Only some organisations");
     };
+    await unfold(page, "Readers");
     await page.getByLabel("Who gets the records").selectOption("Only some organisations");
     await page.getByLabel("Org03").check();
     await interrupt(page, "secret.json", records);

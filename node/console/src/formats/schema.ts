@@ -49,8 +49,12 @@ const LIMITS: Readonly<Record<string, (value: number | bigint) => string>> = {
   maxProperties: (value) => `at most ${counted(value, "field")}`,
 };
 
-/** The formats that nodes check. */
+/** The `format` of a text that names an organisation. Forms offer a choice for it; nodes do not check it. */
+export const ORGANISATION = "organisation";
+
+/** That, and the formats that nodes check. */
 const FORMATS = new Map<unknown, string>([
+  [ORGANISATION, "meant for the name of an organisation"],
   ["date", "a date, as 2024-01-31"],
   ["date-time", "a date and time, as 2024-01-31T08:30:00Z"],
   ["time", "a time, as 08:30:00Z"],

@@ -57,7 +57,7 @@ export function changesText(whole: readonly api.FieldChange[]): string {
 }
 
 /** The changes within a group of fields, such as that of `address.city`. */
-function innermost(change: api.FieldChange): readonly api.FieldChange[] {
+export function innermost(change: api.FieldChange): readonly api.FieldChange[] {
   const { field, from, to } = change;
   if (!isObject(from) || !isObject(to)) return [change];
   return changesOf(from, to).flatMap((inner) => innermost({ ...inner, field: `${field}.${inner.field}` }));

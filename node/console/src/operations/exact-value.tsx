@@ -1,19 +1,29 @@
 import { visible, writeJson } from "minidlt/browser";
 
 import { isJson } from "../formats/json.js";
+import type { RecordField } from "../formats/record-fields.js";
+
+interface ExactValueProps {
+  readonly of: unknown;
+  /** They give its members their titles and their order. */
+  readonly fields?: readonly RecordField[] | undefined;
+}
 
 /** A value that a person is about to sign, whole. No two values look the same. */
-export function ExactValue({ of }: { readonly of: unknown }) {
+export function ExactValue({ of, fields = [] }: ExactValueProps) {
   if (typeof of === "string") return <bdi class="lines">{written(of)}</bdi>;
   if (isGroup(of)) {
+    const members = new Map<string, unknown>(Object.entries(of));
+    const known = new Map(fields.map((field) => [field.name, field]));
+    const names = [...new Set([...known.keys(), ...members.keys()])].filter((name) => members.has(name));
     return (
       <dl>
-        {Object.entries(of as Readonly<Record<string, unknown>>).map(([name, value]) => [
+        {names.map((name) => [
           <dt>
-            <bdi>{written(name)}</bdi>
+            <bdi>{written(known.get(name)?.title ?? name)}</bdi>
           </dt>,
           <dd>
-            <ExactValue of={value} />
+            <ExactValue of={members.get(name)} fields={known.get(name)?.fields} />
           </dd>,
         ])}
       </dl>
@@ -24,7 +34,7 @@ export function ExactValue({ of }: { readonly of: unknown }) {
       <ol class="stack">
         {(of as readonly unknown[]).map((item, at) => (
           <li key={at}>
-            <ExactValue of={item} />
+            <ExactValue of={item} fields={fields} />
           </li>
         ))}
       </ol>

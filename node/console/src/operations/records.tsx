@@ -3,6 +3,7 @@
 import { visible } from "minidlt/browser";
 import { useMemo, useState } from "preact/hooks";
 
+import type { RecordField } from "../formats/record-fields.js";
 import { Pager } from "../ui/pager.js";
 import { Json } from "../ui/values.js";
 import { ExactValue } from "./exact-value.js";
@@ -19,9 +20,11 @@ interface RecordsProps {
   readonly of: readonly unknown[];
   /** The columns of the table from which they are, in their order. */
   readonly columns?: readonly string[];
+  /** Those of their type, for the titles. */
+  readonly fields?: readonly RecordField[] | undefined;
 }
 
-export function Records({ of: records, columns: order }: RecordsProps) {
+export function Records({ of: records, columns: order, fields }: RecordsProps) {
   const [first, setFirst] = useState(0);
   const [isJson, setJson] = useState(false);
   const columns = useMemo(() => columnsOf(records, order), [records]);
@@ -33,9 +36,9 @@ export function Records({ of: records, columns: order }: RecordsProps) {
         {isJson ? (
           <Json value={records.length === 1 ? shown[0] : shown} />
         ) : records.length === 1 ? (
-          <ExactValue of={shown[0]} />
+          <ExactValue of={shown[0]} fields={fields} />
         ) : columns ? (
-          <Table columns={columns} records={shown as readonly Fields[]} first={first} />
+          <Table columns={columns} fields={fields} records={shown as readonly Fields[]} first={first} />
         ) : (
           <ol class="stack" start={first + 1}>
             {shown.map((record, at) => (
@@ -57,14 +60,14 @@ export function Records({ of: records, columns: order }: RecordsProps) {
   );
 }
 
-interface TableProps {
+interface TableProps extends Pick<RecordsProps, "fields"> {
   readonly columns: readonly string[];
   readonly records: readonly Fields[];
   /** The number of the first one, from 0. */
   readonly first: number;
 }
 
-function Table({ columns, records, first }: TableProps) {
+function Table({ columns, fields, records, first }: TableProps) {
   return (
     <table>
       <thead>
@@ -72,7 +75,7 @@ function Table({ columns, records, first }: TableProps) {
           <th scope="col">Record</th>
           {columns.map((name) => (
             <th key={name} scope="col">
-              <bdi>{visible(name)}</bdi>
+              <bdi>{visible(fields?.find((field) => field.name === name)?.title ?? name)}</bdi>
             </th>
           ))}
         </tr>

@@ -14,13 +14,13 @@ export function Pager({ count, size, first, show }: PagerProps) {
   const end = Math.min(first + size, count);
   return (
     <div class="row">
-      <button disabled={first === 0} onClick={() => show(Math.max(0, first - size))}>
+      <button type="button" disabled={first === 0} onClick={() => show(Math.max(0, first - size))}>
         Previous
       </button>
       <span class="quiet small" role="status">
         {(first + 1).toLocaleString()} to {end.toLocaleString()} of {count.toLocaleString()}
       </span>
-      <button disabled={end === count} onClick={() => show(end)}>
+      <button type="button" disabled={end === count} onClick={() => show(end)}>
         Next
       </button>
     </div>

@@ -1,25 +1,26 @@
 /** The author corrects the records and files of a proposal, and so replaces it. */
 
-import { type Draft, type Ledger, type api, visible } from "minidlt/browser";
-import { useMemo, useState } from "preact/hooks";
+import { type Draft, type Fields, type Ledger, type api, visible } from "minidlt/browser";
+import { useState } from "preact/hooks";
 
 import { go } from "../../browser/router.js";
-import { readJson } from "../../formats/json.js";
 import { privateEditOf } from "../../formats/keys.js";
-import { inlined } from "../../formats/schema-references.js";
 import { counted } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Holders } from "../../operations/draft-view.js";
 import { typesOf } from "../../operations/edit-titles.js";
 import { Records } from "../../operations/records.js";
+import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { useConsent } from "../../signing/provider.js";
-import { Action } from "../../ui/action.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import { RemoveButton } from "../../ui/remove-button.js";
-import { Entry, Group } from "../submit/entry.js";
-import { type FormValue, type Shape, filledIn, jsonOf, shapeOf } from "../submit/shape.js";
+import { recordIn } from "../submit/form/check.js";
+import { RecordForm } from "../submit/form/form.js";
+import { shapeOf, withFieldsOf } from "../submit/form/shape.js";
+import { type FormValue, writtenOf } from "../submit/form/value.js";
+import { rulesOf } from "../submit/terms.js";
 import { NoteField } from "./conversation.js";
 
 /** Returns the type and the records of a proposal, if it does nothing but write some of one type. */
@@ -45,17 +46,20 @@ export function Correction({ of: draft, close }: CorrectionProps) {
   const { ledger } = useSession();
   const [loaded, again] = useResource(async () => {
     const { type = "", records = [] } = recordsOf(draft) ?? {};
-    const { value } = await ledger.entry("record-types", type);
+    const { value: definition } = await ledger.entry("record-types", type);
     const fetch = async ({ name }: api.Attachment) =>
       new File([(await ledger.proposalAttachment(draft, name)) as BlobPart], name);
-    const files = await Promise.all(draft.attachments.map(fetch));
-    return { type, records, files, shape: shapeOf(inlined(value?.schema ?? true)) };
+    return { type, records, files: await Promise.all(draft.attachments.map(fetch)), definition };
   }, [draft]);
   return (
     <section class="card form" aria-label="Correct the proposal">
       <h2>Correct the proposal</h2>
       <ResourceView of={loaded} again={again}>
-        {(before) => <Editor of={draft} before={before} close={close} />}
+        {(before) => (
+          <WithRegistry>
+            <Editor of={draft} before={before} close={close} />
+          </WithRegistry>
+        )}
       </ResourceView>
     </section>
   );
@@ -68,44 +72,64 @@ interface Contents {
   readonly files: readonly File[];
 }
 
-function Editor({ of: draft, before, close }: CorrectionProps & { readonly before: Contents & { shape: Shape } }) {
+interface EditorProps extends CorrectionProps {
+  readonly before: Contents & { readonly definition: api.RecordType };
+}
+
+function Editor({ of: draft, before, close }: EditorProps) {
   const { ledger } = useSession();
   const consent = useConsent();
-  const forms = useMemo(() => before.records.map((record) => filledIn(before.shape, record)), [before]);
+  const organisations = activeOrganisations(useRegistry());
   const [at, show] = useState(0);
   const [edited, setEdited] = useState<Readonly<Record<number, FormValue>>>({});
   const [leftOut, setLeftOut] = useState<Readonly<Record<number, boolean>>>({});
   const [files, setFiles] = useState(before.files);
   const [reason, setReason] = useState("");
+  const { revise, private: terms } = draft.operation;
+  const shapeAt = (at: number) => {
+    const { owner = draft.author.organisation, before: current } = revise?.[at] ?? {};
+    const amended = (privateEditOf(terms)?.is === "amend" ? before.records[at] : current) as Fields | undefined;
+    return withFieldsOf(shapeOf(before.definition, { organisations, owner, amended }), before.records[at]);
+  };
   const replace = async () => {
-    const records = forms.map(({ shape }, at) => {
-      if (leftOut[at]) return undefined;
-      if (edited[at] === undefined) return before.records[at];
-      const { json = "", wrong } = jsonOf(shape, edited[at], true);
-      if (wrong !== undefined) throw new Error(forms.length > 1 ? `Record ${at + 1}: ${wrong}` : wrong);
-      return readJson(json);
-    });
+    const rules = rulesOf(before.definition, { ...(terms && { privateTo: terms.holders }), attachments: files });
+    const records: unknown[] = [];
+    for (const [at, record] of before.records.entries()) {
+      const written = leftOut[at] ? undefined : edited[at];
+      try {
+        records.push(
+          leftOut[at] ? undefined : written === undefined ? record : await recordIn(shapeAt(at), written, rules),
+        );
+      } catch (error) {
+        show(at);
+        throw error;
+      }
+    }
     const contents = { type: before.type, records, files };
     const preview = <Preview of={draft} contents={contents} />;
     if (!(await consent({ title: "Replace the proposal", action: "Sign", preview }))) return;
     go("inbox", await propose(ledger, draft, contents, reason));
   };
-  const { shape, written } = forms[at] ?? filledIn(before.shape, {});
-  const inputs = {
-    written: edited[at] ?? written,
-    set: (value: FormValue) => setEdited({ ...edited, [at]: value }),
-    isAsked: true,
-  };
+  const shape = shapeAt(at);
   return (
-    <>
-      {shape.is === "group" ? (
-        <Group key={at} shape={shape} {...inputs} />
-      ) : (
-        <Entry key={at} field={{ name: "", title: "The record", isRequired: true, shape }} {...inputs} />
-      )}
-      {forms.length > 1 ? (
+    <RecordForm
+      label="The corrected record"
+      nth={at}
+      shape={shape}
+      written={edited[at] ?? writtenOf(shape, before.records[at])}
+      set={(value) => setEdited({ ...edited, [at]: value })}
+      action="Replace the proposal"
+      submit={replace}
+      isReady={before.records.some((_, at) => !leftOut[at])}
+      beside={
+        <button type="button" onClick={close}>
+          Cancel
+        </button>
+      }
+    >
+      {before.records.length > 1 ? (
         <div class="row">
-          <Pager count={forms.length} size={1} first={at} show={show} />
+          <Pager count={before.records.length} size={1} first={at} show={show} />
           <label class="check">
             <input
               type="checkbox"
@@ -123,13 +147,7 @@ function Editor({ of: draft, before, close }: CorrectionProps & { readonly befor
         text={reason}
         set={setReason}
       />
-      <div class="row">
-        <Action class="main" disabled={forms.every((_, at) => leftOut[at])} run={replace}>
-          Replace the proposal
-        </Action>
-        <button onClick={close}>Cancel</button>
-      </div>
-    </>
+    </RecordForm>
   );
 }
 

@@ -1,4 +1,4 @@
-/** The records that a person is about to submit: from a file or a form, checked, and corrected in the page. */
+/** The records that a person is about to submit: from a file, checked, and corrected in the page. */
 
 import { writeJson } from "minidlt/browser";
 
@@ -28,7 +28,7 @@ export class Batch extends Observable {
   /** Records that can be submitted, and those with a fault. */
   good = 0;
   bad = 0;
-  #reading: Reading = {};
+  reading: Reading = {};
   #rules: Rules = { schema: null, private: null };
   /** Whether the type has a key. Then the ledger may have what a row lacks. */
   #isKeyed = false;
@@ -46,10 +46,10 @@ export class Batch extends Observable {
   /** Reads a file in place of what was there, or the same file in another way. */
   async take(file: File, reading: Reading = {}): Promise<void> {
     // The same lines, read in another way.
-    const isSame = file === this.file && reading.sheet === this.#reading.sheet;
-    const known = isSame ? this.#known() : this.#known().filter(({ isTyped }) => isTyped && file === this.file);
+    const isSame = file === this.file && reading.sheet === this.reading.sheet;
+    const known = isSame ? this.#known() : [];
     this.file = file;
-    this.#reading = reading;
+    this.reading = reading;
     await this.#read(known);
   }
 
@@ -72,6 +72,18 @@ export class Batch extends Observable {
     await this.#read(this.#known());
   }
 
+  /** Waits for the reading that is under way. */
+  async whenRead(): Promise<void> {
+    if (!this.isReading) return;
+    await new Promise<void>((resolve) => {
+      const end = this.follow(() => {
+        if (this.isReading) return;
+        end();
+        resolve();
+      });
+    });
+  }
+
   clear(): void {
     this.#round++;
     this.#before = [];
@@ -85,16 +97,6 @@ export class Batch extends Observable {
   async put(records: readonly unknown[]): Promise<void> {
     this.clear();
     await this.#read(records.map((value, at) => ({ place: `record ${at + 1}`, value, fault: null })));
-  }
-
-  /** Adds a record that was written in the page. If it has faults, it returns them and adds nothing. */
-  async add(text: string): Promise<readonly string[]> {
-    const row = { ...(await this.#checker()).check(text), place: "written here", isTyped: true };
-    if (row.fault === null) {
-      this.rows = [...this.rows, row];
-      this.#tell();
-    }
-    return this.faultsOf(row);
   }
 
   /** Changes a cell of a table. */
@@ -130,7 +132,7 @@ export class Batch extends Observable {
   /** All records, also those that a reading under way has not come to. */
   #known(): readonly Row[] {
     const places = new Set(this.rows.map(({ place }) => place));
-    return [...this.rows, ...this.#before.filter(({ place, isTyped }) => isTyped === true || !places.has(place))];
+    return [...this.rows, ...this.#before.filter(({ place }) => !places.has(place))];
   }
 
   #change(at: number, change: (row: Row, reader: Reader) => Row): void {
@@ -188,7 +190,7 @@ export class Batch extends Observable {
         }
         this.#tell();
       }
-      this.#before = this.file ? before.filter(({ isTyped }) => isTyped) : before;
+      this.#before = this.file ? [] : before;
       while (this.#before.length > 0) {
         this.rows.push(...this.#before.slice(0, STEP).map((row) => checkedAgain(reader, row)));
         this.#before = this.#before.slice(STEP);
@@ -212,7 +214,7 @@ export class Batch extends Observable {
     const bytes = new Uint8Array(await file.arrayBuffer());
     await turn();
     if (!isLast()) return;
-    const { columns, notes } = reader.open(bytes, file.name, this.#reading);
+    const { columns, notes } = reader.open(bytes, file.name, this.reading);
     [this.columns, this.notes] = [withPaths(columns, this.#rules.schema), notes];
     for (let count = STEP; count === STEP;) {
       const end = performance.now() + STEP_MS;

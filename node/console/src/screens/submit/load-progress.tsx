@@ -1,16 +1,24 @@
 /** How far the rows of a type with a key are, and what became of them. */
 
+import { visible } from "minidlt/browser";
+import { useEffect, useRef } from "preact/hooks";
+
 import { href } from "../../browser/router.js";
 import { counted } from "../../formats/words.js";
+import { useSession } from "../../ledger/session.js";
 import { Notice } from "../../ui/notice.js";
 import { TransactionLink } from "../../ui/values.js";
 import type { Load } from "./load.js";
+import { holdersOf } from "./sheet.js";
 
 /** Limit: how many transactions are listed. */
 const LISTED = 100;
+/** Limit: how many records. */
+const LINKED = 10;
 
 export function LoadProgress({ load, end }: { readonly load: Load; readonly end: () => void }) {
-  const { agreed, passedOver, isDone, error } = load;
+  const { sheet, agreed, passedOver, isDone, error } = load;
+  const holders = holdersOf(sheet, useSession().me.identity.organisation);
   const [created, amended, proposed] = [load.count("new"), load.count("changed"), load.count("proposed")];
   const meanwhile = load.count("unchanged") + load.count("outdated") + load.count("cancelled");
   const done = created + amended + proposed + meanwhile;
@@ -18,14 +26,19 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
   const summary = Object.entries(counts).flatMap(([what, count]) =>
     count > 0 ? [`${count.toLocaleString()} ${what}`] : [],
   );
+  const card = useRef<HTMLElement>(null);
+  // The button that had the focus is gone.
+  useEffect(() => void (document.activeElement === document.body && card.current?.focus()), []);
   const ids = load.ids("transactions");
   return (
-    <section class="card" aria-label="Progress">
-      <label class="progress">
-        <span class="number">{done.toLocaleString()}</span>
-        of {counted(agreed.length, "record")} {proposed > 0 ? "signed" : "committed"}
-        <progress max={agreed.length} value={done} />
-      </label>
+    <section ref={card} class="card" aria-label="Progress" tabIndex={-1}>
+      {(!isDone || error) && (
+        <label class="progress">
+          <span class="number">{done.toLocaleString()}</span>
+          of {counted(agreed.length, "record")} {proposed > 0 ? "signed" : "committed"}
+          <progress max={agreed.length} value={done} />
+        </label>
+      )}
       {!isDone && <p class="quiet">You can look at other screens meanwhile. Do not close the page.</p>}
       {isDone && summary.length > 0 && <Notice {...(!error && { tone: "good" })}>{summary.join(", ")}.</Notice>}
       {proposed > 0 && (
@@ -39,19 +52,35 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
           {error.message.replace(/\.?$/, ".")} Compare the rows again: what is on the ledger is passed over.
         </Notice>
       )}
+      {isDone && !error && proposed === 0 && (
+        <p>
+          {agreed.slice(0, LINKED).map(({ name }, at) => [
+            at > 0 && ", ",
+            <a href={href("record", sheet.type, name ?? "", ...holders)}>
+              {agreed.length === 1 && `Open ${sheet.type} `}
+              <bdi>{visible(name ?? "")}</bdi>
+            </a>,
+          ])}
+          {agreed.length > LINKED && ` and ${(agreed.length - LINKED).toLocaleString()} more`}
+        </p>
+      )}
       {ids.length > 0 && (
-        <ul class="bare" aria-label="Transactions">
-          {ids.slice(0, LISTED).map((id) => (
-            <li key={id}>
-              Transaction <TransactionLink id={id} />
-            </li>
-          ))}
-          {ids.length > LISTED && <li>and {(ids.length - LISTED).toLocaleString()} more</li>}
-        </ul>
+        <details>
+          <summary>{counted(ids.length, "transaction")}</summary>
+          <ul class="bare" aria-label="Transactions">
+            {ids.slice(0, LISTED).map((id) => (
+              <li key={id}>
+                <TransactionLink id={id} />
+              </li>
+            ))}
+            {ids.length > LISTED && <li>and {(ids.length - LISTED).toLocaleString()} more</li>}
+          </ul>
+        </details>
       )}
       {isDone && (
-        <div>
+        <div class="row">
           <button onClick={end}>{error ? "Compare again" : "Submit others"}</button>
+          {!sheet.privateTo && <a href={href("records", sheet.type)}>All records of this type</a>}
         </div>
       )}
     </section>

@@ -19,6 +19,8 @@ export class Load extends Observable {
   readonly #unloadGuard = new UnloadGuard();
   isDone = false;
   error: Error | undefined;
+  /** It never fails. */
+  readonly done: Promise<void>;
 
   constructor(
     ledger: Ledger,
@@ -32,7 +34,7 @@ export class Load extends Observable {
     readonly attachments: readonly File[] = [],
   ) {
     super();
-    void this.#run(ledger);
+    this.done = this.#run(ledger);
   }
 
   count(what: "new" | "changed" | "unchanged" | "outdated" | "cancelled" | "proposed"): number {

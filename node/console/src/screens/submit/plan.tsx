@@ -35,7 +35,10 @@ export interface Plan {
   readonly problem: string | undefined;
 }
 
-export function usePlan(sets: readonly PartySet[], { privateTo, keepForMs }: Terms, chosen: ProposalTerms): Plan {
+export function usePlanner(
+  { privateTo, keepForMs }: Terms,
+  chosen: ProposalTerms,
+): (sets: readonly PartySet[]) => Plan {
   const hasRules = useHasAgreementRules();
   const days = hasRules ? chosen.days : 1;
   // The client leaves a private record half of its time on the ledger.
@@ -43,8 +46,9 @@ export function usePlan(sets: readonly PartySet[], { privateTo, keepForMs }: Ter
   const problem = [
     !(days >= 1 && days <= MAX_DAYS) && `A proposal waits from 1 to ${MAX_DAYS} days.`,
     privateTo && !hasRules && "Others must sign these private records. That needs version 3 of the rules.",
-  ].find((text): text is string => sets.length > 0 && typeof text === "string");
-  return { sets, options: { per: privateTo ? "row" : chosen.per, lifetimeMs }, problem };
+  ].find((text) => typeof text === "string");
+  const options = { per: privateTo ? "row" : chosen.per, lifetimeMs };
+  return (sets) => ({ sets, options, problem: sets.length > 0 ? problem : undefined });
 }
 
 interface PlanChoiceProps {
@@ -55,7 +59,6 @@ interface PlanChoiceProps {
 }
 
 export function PlanChoice({ plan, isPrivate, chosen, choose }: PlanChoiceProps) {
-  const hasRules = useHasAgreementRules();
   if (plan.sets.length === 0) return null;
   return (
     <section class="card" aria-label="Proposals">
@@ -73,21 +76,26 @@ export function PlanChoice({ plan, isPrivate, chosen, choose }: PlanChoiceProps)
             </select>
           </label>
         )}
-        {hasRules && (
-          <label>
-            Days to sign, at most {MAX_DAYS}
-            <input
-              type="number"
-              min="1"
-              max={MAX_DAYS}
-              defaultValue={chosen.days}
-              onInput={({ currentTarget: { valueAsNumber: days } }) => choose({ ...chosen, days: Math.trunc(days) })}
-            />
-          </label>
-        )}
+        <DaysChoice chosen={chosen} choose={choose} />
       </div>
       {plan.problem === undefined && <PlanView of={plan} />}
     </section>
+  );
+}
+
+export function DaysChoice({ chosen, choose }: Pick<PlanChoiceProps, "chosen" | "choose">) {
+  if (!useHasAgreementRules()) return null;
+  return (
+    <label>
+      Days to sign, at most {MAX_DAYS}
+      <input
+        type="number"
+        min="1"
+        max={MAX_DAYS}
+        defaultValue={chosen.days}
+        onInput={({ currentTarget: { valueAsNumber: days } }) => choose({ ...chosen, days: Math.trunc(days) })}
+      />
+    </label>
   );
 }
 

@@ -28,6 +28,7 @@ export interface Reading {
 export interface Column {
   /** Its field, with dots if that stands in another. */
   readonly name: string;
+  readonly heading: string;
   /** Where its field stands, if that is in another. */
   readonly path?: readonly string[];
   readonly kind: "text" | "number" | "boolean" | "json";

@@ -3,6 +3,7 @@
 import { writeJson } from "minidlt/browser";
 
 import { isObject, readJson, textOf } from "../../formats/json.js";
+import type { RecordField } from "../../formats/record-fields.js";
 import { type Input, recordOf, typed } from "./input.js";
 import type { Column, ReadRecord, Reader } from "./reader.js";
 
@@ -11,15 +12,13 @@ export interface Row extends ReadRecord {
   readonly corrected?: string;
   /** What the person typed into cells of a table, by the names of the columns. */
   readonly retyped?: ReadonlyMap<string, string>;
-  /** Whether it was written in the page, and stands in no file. */
-  readonly isTyped?: boolean;
   /** Whether it is not to be submitted. */
   readonly isLeftOut?: boolean;
 }
 
 /** Whether the person has worked on it. */
-export function isChanged({ corrected, retyped, isTyped, isLeftOut }: Row): boolean {
-  return corrected !== undefined || retyped !== undefined || isTyped === true || isLeftOut === true;
+export function isChanged({ corrected, retyped, isLeftOut }: Row): boolean {
+  return corrected !== undefined || retyped !== undefined || isLeftOut === true;
 }
 
 /** The record as JSON that a person wrote. */
@@ -83,10 +82,21 @@ export function fieldsOf(columns: readonly Column[]): readonly string[] {
   return [...new Set(columns.map((column) => pathOf(column)[0] ?? ""))];
 }
 
-function valueIn(record: unknown, column: Column): unknown {
+export function valueIn(record: unknown, column: Column): unknown {
   const within = (value: unknown, name: string) =>
     isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
   return pathOf(column).reduce(within, record);
+}
+
+/** The field that these names lead to, and its title after those of the groups that it stands in. */
+export function fieldAt(fields: readonly RecordField[], steps: readonly string[]) {
+  let field: RecordField | undefined;
+  const titles = steps.map((step, at) => {
+    if (field?.isList && /^\d+$/.test(step)) return String(Number(step) + 1);
+    field = (at === 0 ? fields : field?.fields)?.find(({ name }) => name === step);
+    return field?.title ?? step;
+  });
+  return { field, title: titles.join(" / ") };
 }
 
 /** Says why a cell does not fit its column. */

@@ -1,15 +1,20 @@
 /** The records before they are signed, each with its faults, which can be corrected here. */
 
+import { visible } from "minidlt/browser";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { clipped, textOf } from "../../formats/json.js";
-import { changesText } from "../../operations/edit-titles.js";
-import { Mark } from "../../ui/notice.js";
+import type { RecordField } from "../../formats/record-fields.js";
+import { Mark, type Tone } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
+import { ChangeList, ShownValue } from "./changes.js";
+import { type Fault, faultsIn, titled } from "./fault-words.js";
+import { pointerTo } from "./form/shape.js";
 import type { Column } from "./reader.js";
-import { type Row, isChanged, pathOf, textAt } from "./row.js";
+import { type Row, fieldAt, isChanged, pathOf, textAt, valueIn } from "./row.js";
 import type { Verdict } from "./sheet.js";
+import { type Outcome, Outcomes, outcomeOf } from "./outcomes.js";
 
 /** How many rows are drawn at once. */
 const PAGE = 50;
@@ -18,46 +23,48 @@ const MAX_TEXT = 400;
 /** What becomes of a row of a type with a key. */
 const STATES: Readonly<Record<Verdict["status"], string>> = {
   new: "new",
-  changed: "differs",
+  changed: "changed",
   unchanged: "unchanged",
   outdated: "amended since it was exported",
   cancelled: "cancelled",
-  refused: "",
+  refused: "refused",
 };
+
+const TONES: Partial<Record<Verdict["status"], Tone>> = { new: "good", changed: "warn", refused: "bad" };
 
 interface RowsProps {
   readonly batch: Batch;
+  /** Those of the record type. */
+  readonly fields: readonly RecordField[];
   /** What the ledger says of rows of a type with a key. */
   readonly verdicts?: ReadonlyMap<Row, Verdict>;
 }
 
-export function Rows({ batch, verdicts }: RowsProps) {
-  const isDisputed = (row: Row) => ["changed", "refused"].includes(verdicts?.get(row)?.status ?? "");
-  // Changed records stay in sight, so that the person sees what became of them.
-  const isOfInterest = (row: Row | undefined) => row && (row.fault !== null || isChanged(row) || isDisputed(row));
-  const hasFaults = batch.bad > 0 || (verdicts !== undefined && batch.rows.some(isDisputed));
-  /** What the person chose to see, with or without faults. When the last fault is corrected, they see all rows again. */
-  const [choice, setChoice] = useState<{ readonly all: boolean; readonly hadFaults: boolean }>();
+export function Rows({ batch, fields, verdicts }: RowsProps) {
+  const outcomes = batch.rows.map((row) => outcomeOf(row, verdicts?.get(row)));
+  // At first, what needs a look most. When the last fault is corrected, the others come into sight.
+  const usual = ([["refused", "changed"], ["new"]] as const).find((some) => some.some((one) => outcomes.includes(one)));
+  const [choice, setChoice] = useState<{ readonly only: readonly Outcome[] | undefined; readonly over: unknown }>();
+  const only = choice && choice.over === usual?.[0] ? choice.only : usual;
+  const show = (only: readonly Outcome[] | undefined) => setChoice({ only, over: usual?.[0] });
   /** A row of the page that is shown. It stays in sight when other rows come or go. */
   const [near, setNear] = useState(0);
   const hold = useHeld();
-  const showsAll = choice?.hadFaults === hasFaults ? choice.all : !hasFaults;
-  const places = [...batch.rows.keys()].filter((at) => showsAll || isOfInterest(batch.rows[at]));
+  // What the person has worked on stays in sight, so that they see what became of it.
+  const isShown = (row: Row, at: number) => !only || isChanged(row) || only.some((one) => one === outcomes[at]);
+  const places = batch.rows.flatMap((row, at) => (isShown(row, at) ? [at] : []));
   const found = places.findIndex((at) => at >= near);
   const first = Math.floor(Math.max(0, found === -1 ? places.length - 1 : found) / PAGE) * PAGE;
   const columns = batch.columns.length > 0 ? batch.columns : undefined;
   return (
     <section class="card" aria-label="Records">
+      {verdicts && <Outcomes of={outcomes} only={only} show={show} />}
       <div class="head">
         <h2>Records</h2>
-        {batch.rows.some(isOfInterest) && (
+        {(only ?? usual) && (
           <label class="check">
-            <input
-              type="checkbox"
-              checked={!showsAll}
-              onChange={() => setChoice({ all: !showsAll, hadFaults: hasFaults })}
-            />
-            Only those with faults or changes
+            <input type="checkbox" checked={!only} onChange={() => show(only ? undefined : usual)} />
+            Show all {batch.rows.length.toLocaleString()}
           </label>
         )}
       </div>
@@ -66,8 +73,12 @@ export function Rows({ batch, verdicts }: RowsProps) {
           <thead>
             <tr>
               <th>Place</th>
-              {columns?.map(({ name }) => <th key={name}>{name}</th>) ?? <th>Record</th>}
-              <th>State</th>
+              <th>{verdicts ? "Verdict" : <span class="unseen">State</span>}</th>
+              {columns?.map((column) => (
+                <th key={column.name} class={classOf(column)}>
+                  <bdi>{visible(fieldAt(fields, pathOf(column)).title)}</bdi>
+                </th>
+              )) ?? <th>Record</th>}
             </tr>
           </thead>
           {places.slice(first, first + PAGE).map((at) => {
@@ -85,6 +96,7 @@ export function Rows({ batch, verdicts }: RowsProps) {
                   row={row}
                   verdict={verdicts?.get(row)}
                   columns={columns}
+                  fields={fields}
                   touch={touch}
                 />
               )
@@ -108,8 +120,7 @@ function useHeld(): (element: Element) => void {
   return (element) => (held.current = [element, element.getBoundingClientRect().top]);
 }
 
-interface RowProps {
-  readonly batch: Batch;
+interface RowProps extends Omit<RowsProps, "verdicts"> {
   readonly at: number;
   readonly row: Row;
   readonly verdict: Verdict | undefined;
@@ -119,7 +130,7 @@ interface RowProps {
   readonly touch: (row: Element) => void;
 }
 
-function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
+function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) {
   const { place, fault, isLeftOut, corrected, retyped } = row;
   const isCorrected = corrected !== undefined || retyped !== undefined;
   const { refusal, changes = [] } = verdict ?? {};
@@ -127,8 +138,8 @@ function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
   const differs = verdict?.status === "changed";
   // What was corrected can be corrected again.
   const isOpen = !isLeftOut && (isBad || isCorrected);
-  const isTable = columns !== undefined && !row.isTyped;
-  const faults = !isBad ? [] : refusal ? [refusal.detail] : batch.faultsOf(row);
+  const faults = (!isBad ? [] : refusal ? [refusal.detail] : batch.faultsOf(row)).flatMap(faultsIn);
+  const status = isBad ? "refused" : verdict?.status;
   const reason = isBad ? `fault-${at}` : undefined;
   const body = useRef<HTMLTableSectionElement>(null);
   const change = (work: () => void) => {
@@ -144,18 +155,35 @@ function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
     <tbody ref={body} class={isBad ? "bad" : isLeftOut ? "out" : differs ? "differs" : ""}>
       <tr>
         <td class="quiet">{place}</td>
-        {isTable ? (
+        <td>
+          {isLeftOut && leaveOut}
+          {status && <Mark tone={TONES[status]}>{STATES[status]}</Mark>}{" "}
+          {isCorrected && !isBad && !isLeftOut && <Mark tone="good">corrected</Mark>}
+        </td>
+        {columns ? (
           columns.map((column) => {
             const { name } = column;
             const text = textAt(row, column);
-            if (!isOpen) return <td key={name}>{clipped(text, MAX_TEXT)}</td>;
+            const { field, title } = fieldAt(fields, pathOf(column));
+            const value = valueIn(row.value, column);
+            if (!isOpen) {
+              return (
+                <td key={name} class={classOf(column)}>
+                  {field && value !== undefined ? (
+                    <ShownValue field={field} value={value} isBrief />
+                  ) : (
+                    clipped(text, MAX_TEXT)
+                  )}
+                </td>
+              );
+            }
             return (
-              <td key={name}>
+              <td key={name} class={classOf(column)}>
                 <input
                   // What is being typed stays when the row is drawn anew.
                   defaultValue={text}
                   size={Math.min(30, Math.max(6, text.length))}
-                  aria-label={`${name}, ${place}`}
+                  aria-label={`${title}, ${place}`}
                   aria-invalid={isBad && isAt(row, column, faults)}
                   aria-describedby={reason}
                   onChange={({ currentTarget: { value } }) => change(() => batch.correctCell(at, name, value))}
@@ -164,7 +192,7 @@ function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
             );
           })
         ) : (
-          <td colSpan={columns?.length}>
+          <td>
             {isOpen && row.value !== null ? (
               <textarea
                 rows={4}
@@ -180,30 +208,22 @@ function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
             )}
           </td>
         )}
-        <td>
-          {isLeftOut ? leaveOut : !isBad && isCorrected && <Mark tone="good">corrected</Mark>}{" "}
-          {verdict && !isBad && (
-            <Mark tone={differs ? "warn" : verdict.status === "new" ? "good" : undefined}>
-              {STATES[verdict.status]}
-            </Mark>
-          )}
-        </td>
       </tr>
       {(isBad || differs) && (
         <tr class="why">
           <td />
           <td colSpan={(columns?.length ?? 1) + 1}>
-            <ul id={reason} class="bare">
-              {faults.map((fault) => (
-                <li key={fault}>{fault}</li>
-              ))}
-              {changes.length > 0 && (
-                <li>
-                  From the ledger to this row: <bdi>{changesText(changes)}</bdi>
-                </li>
-              )}
-            </ul>
-            {leaveOut}
+            <div class="row">
+              <div id={reason}>
+                <ul class="bare">
+                  {faults.map((fault) => (
+                    <li key={fault.join()}>{titled(fields, fault)}</li>
+                  ))}
+                </ul>
+                {changes.length > 0 && <ChangeList of={changes} fields={fields} />}
+              </div>
+              {leaveOut}
+            </div>
           </td>
         </tr>
       )}
@@ -211,14 +231,12 @@ function RowView({ batch, at, row, verdict, columns, touch }: RowProps) {
   );
 }
 
-/** Whether a fault is about this field. The checker names it by a pointer, such as `at /price`. */
-function isAt({ cells = [] }: Row, column: Column, faults: readonly string[]): boolean {
-  const { name } = column;
-  const pointer = `at /${pathOf(column)
-    .map((step) => step.replaceAll("~", "~0").replaceAll("/", "~1"))
-    .join("/")}`;
-  // One fault can name several fields.
-  const isNamed = (fault: string) =>
-    [`${pointer}:`, `${pointer}/`, `at /: missing properties '${name}'`].some((start) => fault.includes(start));
-  return cells.some(([refused]) => refused === name) || faults.some(isNamed);
+function classOf({ kind }: Column): string {
+  return kind === "number" ? "amount" : "";
+}
+
+/** Whether a fault is about this field. */
+function isAt({ cells = [] }: Row, column: Column, faults: readonly Fault[]): boolean {
+  const own = pathOf(column).reduce(pointerTo, "");
+  return cells.some(([name]) => name === column.name) || faults.some(([at]) => `${at}/`.startsWith(`${own}/`));
 }

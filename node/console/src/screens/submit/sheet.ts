@@ -23,8 +23,13 @@ export interface Sheet {
   readonly insist: boolean;
 }
 
-export function recordsOf(ledger: Ledger, { type, privateTo }: Sheet) {
+export function recordsOf(ledger: Ledger, { type, privateTo }: Pick<Sheet, "type" | "privateTo">) {
   return ledger.records(type, privateTo && { privateTo });
+}
+
+/** What follows the name of a private record in an address. */
+export function holdersOf({ privateTo }: Sheet, own: string): readonly string[] {
+  return privateTo ? [[...new Set([own, ...privateTo])].sort().join()] : [];
 }
 
 export function optionsOf({ columns, insist }: Sheet): { fields?: readonly string[]; insist: boolean } {

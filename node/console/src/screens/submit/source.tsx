@@ -10,27 +10,36 @@ import { type Reading, RefusedFile } from "./reader.js";
 
 const KINDS = ".csv,.tsv,.xlsx,.ods,.json,.jsonl,.ndjson";
 
-export function DropZone({ batch }: { readonly batch: Batch }) {
+interface DropZoneProps {
+  readonly batch: Batch;
+  /** What stands beside its button. */
+  readonly hint: string;
+}
+
+export function DropZone({ batch, hint }: DropZoneProps) {
   /** A file that would take the place of what the person has changed. */
   const [asked, setAsked] = useState<File>();
   const take = ([file]: readonly File[]) => {
     if (batch.isChanged) setAsked(file);
     else if (file) void batch.take(file);
   };
+  const isEmpty = batch.file === undefined && batch.rows.length === 0;
   return (
-    <>
+    <div class="sheet-drop">
       <Drop accept={KINDS} take={take} isWide>
         {batch.file && <strong>{batch.file.name}</strong>}
-        <span class="button">{batch.file ? "Choose another file" : "Choose a file"}</span>
-        <span>
-          or drop it anywhere on this page: CSV, Excel (.xlsx), OpenDocument (.ods), JSON or JSON lines. Nothing is
-          submitted before you have seen it.
-        </span>
+        <span class="button">{batch.file ? "Choose another" : "Choose a sheet"}</span>
+        {isEmpty && <span>{hint}</span>}
       </Drop>
+      {!isEmpty && (
+        <button type="button" class="plain" onClick={() => batch.clear()}>
+          Discard
+        </button>
+      )}
       {asked && (
         <Question
           title={`Read ${asked.name}?`}
-          text="It takes the place of the records below. What you changed or wrote there is lost."
+          text="It takes the place of the records below. What you changed there is lost."
           button="Read the file"
           answer={(isYes) => {
             setAsked(undefined);
@@ -38,13 +47,17 @@ export function DropZone({ batch }: { readonly batch: Batch }) {
           }}
         />
       )}
-    </>
+    </div>
   );
 }
 
+/** That a heading is the title of its field surprises nobody. */
+const isExpected = (note: string) => note.endsWith("--map HEADING=FIELD says otherwise");
+
 /** Says how the file was read, or why it was not, and lets the person decide what it does not show clearly. */
 export function ReadingNotes({ batch }: { readonly batch: Batch }) {
-  const { file, refusal, notes } = batch;
+  const { file, refusal } = batch;
+  const notes = batch.notes.filter((note) => !isExpected(note));
   const said = [refusal?.message ?? "", ...notes].join(" ");
   if (file === undefined) return null;
   return (
@@ -68,7 +81,14 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
       {!/\.(json|jsonl|ndjson)$/i.test(file.name) && (
         <details open={said.includes("--")}>
           <summary>How the file is read</summary>
-          <Choices key={file.name} read={(reading) => void batch.take(file, reading)} />
+          <div class="stack">
+            {batch.notes.filter(isExpected).map((note) => (
+              <p key={note} class="quiet small">
+                {inWordsOfThePage(note)}
+              </p>
+            ))}
+            <Choices key={file.name} read={(reading) => void batch.take(file, reading)} />
+          </div>
         </details>
       )}
     </>

@@ -1,14 +1,14 @@
-/** What belongs to all records: their type, who gets them, and for how long. */
+/** What belongs to all records: who gets them, for how long, and with which files. */
 
 import { type api, visible } from "minidlt/browser";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 import { sizeInWords } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
-import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
-import { isActive } from "../../registry/registry.js";
-import { useResource } from "../../ui/load.js";
-import { ResourceView } from "../../ui/notice.js";
+import { useNodeStatus } from "../../ledger/status.js";
+import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import type { Rules } from "./reader.js";
 
 const DAY_MS = 86_400_000;
 /** The version of the rules that allows private records. */
@@ -23,69 +23,52 @@ interface TermsProps {
   readonly choose: (choice: Choice) => void;
 }
 
+/** Few records need any of it, so it is folded away. It never hides that records are private, or have files. */
 export function TermsChoice({ terms, choose }: TermsProps) {
-  const { ledger } = useSession();
-  const [known, again] = useResource(async (signal) => {
-    const [types, organisations, { rules }] = await Promise.all([
-      ledger.entries("record-types"),
-      ledger.entries("organisations"),
-      get<api.Status>("/v1/status", signal),
-    ]);
-    return {
-      types,
-      organisations,
-      canBePrivate: rules.version >= PRIVATE_RULES,
-      hasDocuments: rules.version >= DOCUMENT_RULES,
-    };
-  }, []);
+  const version = useNodeStatus().status?.rules.version;
+  const [isOpen, setOpen] = useState(false);
+  const canBePrivate = version === undefined || version >= PRIVATE_RULES;
+  const isUnusual = terms.privateTo !== undefined || terms.attachments !== undefined;
+  useLayoutEffect(() => {
+    if (isUnusual) setOpen(true);
+  }, [isUnusual]);
   return (
-    <ResourceView of={known} again={again}>
-      {({ types, organisations, canBePrivate, hasDocuments }) => (
-        <>
-          <div class="columns">
-            <label>
-              Record type
-              <select
-                value={terms.recordType ?? ""}
-                onChange={({ currentTarget: { value } }) => choose({ recordType: value || undefined })}
-              >
-                <option value="">None: any record</option>
-                {types.filter(isActive).map(({ name }) => (
-                  <option key={name}>{name}</option>
-                ))}
-              </select>
-            </label>
-            <label>
-              Who gets the records
-              <select
-                value={terms.privateTo ? "some" : "all"}
-                disabled={!canBePrivate}
-                onChange={({ currentTarget: { value } }) => {
-                  const some = value === "some" ? [] : undefined;
-                  choose({ privateTo: some, attachments: undefined, keepForMs: undefined });
-                }}
-              >
-                <option value="all">All members</option>
-                <option value="some">Only some organisations</option>
-              </select>
-              {!canBePrivate && "Private records need version 2 of the rules."}
-            </label>
-          </div>
-          {!terms.privateTo && hasDocuments && <AttachmentChoice terms={terms} choose={choose} />}
-          {terms.privateTo && (
-            <PrivateTerms terms={terms} choose={choose} organisations={organisations.filter(isActive)} />
-          )}
-        </>
-      )}
-    </ResourceView>
+    <details open={isOpen} onToggle={({ currentTarget: { open } }) => setOpen(open)}>
+      <summary>
+        Readers and documents
+        <span class="quiet">: {terms.privateTo ? "only some organisations" : "all members"} can read</span>
+      </summary>
+      <div class="stack">
+        <div class="columns">
+          <label>
+            Who gets the records
+            <select
+              value={terms.privateTo ? "some" : "all"}
+              disabled={!canBePrivate}
+              onChange={({ currentTarget: { value } }) => {
+                const some = value === "some" ? [] : undefined;
+                choose({ privateTo: some, attachments: undefined, keepForMs: undefined });
+              }}
+            >
+              <option value="all">All members</option>
+              <option value="some">Only some organisations</option>
+            </select>
+            {!canBePrivate && "Private records need version 2 of the rules."}
+          </label>
+          {!terms.privateTo && (version ?? 0) >= DOCUMENT_RULES && <AttachmentChoice terms={terms} choose={choose} />}
+        </div>
+        {terms.privateTo && (
+          <WithRegistry>
+            <PrivateTerms terms={terms} choose={choose} />
+          </WithRegistry>
+        )}
+      </div>
+    </details>
   );
 }
 
-function PrivateTerms({
-  terms,
-  choose,
-  organisations,
-}: TermsProps & { readonly organisations: readonly api.Organisation[] }) {
+function PrivateTerms({ terms, choose }: TermsProps) {
+  const organisations = activeOrganisations(useRegistry());
   const own = useSession().me.identity.organisation;
   const { privateTo = [], keepForMs } = terms;
   return (
@@ -93,7 +76,7 @@ function PrivateTerms({
       <fieldset>
         <legend>These organisations get them, and nobody else</legend>
         <div class="row">
-          {organisations.map(({ name }) => (
+          {organisations.map((name) => (
             <label key={name} class="check">
               <input
                 type="checkbox"
@@ -128,14 +111,20 @@ function PrivateTerms({
   );
 }
 
-function AttachmentChoice({ terms: { privateTo, attachments = [] }, choose }: TermsProps) {
-  const title = privateTo ? "Attachments, for a single record" : "Documents for all members, for a single record";
+export function AttachmentChoice({
+  terms: { privateTo, attachments = [] },
+  choose,
+  label,
+}: TermsProps & { readonly label?: string }) {
+  const title = label ?? `${privateTo ? "Attachments" : "Documents for all members"}, for a single record`;
   return attachments.length > 0 ? (
     <fieldset>
       <legend>{title}</legend>
       <div class="row">
         {attachments.map(({ name }) => name).join(", ")}
-        <button onClick={() => choose({ attachments: undefined })}>Choose others</button>
+        <button type="button" onClick={() => choose({ attachments: undefined })}>
+          Choose others
+        </button>
       </div>
     </fieldset>
   ) : (
@@ -154,6 +143,12 @@ function AttachmentChoice({ terms: { privateTo, attachments = [] }, choose }: Te
 export function attachedInWords({ privateTo, attachments = [] }: Terms): string {
   const files = attachments.map(({ name, size }) => `${visible(name)} (${sizeInWords(size)})`).join(", ");
   return files && ` Attached${privateTo ? "" : ", for all members and for ever"}: ${files}.`;
+}
+
+/** What records of a type must satisfy on these terms. */
+export function rulesOf(type: api.RecordType | undefined, { privateTo, attachments = [] }: Terms): Rules {
+  const files = attachments.map(({ name, size }) => ({ name, bytes: size, sha256: "0".repeat(64) }));
+  return { schema: type?.schema ?? null, private: privateTo ? files : null };
 }
 
 /** The terms with what a person chose instead. */

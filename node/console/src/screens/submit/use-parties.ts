@@ -1,6 +1,6 @@
 /** Asks the node whom the prepared records of a type without a key need, and again when the person changes them. */
 
-import { BadRows } from "minidlt/browser";
+import { BadRows, type Ledger } from "minidlt/browser";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 
 import type { Terms } from "../../journal/store.js";
@@ -17,7 +17,7 @@ export interface Parties {
   readonly asking: ReadonlySet<Row>;
 }
 
-const NOBODY: Parties = { sets: [], asking: new Set() };
+export const NOBODY: Parties = { sets: [], asking: new Set() };
 
 /** @param hasPolicy whether the type has one. Without, it asks for nobody, and large files need not travel twice. */
 export function useParties(batch: Batch, terms: Terms, hasPolicy: boolean): [Resource<Parties>, () => void] {
@@ -29,18 +29,25 @@ export function useParties(batch: Batch, terms: Terms, hasPolicy: boolean): [Res
   const isAsked = useKeyring().isAtHome && hasPolicy && !batch.isReading && batch.bad === 0 && batch.good > 0;
   const question = useMemo(() => ({}), [round, isAsked, recordType, privateTo?.join()]);
   const [answer, again] = useResource(async () => {
-    if (!isAsked || recordType === undefined) return { ...NOBODY, question };
     const rows = batch.rows.filter(({ isLeftOut }) => !isLeftOut);
-    const records = rows.map(({ value }) => value);
-    const all = await ledger.parties(recordType, records, privateTo && { privateTo }).catch((error: unknown) => {
-      const [fault] = error instanceof BadRows ? error.faults : [];
-      throw fault ? new Error(`${rows[fault.row]?.place}: ${fault.detail}`) : error;
-    });
-    const others = all.filter(({ waitsFor }) => waitsFor !== "");
-    const sets = others.map(({ rows, waitsFor }) => ({ count: rows.length, waitsFor }));
-    return { sets, asking: new Set(others.flatMap((set) => set.rows.flatMap((at) => rows[at] ?? []))), question };
+    return { ...(isAsked ? await partiesOf(ledger, terms, rows) : NOBODY), question };
   }, [question]);
   if (!isAsked) return [{ state: "ready", value: NOBODY }, again];
   // Nothing is signed by the answer to an earlier question.
   return [answer.state === "ready" && answer.value.question !== question ? { state: "loading" } : answer, again];
+}
+
+export async function partiesOf(
+  ledger: Ledger,
+  { recordType = "", privateTo }: Terms,
+  rows: readonly Row[],
+): Promise<Parties> {
+  const records = rows.map(({ value }) => value);
+  const all = await ledger.parties(recordType, records, privateTo && { privateTo }).catch((error: unknown) => {
+    const [fault] = error instanceof BadRows ? error.faults : [];
+    throw fault ? new Error(`${rows[fault.row]?.place}: ${fault.detail}`) : error;
+  });
+  const others = all.filter(({ waitsFor }) => waitsFor !== "");
+  const sets = others.map(({ rows, waitsFor }) => ({ count: rows.length, waitsFor }));
+  return { sets, asking: new Set(others.flatMap((set) => set.rows.flatMap((at) => rows[at] ?? []))) };
 }

@@ -41,7 +41,13 @@ export function useVerdicts(batch: Batch, sheet: Sheet): Verdicts {
       .finally(() => setSteps((steps) => steps + 1));
   }, [state, waiting[0]]);
   const again = () => setRound(round + 1);
-  return { verdicts: withoutRepeats(rows, state.known), waiting: waiting.length, error: state.error, again };
+  const verdicts = withoutRepeats(rows, state.known);
+  return {
+    verdicts: waiting.length > 0 ? verdicts : withoutLooseEnds(type, verdicts),
+    waiting: waiting.length,
+    error: state.error,
+    again,
+  };
 }
 
 /** Refuses each row that has the key of an earlier one. */
@@ -57,4 +63,16 @@ function withoutRepeats(rows: readonly Row[], known: WeakMap<Row, Verdict>): Rea
     verdicts.set(row, refusal ? { ...verdict, status: "refused", refusal } : verdict);
   }
   return verdicts;
+}
+
+/** Refuses each row that names a record which neither the ledger nor another row has. */
+function withoutLooseEnds(type: string, verdicts: ReadonlyMap<Row, Verdict>): ReadonlyMap<Row, Verdict> {
+  const names = new Set([...verdicts.values()].map(({ name }) => name));
+  return new Map(
+    [...verdicts].map(([row, verdict]) => {
+      const missing = verdict.awaits?.find((name) => !names.has(name));
+      const refusal = missing && { kind: "bad-reference", detail: `There is no ${type} ${missing}, nor a row for it.` };
+      return [row, refusal ? { ...verdict, status: "refused", refusal } : verdict];
+    }),
+  );
 }

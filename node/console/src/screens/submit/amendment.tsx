@@ -1,0 +1,200 @@
+/** Amends one record in the form of its type. */
+
+import { type Fields, type KeyedRecord, edits, refusals, visible } from "minidlt/browser";
+import { useEffect, useState } from "preact/hooks";
+
+import { go, href } from "../../browser/router.js";
+import { readJson } from "../../formats/json.js";
+import { changesOf } from "../../formats/keys.js";
+import { nameOf } from "../../formats/words.js";
+import type { Terms } from "../../journal/store.js";
+import { useSession } from "../../ledger/session.js";
+import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
+import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
+import { useConsent } from "../../signing/provider.js";
+import { useResource } from "../../ui/load.js";
+import { More } from "../../ui/more.js";
+import { Notice, ResourceView } from "../../ui/notice.js";
+import { ChangeList } from "./changes.js";
+import { checkVerdict, recordIn } from "./form/check.js";
+import { RecordForm } from "./form/form.js";
+import { shapeOf, withFieldsOf } from "./form/shape.js";
+import { type Members, isSame, jsonOf, membersOf, writtenOf } from "./form/value.js";
+import { useKeyedSubmission } from "./keyed-submission.js";
+import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { type Verdict, compare, recordsOf, setsOf } from "./sheet.js";
+import { AttachmentChoice, attachedInWords, chosen, rulesOf } from "./terms.js";
+
+interface AmendmentProps {
+  readonly type: string;
+  readonly name: string;
+  /** Of a private record, with commas between them. */
+  readonly holders: string | undefined;
+}
+
+export function Amendment({ type: typeName, name, holders }: AmendmentProps) {
+  const { ledger } = useSession();
+  const [types, typesAgain] = useRecordTypes();
+  const { isAtHome } = useKeyring();
+  const type = types.state === "ready" ? types.value.find(({ name }) => name === typeName) : undefined;
+  const privateTo = holders ? holders.split(",") : undefined;
+  const read = () => recordsOf(ledger, { type: typeName, privateTo }).get(name);
+  const [loaded, again] = useResource(async () => isAtHome && read(), [isAtHome]);
+  const record = loaded.state === "ready" && loaded.value;
+  const page = ["record", typeName, record ? record.name : name, ...(holders ? [holders] : [])];
+  const form = (record: KeyedRecord) =>
+    record.cancelled ? (
+      <Notice>This record is cancelled, so it cannot be amended.</Notice>
+    ) : (
+      <ResourceView of={types} again={typesAgain}>
+        {() => <WithRegistry>{type && <Editor {...{ type, first: record, read, page }} />}</WithRegistry>}
+      </ResourceView>
+    );
+  return (
+    <>
+      <div class="head">
+        <h1>
+          Amend {visible(type?.title ?? typeName)} <bdi>{visible(record ? record.key : name)}</bdi>
+        </h1>
+        <a href={href(...page)}>Back to the record</a>
+      </div>
+      <ResourceView of={loaded} again={again}>
+        {(record) => (record ? form(record) : <KeyChoice />)}
+      </ResourceView>
+    </>
+  );
+}
+
+interface EditorProps {
+  readonly type: RecordType;
+  /** The revision with which the person began. */
+  readonly first: KeyedRecord;
+  /** Fetches the current one. */
+  readonly read: () => Promise<KeyedRecord>;
+  /** The address of the record. */
+  readonly page: readonly string[];
+}
+
+function Editor({ type, first, read, page }: EditorProps) {
+  const { ledger } = useSession();
+  const [consent, send] = [useConsent(), useKeyedSubmission()];
+  const organisations = activeOrganisations(useRegistry());
+  const [record, setRecord] = useState(first);
+  /** Only what the person has changed, so that it can lie on top of a later revision. */
+  const [edited, setEdited] = useState<Members>({});
+  const [terms, setTerms] = useState<Terms>(first.holders ? { privateTo: first.holders } : {});
+  const [days, setDays] = useState(USUAL_PROPOSAL_TERMS);
+  const planOf = usePlanner(terms, days);
+  const [end, setEnd] = useState<{ readonly proposal?: string | undefined }>();
+  // Only while this screen is shown.
+  useEffect(() => void (end && end.proposal === undefined && go(...page)), [end]);
+
+  const { content, owner, revision } = record;
+  const shape = withFieldsOf(shapeOf(type, { organisations, owner, amended: content }), content);
+  const filled = membersOf(writtenOf(shape, content));
+  const written = { ...filled, ...edited };
+  const { json, faults } = jsonOf(shape, written);
+  const changes = faults.size > 0 ? [] : changesOf(content, readJson(json));
+  const hasFiles = Boolean(terms.attachments?.[0]) && !terms.privateTo;
+
+  /** Takes up a revision that was made meanwhile. Returns whether there is one. */
+  const isOvertaken = async () => {
+    const now = await read();
+    if (now.cancelled) throw new Error("Somebody has cancelled this record meanwhile.");
+    setRecord(now);
+    return now.revision !== revision;
+  };
+  /** Nodes compare no rows that change nothing, so they say only afterwards whether others must sign. */
+  const attach = async () => {
+    const text = `It gets a revision with the same fields.${attachedInWords(terms)} If others must sign, they are asked.`;
+    const title = `Add documents to ${type.name} ${visible(record.key)}`;
+    if (!(await consent({ title, action: "Sign and submit", preview: <p>{text}</p> }))) return;
+    const [revise, { attachments = [] }] = [[edits.set(record, {})], terms];
+    try {
+      await ledger.revise(revise, { attachments });
+      setEnd({});
+    } catch (error) {
+      if (!(error instanceof refusals.PolicyNotMet)) throw error;
+      const { lifetimeMs } = planOf([]).options;
+      setEnd({ proposal: (await ledger.propose({ revise }, { attachments, lifetimeMs })).id });
+    }
+  };
+  const amend = async (value: Fields) => {
+    // To write an earlier value again is meant here. The revision is named, so nothing unseen is undone.
+    const sheet = { type: type.name, privateTo: terms.privateTo, columns: [], insist: true };
+    const row = { place: "", value, fault: null, _revision: revision, _owner: owner };
+    const [verdict] = (await compare(ledger, sheet, [row])) as [Verdict];
+    checkVerdict(type, value, verdict);
+    if (verdict.status !== "changed") throw new Error("This changes nothing.");
+    const load = await send({ sheet, type, agreed: [verdict], plan: planOf(setsOf([verdict])), terms });
+    if (!load) return;
+    await load.done;
+    if (load.error) throw load.error;
+    // The client passes over a row that a later revision has overtaken.
+    if (load.count("changed") + load.count("proposed") === 0) throw new Error("Nothing was changed.");
+    setEnd({ proposal: load.ids("proposals")[0] });
+  };
+  const submit = async () => {
+    const value = (await recordIn(shape, written, rulesOf(type, terms))) as Fields;
+    try {
+      await (changes.length > 0 ? amend(value) : attach());
+    } catch (error) {
+      if (!(await isOvertaken())) throw error;
+      throw new Error("The record was amended meanwhile. Look at it before you sign again.", {
+        cause: error,
+      });
+    }
+  };
+  if (end?.proposal !== undefined) {
+    return (
+      <Notice tone="warn">
+        The amendment is proposed. The record stays as it is until the others have signed.{" "}
+        <a href={href("inbox", end.proposal)}>See who is missing</a>
+      </Notice>
+    );
+  }
+  const isReady = changes.length > 0 || faults.size > 0 || hasFiles;
+  return (
+    <section class="card">
+      {revision !== first.revision && (
+        <div class="notice warn stack" role="status">
+          {nameOf(record.author)} has amended this record meanwhile. The form has that now, with your changes on top.
+          <ChangeList of={changesOf(first.content, content)} fields={type.fields} />
+        </div>
+      )}
+      <RecordForm
+        label="Amendment"
+        shape={shape}
+        written={written}
+        set={(all) => {
+          const members = Object.entries(membersOf(all));
+          setEdited(Object.fromEntries(members.filter(([name, member]) => !isSame(member, filled[name]))));
+        }}
+        action="Check and sign"
+        submit={submit}
+        isReady={isReady}
+        beside={!isReady && <span class="quiet small">Change a field{!terms.privateTo && ", or add a document"}.</span>}
+      >
+        <More title="Documents, and days for others to sign">
+          {() => (
+            <div class="fields">
+              <AttachmentChoice
+                label={terms.privateTo ? "Attachments" : "Documents for all members"}
+                terms={terms}
+                choose={(choice) => setTerms(chosen(terms, choice))}
+              />
+              <DaysChoice chosen={days} choose={setDays} />
+            </div>
+          )}
+        </More>
+        {changes.length > 0 && (
+          <section class="notice stack" aria-label="What changes">
+            <h2>What changes</h2>
+            <ChangeList of={changes} fields={type.fields} />
+          </section>
+        )}
+      </RecordForm>
+    </section>
+  );
+}

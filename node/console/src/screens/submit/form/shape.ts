@@ -1,0 +1,141 @@
+/** Which inputs the form of a record has, by its type. */
+
+import type { Fields, api } from "minidlt/browser";
+
+import { isObject } from "../../../formats/json.js";
+import { type RecordField, keywordsOf, recordFields } from "../../../formats/record-fields.js";
+import { ORGANISATION } from "../../../formats/schema.js";
+import { partsOf } from "../../../registry/policy.js";
+
+export type TimeFormat = "date" | "date-time" | "time";
+
+export interface Reference {
+  readonly type: string;
+  /** The organisation whose records a key alone names. */
+  readonly owner: string;
+}
+
+export type Shape = (
+  | { readonly is: "text" | "number"; readonly format?: TimeFormat; readonly reference?: Reference }
+  /** For what has no other form. */
+  | { readonly is: "json" }
+  | { readonly is: "choice"; readonly of: readonly unknown[] }
+  | { readonly is: "group"; readonly fields: readonly Field[] }
+  | { readonly is: "list"; readonly each: Shape; readonly most: number }
+) & {
+  /** Whether it may also be nothing. Then it is, if it must be there and is left empty. */
+  readonly orNull?: boolean;
+};
+
+export interface Field {
+  readonly name: string;
+  readonly title: string;
+  readonly description?: string;
+  readonly isRequired: boolean;
+  /** Whether the amendment cannot change it. */
+  readonly isLocked?: boolean;
+  /** What a new record most likely has. */
+  readonly usual?: unknown;
+  readonly shape: Shape;
+}
+
+export interface Setting {
+  readonly organisations: readonly string[];
+  /** That of the record. */
+  readonly owner: string;
+  /** What the record holds now, if it is amended. */
+  readonly amended?: Fields | undefined;
+}
+
+type Definition = Pick<api.RecordType, "schema" | "keyed" | "policy">;
+
+export function shapeOf(type: Definition, { organisations, owner, amended }: Setting): Shape {
+  const { key = [], fixed = [], states } = type.keyed ?? {};
+  const parties = partiesOf(type);
+  const ofOne = (field: RecordField, keywords: Readonly<Record<string, unknown>>): Shape => {
+    const { path, kind, choices, reference, fields, isKey } = field;
+    const { format } = keywords;
+    if (path === states?.field) return { is: "choice", of: statesAfter(states, amended?.[path]) };
+    if (kind === "choice") return { is: "choice", of: choices };
+    if ("const" in keywords) return { is: "choice", of: [keywords.const] };
+    if (kind === "boolean") return { is: "choice", of: [true, false] };
+    if (kind === "group") return { is: "group", fields: fields.map(fieldOf) };
+    if (format === ORGANISATION || parties.includes(path)) return { is: "choice", of: organisations };
+    const is = kind === "number" ? "number" : "text";
+    if (reference !== undefined) return { is, reference: { type: reference, owner } };
+    if (format === "date" || format === "date-time" || format === "time") return { is: "text", format };
+    return { is: kind === "any" && !isKey ? "json" : is };
+  };
+  const ofList = (field: RecordField): Shape => {
+    const { items, prefixItems, maxItems = Infinity } = field.keywords;
+    const each = ofOne(field, keywordsOf(items));
+    return prefixItems || each.is === "json" ? { is: "json" } : { is: "list", each, most: Number(maxItems) };
+  };
+  const fieldOf = (field: RecordField): Field => {
+    const { name, path, title, isRequired, isList, keywords } = field;
+    const shape = isList ? ofList(field) : ofOne(field, keywords);
+    const only = isRequired && shape.is === "choice" && shape.of.length === 1 ? shape.of[0] : undefined;
+    return {
+      name,
+      title,
+      ...(typeof keywords.description === "string" && { description: keywords.description }),
+      isRequired,
+      isLocked: amended !== undefined && [...key, ...fixed].includes(path),
+      usual: only ?? keywords.default ?? (pathOf(type.policy?.organisation_in) === path ? owner : undefined),
+      shape: { ...shape, ...(takesNull(keywords) && { orNull: true }) },
+    };
+  };
+  const fields = recordFields(type);
+  // A schema that describes nothing is for records with any fields.
+  const isDescribed = fields.some(({ keywords }) => Object.keys(keywords).length > 0);
+  return isDescribed || amended ? { is: "group", fields: fields.map(fieldOf) } : { is: "json" };
+}
+
+/** Adds the fields of a record that its schema does not name. */
+export function withFieldsOf(shape: Shape, record: unknown): Shape {
+  if (shape.is !== "group" || !isObject(record)) return { is: "json" };
+  const others = Object.keys(record).filter((name) => !shape.fields.some((field) => field.name === name));
+  const fields = others.map((name): Field => {
+    const is = typeof record[name] === "string" ? "text" : typeof record[name] === "number" ? "number" : "json";
+    return { name, title: name, isRequired: false, shape: { is } };
+  });
+  return { is: "group", fields: [...shape.fields, ...fields] };
+}
+
+/** The fields in which the type's policies look for an organisation, named as in searches. */
+export function partiesOf({ policy, keyed }: Omit<Definition, "schema">): readonly string[] {
+  const steps = keyed?.states?.steps.map((step) => step.policy) ?? [];
+  const within = (part: api.Policy | undefined): readonly string[] =>
+    part ? [pathOf(part.organisation_in) ?? [], partsOf(part).flatMap(within)].flat() : [];
+  return [...new Set([policy, keyed?.amend, keyed?.cancel, ...steps].flatMap(within))];
+}
+
+function statesAfter({ first, steps }: api.States, state: unknown): readonly unknown[] {
+  return state === undefined ? first : [state, ...steps.filter(({ from }) => from === state).map(({ to }) => to)];
+}
+
+function takesNull(keywords: Readonly<Record<string, unknown>>): boolean {
+  const alternatives = [keywords.anyOf ?? keywords.oneOf ?? []].flat().map((one) => keywordsOf(one).type);
+  return [keywords.type, alternatives].flat().includes("null") || [keywords.enum].flat().includes(null);
+}
+
+function pathOf(pointer: string | undefined): string | undefined {
+  return pointer && stepsOf(pointer).join(".");
+}
+
+/** That of a field which is named as in searches. */
+export function pointerOf(path: string): string {
+  return path.split(".").reduce(pointerTo, "");
+}
+
+/** A JSON pointer, one step further. */
+export function pointerTo(above: string, step: string | number): string {
+  return `${above}/${String(step).replaceAll("~", "~0").replaceAll("/", "~1")}`;
+}
+
+export function stepsOf(pointer: string): readonly string[] {
+  return pointer
+    .split("/")
+    .slice(1)
+    .map((step) => step.replaceAll("~1", "/").replaceAll("~0", "~"));
+}

@@ -1,0 +1,103 @@
+/** A new record, written in the form of its type. */
+
+import { type Fields, visible } from "minidlt/browser";
+import { useState } from "preact/hooks";
+
+import { href } from "../../browser/router.js";
+import type { Terms } from "../../journal/store.js";
+import { useSession } from "../../ledger/session.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
+import { More } from "../../ui/more.js";
+import { BadFields, checkVerdict, recordIn } from "./form/check.js";
+import { RecordForm } from "./form/form.js";
+import { pointerOf, shapeOf } from "./form/shape.js";
+import { type FormValue, usualOf } from "./form/value.js";
+import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
+import type { Load } from "./load.js";
+import { type Runs, usePlainSubmission } from "./plain-submission.js";
+import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { type Verdict, compare, holdersOf, setsOf } from "./sheet.js";
+import { rulesOf } from "./terms.js";
+import { NOBODY, partiesOf } from "./use-parties.js";
+
+/** What is half written, by its type. It is kept while the person looks at other screens. */
+const begun = new Map<RecordType | undefined, FormValue>();
+
+interface NewRecordProps {
+  readonly type: RecordType | undefined;
+  readonly terms: Terms;
+  readonly begin: (runs: Runs) => void;
+  readonly load: (load: Load) => void;
+}
+
+export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
+  const { ledger, me } = useSession();
+  const { isAtHome } = useKeyring();
+  const owner = me.identity.organisation;
+  const shape = shapeOf(type ?? { schema: true }, { organisations: activeOrganisations(useRegistry()), owner });
+  const [written, setWritten] = useState(begun.get(type) ?? usualOf(shape));
+  /** The address of the record that has this key already. */
+  const [taken, setTaken] = useState<string>();
+  const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
+  const planOf = usePlanner(terms, chosen);
+  const [sendPlain, sendKeyed] = [usePlainSubmission(), useKeyedSubmission()];
+  const submitPlain = async (value: unknown) => {
+    const rows = [{ place: "The record", value, fault: null }];
+    const parties = type?.policy && isAtHome ? await partiesOf(ledger, terms, rows) : NOBODY;
+    const plan = planOf(parties.sets);
+    if (plan.problem !== undefined) throw new Error(plan.problem);
+    const runs = await sendPlain({ rows, parties, plan, terms, fields: type?.fields, columns: [] });
+    if (typeof runs !== "object") return;
+    begun.delete(type);
+    begin(runs);
+  };
+  const submitKeyed = async (type: RecordType, value: unknown) => {
+    if (terms.keepForMs !== undefined) throw new Error(NO_SET_TIME);
+    const sheet = { type: type.name, privateTo: terms.privateTo, columns: [], insist: false };
+    const [verdict] = (await compare(ledger, sheet, [{ place: "", value, fault: null }])) as [Verdict];
+    const { status, changes = [], name } = verdict;
+    if (name !== null && (status === "refused" ? changes.length > 0 : status !== "new")) {
+      setTaken(href("record", type.name, name, ...holdersOf(sheet, owner)));
+      throw new BadFields(new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record has this key already."]]));
+    }
+    checkVerdict(type, value as Fields, verdict);
+    const loading = await sendKeyed({ sheet, type, agreed: [verdict], plan: planOf(setsOf([verdict])), terms });
+    loading?.follow(() => loading.isDone && !loading.error && begun.delete(type));
+    if (loading) load(loading);
+  };
+  // The node of another organisation is not to see what nobody has agreed to submit.
+  if (type?.keyed && !isAtHome) return <KeyChoice />;
+  return (
+    <>
+      {type && <h2>{visible(type.title)}: a new record</h2>}
+      <RecordForm
+        label="New record"
+        shape={shape}
+        written={written}
+        set={(written) => {
+          begun.set(type, written);
+          setWritten(written);
+          setTaken(undefined);
+        }}
+        action="Check and sign"
+        submit={async () => {
+          const value = await recordIn(shape, written, rulesOf(type, terms));
+          await (type?.keyed ? submitKeyed(type, value) : submitPlain(value));
+        }}
+        beside={taken && <a href={taken}>Open the record that has this key</a>}
+      >
+        {type?.policy && (
+          <More title="If others must sign">
+            {() => (
+              <div class="fields">
+                <DaysChoice chosen={chosen} choose={choose} />
+              </div>
+            )}
+          </More>
+        )}
+      </RecordForm>
+    </>
+  );
+}

@@ -1,0 +1,42 @@
+/** How many rows of a sheet are new, changed, unchanged and refused. Each figure shows its rows. */
+
+import type { Row } from "./row.js";
+import type { Verdict } from "./sheet.js";
+
+const OUTCOMES = ["new", "changed", "unchanged", "refused"] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+/** There is none of a row that is left out, or not compared yet. */
+export function outcomeOf({ fault, isLeftOut }: Row, verdict: Verdict | undefined): Outcome | undefined {
+  if (isLeftOut) return undefined;
+  const status = fault === null ? verdict?.status : "refused";
+  return status === "outdated" || status === "cancelled" ? "unchanged" : status;
+}
+
+interface OutcomesProps {
+  /** That of each row. */
+  readonly of: readonly (Outcome | undefined)[];
+  readonly only: readonly Outcome[] | undefined;
+  readonly show: (only: readonly Outcome[] | undefined) => void;
+}
+
+export function Outcomes({ of: outcomes, only, show }: OutcomesProps) {
+  return (
+    <div class="verdicts" role="group" aria-label="Verdict">
+      {OUTCOMES.map((outcome) => {
+        const count = outcomes.filter((one) => one === outcome).length;
+        return (
+          <button
+            key={outcome}
+            class={outcome}
+            disabled={count === 0}
+            aria-pressed={count > 0 && only?.includes(outcome) === true}
+            onClick={() => show(only?.join() === outcome ? undefined : [outcome])}
+          >
+            <span class="number">{count.toLocaleString()}</span> {outcome}
+          </button>
+        );
+      })}
+    </div>
+  );
+}

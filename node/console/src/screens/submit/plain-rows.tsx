@@ -1,0 +1,88 @@
+/** The rows of a file for a type without a key, and who must sign them. */
+
+import { useEffect, useState } from "preact/hooks";
+
+import { counted } from "../../formats/words.js";
+import type { Duplicates } from "../../journal/duplicates.js";
+import type { Terms } from "../../journal/store.js";
+import { useSession } from "../../ledger/session.js";
+import type { RecordType } from "../../registry/record-types.js";
+import { Action } from "../../ui/action.js";
+import { Mark, Notice, ResourceView } from "../../ui/notice.js";
+import type { Batch } from "./batch.js";
+import { type Runs, usePlainSubmission, warningOf } from "./plain-submission.js";
+import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { fieldsOf } from "./row.js";
+import { Rows } from "./rows.js";
+import { useParties } from "./use-parties.js";
+
+interface PlainRowsProps {
+  readonly batch: Batch;
+  readonly type: RecordType | undefined;
+  readonly terms: Terms;
+  readonly begin: (runs: Runs) => void;
+}
+
+export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
+  const { journal } = useSession();
+  const send = usePlainSubmission();
+  const [areAllThere, setAllThere] = useState(false);
+  // Other records, or corrected ones, may not be there.
+  useEffect(() => batch.follow(() => setAllThere(false)), []);
+
+  const [duplicates, setDuplicates] = useState<Duplicates>();
+  useEffect(() => {
+    setDuplicates(undefined);
+    if (batch.isReading || batch.file === undefined) return;
+    let isCurrent = true;
+    const records = batch.rows.flatMap(({ fault, value }) => (fault === null ? [value] : []));
+    void journal.duplicates(records).then((found) => isCurrent && setDuplicates(found));
+    return () => {
+      isCurrent = false;
+    };
+  }, [batch.isReading, batch.file]);
+
+  const [parties, askAgain] = useParties(batch, terms, Boolean(type?.policy));
+  const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
+  const plan = usePlanner(terms, chosen)(parties.state === "ready" ? parties.value.sets : []);
+  const submit = async () => {
+    if (parties.state !== "ready") return;
+    const rows = batch.rows.filter(({ isLeftOut }) => !isLeftOut);
+    const shown = { plan, terms, fields: type?.fields, columns: fieldsOf(batch.columns) };
+    const runs = await send({ rows, parties: parties.value, file: batch.file?.name, ...shown });
+    setAllThere(runs === "there");
+    if (typeof runs === "object") begin(runs);
+  };
+  const unsure = parties.state === "ready" ? undefined : "The node has not said yet who must sign.";
+  const problem = problemOf(batch, terms) ?? unsure ?? plan.problem;
+  return (
+    <>
+      {duplicates && <Notice tone="warn">{warningOf(duplicates, batch.rows.length)}</Notice>}
+      {areAllThere && <Notice>All of these records are on the ledger already.</Notice>}
+      <ResourceView of={parties} again={askAgain}>
+        {() => <PlanChoice plan={plan} isPrivate={terms.privateTo !== undefined} chosen={chosen} choose={choose} />}
+      </ResourceView>
+      <Rows key={batch.file?.name} batch={batch} fields={type?.fields ?? []} />
+      <div class="tally row">
+        <span role="status">
+          {batch.isReading && "Reading … "}
+          {counted(batch.good, "record")} ready
+        </span>
+        {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with faults</Mark>}
+        {problem !== undefined && <span class="quiet small">{problem}</span>}
+        <Action class="main" disabled={problem !== undefined || batch.isReading} run={submit}>
+          {plan.sets.length > 0 ? "Sign, and ask the others" : "Sign and submit"}
+        </Action>
+      </div>
+    </>
+  );
+}
+
+/** Why the records cannot be submitted yet. */
+function problemOf({ bad, good }: Batch, terms: Terms): string | undefined {
+  const { attachments = [] } = terms;
+  if (bad > 0) return "Correct the faults, leave these records out, or drop the file again.";
+  if (good === 0) return "There is no record.";
+  if (attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
+  return undefined;
+}

@@ -59,6 +59,11 @@ fn console_attaches_files_for_all_members() {
 }
 
 #[test]
+fn console_has_forms_and_makes_types_from_sample_sheets() {
+    run(&mut tests(&network(), &["forms", "sample"], "trader"));
+}
+
+#[test]
 fn console_makes_statements_that_the_page_for_auditors_shows() {
     run(&mut tests(&network(), &["statements"], "trader"));
 }

@@ -77,6 +77,7 @@ describe("rules", { skip }, () => {
     await focused(add);
     await form.getByLabel("Name of the field").fill("price");
     await form.getByLabel("What it holds").selectOption("number");
+    await form.getByRole("button", { name: "More of price" }).click();
     await form.getByLabel("at least").fill("0.5");
     await add.click();
     await form.getByLabel("Name of the field").last().fill("price");
@@ -84,7 +85,7 @@ describe("rules", { skip }, () => {
     await form.getByLabel("Name of the field").last().fill("seller");
     await form.getByLabel("Each record needs certain signatures").check();
     await form.getByLabel("Who counts").selectOption("The organisation that the record names");
-    await form.getByLabel("Field of the record").fill("/seller");
+    await form.getByLabel("Field of the record").selectOption("seller");
     await form.getByRole("button", { name: "Make" }).click();
     await sign(page, "admin");
     const title = `Make record type ${name}`;

@@ -30,9 +30,11 @@ interface BuilderProps {
   readonly use: PolicyUse;
   readonly value: api.Policy;
   readonly set: (policy: api.Policy) => void;
+  /** Of a record type: the fields that may name an organisation, by their JSON pointers, with their titles. */
+  readonly fields?: ReadonlyMap<string, string>;
 }
 
-export function PolicyBuilder({ label, use, value, set }: BuilderProps) {
+export function PolicyBuilder({ label, use, value, set, fields = new Map<string, string>() }: BuilderProps) {
   const registry = useRegistry();
   const organisations = activeOrganisations(registry);
   const signers = signersOf(registry);
@@ -41,7 +43,7 @@ export function PolicyBuilder({ label, use, value, set }: BuilderProps) {
     <fieldset>
       <legend>{label}</legend>
       <ul class="tree builder">
-        <Part value={value} set={set} level={1} given={{ use, organisations, signers, room }} />
+        <Part value={value} set={set} level={1} given={{ use, organisations, signers, room, fields }} />
       </ul>
       {!isMeetable(value, use, registry) && (
         <Notice tone="bad">
@@ -60,6 +62,7 @@ interface Context {
   readonly use: PolicyUse;
   readonly organisations: readonly string[];
   readonly signers: Signers;
+  readonly fields: ReadonlyMap<string, string>;
   /** How many parts more there may be. */
   readonly room: number;
 }
@@ -180,14 +183,17 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
         </select>
       )}
       {organisation_in !== undefined && (
-        <input
-          required
+        <select
           aria-label="Field of the record"
-          pattern="/.+"
-          title="begins with /, such as /seller"
           value={organisation_in}
-          onInput={({ currentTarget }) => set({ ...value, organisation_in: currentTarget.value })}
-        />
+          onChange={({ currentTarget }) => set({ ...value, organisation_in: currentTarget.value })}
+        >
+          {withChosen([...given.fields.keys()], organisation_in).map((pointer) => (
+            <option key={pointer} value={pointer}>
+              {given.fields.get(pointer) ?? pointer}
+            </option>
+          ))}
+        </select>
       )}
       <select
         aria-label="Role"
@@ -241,12 +247,12 @@ function grouped(kind: Kind, parts: readonly api.Policy[], atLeast = 1): api.Pol
 }
 
 /** Makes it another kind of policy, and keeps what fits. */
-function converted(value: api.Policy, kind: Kind, { organisations: [organisation = ""] }: Context): api.Policy {
+function converted(value: api.Policy, kind: Kind, { organisations: [organisation = ""], fields }: Context): api.Policy {
   const parts = partsOf(value);
   const role = value.majority ?? value.role ?? "admin";
   if (kind === "majority") return { majority: "admin" };
   if (kind === "organisation") return { organisation: value.organisation ?? organisation, role: "admin" };
-  if (kind === "organisation_in") return { organisation_in: "/", role };
+  if (kind === "organisation_in") return { organisation_in: [...fields.keys()][0] ?? "/", role };
   const of = parts.length > 0 ? parts : [value];
   return grouped(kind, of, of.length);
 }

@@ -1,49 +1,139 @@
+import { visible } from "minidlt/browser";
+import { useState } from "preact/hooks";
+
+import { clipped, textOf } from "../../formats/json.js";
 import type { Schema } from "../../formats/schema.js";
 import { RemoveButton } from "../../ui/remove-button.js";
 import "./field-row.css";
-import { type Field, KINDS, type Kind, kindOf, without } from "./fields.js";
+import { type Field, KINDS, type Kind, OWN_TYPE, kindOf, titleOfField, withKeyword, withKind } from "./fields.js";
+
+/** Limit: most characters of the examples. */
+const EXAMPLES = 60;
 
 interface FieldRowProps {
   readonly field: Field;
   readonly set: (field: Field) => void;
-  readonly remove: () => void;
+  /** Left out for a field that the type cannot do without. Then its name stays, too. */
+  readonly remove: (() => void) | undefined;
+  readonly kinds: readonly Kind[];
+  /** The other types with a key. */
+  readonly targets: readonly string[];
 }
 
-/** One field: its name, what it holds, and its limits. */
-export function FieldRow({ field, set, remove }: FieldRowProps) {
-  const { name, isRequired, schema } = field;
-  const kind = kindOf(schema);
+/** One field: its title and name, what it holds, and on request its limits. */
+export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) {
+  const { name, isRequired, schema, reference, examples } = field;
+  const [isOpen, setOpen] = useState(false);
+  const kind = kindOf(field);
+  const put = (keyword: string, value: unknown) => set({ ...field, schema: withKeyword(schema, keyword, value) });
+  const keywords = typeof schema === "object" ? schema : {};
+  const text = (keyword: string) => ({
+    value: (keywords[keyword] ?? "") as string,
+    onInput: (event: Event) => put(keyword, (event.target as HTMLInputElement).value || undefined),
+  });
   return (
-    <div class="row field-row" role="group" aria-label={`Field ${name}`}>
-      <input
-        required
-        aria-label="Name of the field"
-        placeholder="name"
-        autocomplete="off"
-        spellcheck={false}
-        value={name}
-        onInput={({ currentTarget }) => set({ ...field, name: currentTarget.value })}
-      />
-      <select
-        aria-label="What it holds"
-        value={kind}
-        onChange={({ currentTarget }) => set({ ...field, schema: KINDS[currentTarget.value as Kind].schema })}
-      >
-        {(Object.keys(KINDS) as Kind[])
-          .filter((other) => other !== "json" || kind === "json")
-          .map((kind) => (
+    <div class="field-row" role="group" aria-label={`Field ${name}`}>
+      <label>
+        <span>Name of the field</span>
+        <input
+          required
+          readOnly={!remove}
+          autocomplete="off"
+          spellcheck={false}
+          value={name}
+          onInput={({ currentTarget }) => set({ ...field, name: currentTarget.value })}
+        />
+      </label>
+      <label>
+        <span>Title</span>
+        <input autocomplete="off" {...text("title")} />
+      </label>
+      <label>
+        <span>What it holds</span>
+        <select value={kind} onChange={({ currentTarget }) => set(withKind(field, currentTarget.value as Kind))}>
+          {[...new Set([...kinds, kind])].map((kind) => (
             <option key={kind} value={kind}>
               {KINDS[kind].name}
             </option>
           ))}
-      </select>
-      <Limits kind={kind} schema={schema} set={(schema) => set({ ...field, schema })} />
-      <label class="check">
-        <input type="checkbox" checked={isRequired} onChange={() => set({ ...field, isRequired: !isRequired })} />
-        required
+        </select>
       </label>
-      <RemoveButton label={`Remove field ${name}`} remove={remove} />
+      <div class="row">
+        <label class="check">
+          <input type="checkbox" checked={isRequired} onChange={() => set({ ...field, isRequired: !isRequired })} />
+          required
+        </label>
+        <button
+          type="button"
+          class="plain"
+          aria-label={`More of ${titleOfField(field)}`}
+          aria-expanded={isOpen}
+          onClick={() => setOpen(!isOpen)}
+        >
+          More
+        </button>
+        {remove && <RemoveButton label={`Remove field ${name}`} remove={remove} />}
+      </div>
+      {examples?.[0] !== undefined && (
+        <p class="examples quiet small">
+          <bdi>{visible(clipped(examples.join(" · "), EXAMPLES))}</bdi>
+        </p>
+      )}
+      {reference !== undefined && (
+        <label class="detail">
+          to records of the type
+          <select value={reference} onChange={({ currentTarget }) => set({ ...field, reference: currentTarget.value })}>
+            {[...new Set([OWN_TYPE, ...targets, reference])].map((target) => (
+              <option key={target} value={target}>
+                {target || "this type"}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      {kind === "choice" && (
+        <label class="detail">
+          of these, with commas between them
+          <ParsedInput
+            attributes={{ required: true }}
+            text={(keywords.enum as string[]).join(", ")}
+            set={(text) => {
+              const choices = [...new Set(text.split(",").map((one) => one.trim()))].filter(Boolean);
+              put("enum", choices);
+              return choices.join(", ");
+            }}
+          />
+        </label>
+      )}
+      {isOpen && (
+        <div class="row limits">
+          <label class="grows">
+            Description
+            <input {...text("description")} />
+          </label>
+          <Limits kind={kind} schema={schema} put={put} />
+        </div>
+      )}
     </div>
+  );
+}
+
+interface ParsedInputProps {
+  readonly attributes: object;
+  readonly text: string;
+  /** Returns what `text` is then. */
+  readonly set: (typed: string) => string;
+}
+
+/** Shows what was typed, such as `0.50` or `a, `, for as long as that means its text. */
+function ParsedInput({ attributes, text, set }: ParsedInputProps) {
+  const [last, setLast] = useState({ typed: text, means: text });
+  return (
+    <input
+      {...attributes}
+      value={last.means === text ? last.typed : text}
+      onInput={({ currentTarget: { value } }) => setLast({ typed: value, means: set(value) })}
+    />
   );
 }
 
@@ -58,25 +148,22 @@ function exact(text: string): number | bigint {
 interface LimitsProps {
   readonly kind: Kind;
   readonly schema: Schema;
-  readonly set: (schema: Schema) => void;
+  readonly put: (keyword: string, value: unknown) => void;
 }
 
-function Limits({ kind, schema, set }: LimitsProps) {
+function Limits({ kind, schema, put }: LimitsProps) {
   if (typeof schema === "boolean") return null;
-  /** Sets a keyword, or leaves it out. */
-  const put = (keyword: string, value: unknown) => {
-    set(value === undefined ? without(schema, keyword) : { ...schema, [keyword]: value });
-  };
   const number = (keyword: string, label: string, least?: number) => (
     <label>
       {label}
-      <input
-        type="number"
-        step={kind === "number" ? "any" : 1}
-        min={least}
-        // Without a value, the input would keep that of another kind or field.
-        value={(schema[keyword] as number | undefined) ?? ""}
-        onChange={({ currentTarget: { value } }) => put(keyword, value === "" ? undefined : exact(value))}
+      <ParsedInput
+        attributes={{ type: "number", step: kind === "number" ? "any" : 1, min: least }}
+        text={textOf(schema[keyword])}
+        set={(text) => {
+          const value = text === "" ? undefined : exact(text);
+          put(keyword, value);
+          return textOf(value);
+        }}
       />
     </label>
   );
@@ -103,17 +190,5 @@ function Limits({ kind, schema, set }: LimitsProps) {
       </>
     );
   }
-  if (kind !== "choice") return null;
-  return (
-    <label class="grows">
-      these texts, with commas between them
-      <input
-        required
-        value={(schema.enum as string[]).join(", ")}
-        onChange={({ currentTarget: { value } }) =>
-          put("enum", [...new Set(value.split(",").map((text) => text.trim()))].filter(Boolean))
-        }
-      />
-    </label>
-  );
+  return kind === "list" || kind === "references" ? number("minItems", "least items", 0) : null;
 }

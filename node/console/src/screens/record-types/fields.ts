@@ -1,7 +1,14 @@
 /** The fields of a schema as a list that can be edited. What has no place in the list stays as it was written. */
 
 import { isObject, readJson } from "../../formats/json.js";
+import { titleOf } from "../../formats/record-fields.js";
+import { ORGANISATION } from "../../formats/schema.js";
 import { type Schema, inOrder } from "../../formats/schema-references.js";
+
+type Keywords = Readonly<Record<string, unknown>>;
+
+/** Stands for the type itself, whose name may still change. */
+export const OWN_TYPE = "";
 
 export interface Field {
   readonly name: string;
@@ -9,6 +16,12 @@ export interface Field {
   readonly schema: Schema;
   /** Whether the schema only requires it, and does not describe it. */
   readonly isOther?: boolean;
+  /** What the rules of the key say of it. They stand here, so that they follow when it gets another name. */
+  readonly isKey?: boolean;
+  readonly isFixed?: boolean;
+  readonly reference?: string;
+  /** Some values of the sample sheet. */
+  readonly examples?: readonly string[];
 }
 
 export interface Fields {
@@ -17,17 +30,33 @@ export interface Fields {
   readonly rest: Readonly<Record<string, unknown>>;
 }
 
-export type Kind = "text" | "number" | "integer" | "boolean" | "choice" | "any" | "json";
+/** An empty cell is then a missing field, and no empty text. */
+const TEXT = { type: "string", minLength: 1 };
+const LIST = { type: "array", items: TEXT };
 
-export const KINDS: Readonly<Record<Kind, { readonly name: string; readonly schema: Schema }>> = {
-  text: { name: "text", schema: { type: "string" } },
-  number: { name: "number", schema: { type: "number" } },
+/** What a field can hold. Those that are `later` need version 3 of the rules. */
+const ALL = {
+  text: { name: "text", schema: TEXT },
   integer: { name: "whole number", schema: { type: "integer" } },
+  number: { name: "number", schema: { type: "number" } },
+  date: { name: "date", schema: { type: "string", format: "date" }, later: true },
+  "date-time": { name: "date and time", schema: { type: "string", format: "date-time" }, later: true },
+  time: { name: "time of day", schema: { type: "string", format: "time" }, later: true },
   boolean: { name: "yes or no", schema: { type: "boolean" } },
-  choice: { name: "one of several texts", schema: { enum: [""] } },
+  choice: { name: "choice", schema: { enum: [""] } },
+  list: { name: "list of texts", schema: LIST },
+  organisation: { name: "organisation", schema: { ...TEXT, format: ORGANISATION }, later: true },
+  reference: { name: "reference", schema: TEXT, later: true },
+  references: { name: "list of references", schema: LIST, later: true },
   any: { name: "anything", schema: {} },
   json: { name: "as the JSON says", schema: {} },
 };
+
+export type Kind = keyof typeof ALL;
+export const KINDS: Readonly<Record<Kind, { name: string; schema: Keywords; later?: boolean }>> = ALL;
+
+/** Keywords that say nothing about values. */
+const isAnnotation = (keyword: string) => /^(title|description|\$comment|x-.*)$/.test(keyword);
 
 const BOUNDS = ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"];
 
@@ -44,10 +73,43 @@ export function without(schema: Readonly<Record<string, unknown>>, keyword: stri
   return Object.fromEntries(Object.entries(schema).filter(([name]) => name !== keyword));
 }
 
-export function kindOf(schema: Schema): Kind {
+/** Sets a keyword, or leaves it out. */
+export function withKeyword(schema: Schema, keyword: string, value: unknown): Keywords {
+  const keywords = typeof schema === "object" ? schema : schema ? {} : { not: {} };
+  return value === undefined ? without(keywords, keyword) : { ...keywords, [keyword]: value };
+}
+
+/** Makes it a field of another kind. Its title and description stay. */
+export function withKind({ reference = OWN_TYPE, ...field }: Field, kind: Kind): Field {
+  const kept = Object.entries(field.schema).filter(([keyword]) => isAnnotation(keyword));
+  const schema = { ...Object.fromEntries(kept), ...KINDS[kind].schema };
+  return { ...field, schema, ...(kind.startsWith("reference") && { reference }) };
+}
+
+export function titleOfField({ name, schema }: Field): string {
+  return titleOf(schema) ?? name;
+}
+
+export function kindOf({ schema, reference }: Field): Kind {
+  const kind = kindIn(schema);
+  if (reference === undefined) return kind;
+  return kind === "text" ? "reference" : kind === "list" ? "references" : kind;
+}
+
+function kindIn(schema: Schema): Kind {
   if (typeof schema === "boolean") return schema ? "any" : "json";
-  const { type, enum: choices, ...others } = schema;
-  const names = Object.keys(others).filter((name) => !["title", "description"].includes(name));
+  const { type, enum: choices, format, items, ...others } = schema;
+  const names = Object.keys(others).filter((name) => !isAnnotation(name));
+  if (format !== undefined) {
+    const isPlain = type === "string" && !choices && names.every((name) => name === "minLength");
+    const kind = (["date", "date-time", "time", ORGANISATION] as const).find((one) => one === format);
+    return kind && isPlain ? kind : "json";
+  }
+  if (items !== undefined) {
+    const isPlain =
+      type === "array" && !choices && names.every((name) => /^(minItems|maxItems|uniqueItems)$/.test(name));
+    return isPlain && kindIn(items as Schema) === "text" ? "list" : "json";
+  }
   if (Array.isArray(choices) && names.length === 0 && (type === undefined || type === "string")) {
     // Others would not come back the same from a list with commas.
     const isPlain = (choice: unknown) =>

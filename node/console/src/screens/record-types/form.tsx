@@ -1,17 +1,23 @@
-import { type api, writeJson } from "minidlt/browser";
-import { useState } from "preact/hooks";
+/** Makes or changes a record type. What it cannot show of one stays as it is. */
 
+import { type api, writeJson } from "minidlt/browser";
+import { useRef, useState } from "preact/hooks";
+
+import { ordered } from "../../formats/json.js";
 import { isSameSchema } from "../../formats/schema-changes.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { isMeetable } from "../../registry/policy.js";
-import { PolicyBuilder } from "../../registry/policy-builder.js";
 import { changeOf, hasTally } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
-import { JsonField } from "../../ui/json-field.js";
-import { FieldRow } from "./field-row.js";
-import { type Field, KINDS, fieldsOf, orderedSchemaOf, readSchema, schemaOf, without } from "./fields.js";
+import { Notice } from "../../ui/notice.js";
+import { partiesOf } from "../submit/form/shape.js";
+import { FieldList } from "./field-list.js";
+import { type Field, type Fields, fieldsOf, orderedSchemaOf, schemaOf, withKeyword } from "./fields.js";
+import { KeyFields, Signers } from "./key-fields.js";
+import { type OtherRules, keyedOf, spread } from "./key-rules.js";
+import { SampleDrop, SampleVerdict, useSample } from "./sample.js";
 
 interface SetRecordTypeProps {
   /** The type that is changed. Left out for a new one. */
@@ -19,115 +25,174 @@ interface SetRecordTypeProps {
   readonly close: () => void;
 }
 
-/** The version of the rules that allows `x-order` and tallies. */
+/** The version of the rules that allows keys, formats, `x-order` and tallies. */
 const LATER_RULES = 3;
-
-const NEW_FIELD: Field = { name: "", isRequired: true, schema: KINDS.text.schema };
 
 export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const registry = useRegistry();
-  const { status } = useNodeStatus();
+  const hasLaterRules = (useNodeStatus().status?.rules.version ?? 0) >= LATER_RULES;
   const [name, setName] = useState(entry?.name ?? "");
-  const given = entry?.schema ?? { type: "object" };
-  const [edited, setEdited] = useState(() => fieldsOf(typeof given === "boolean" ? {} : given));
+  const stateOf = (schema: api.RecordType["schema"], keyed: api.KeyRules | undefined) => {
+    const { fields, rest } = fieldsOf(typeof schema === "object" ? schema : schema ? {} : { not: {} });
+    return { rest, ...spread(name, fields, keyed) };
+  };
+  const [edited, setEdited] = useState(() => stateOf(entry?.schema ?? { type: "object" }, entry?.keyed));
   const [policy, setPolicy] = useState<api.Policy | undefined>(entry?.policy);
   const [tally, setTally] = useState(hasTally(entry));
-  const { fields, rest } = edited;
-  const setFields = (fields: readonly Field[]) => setEdited({ fields, rest });
+  const { fields, rest, others } = edited;
+  const edit = (change: Partial<Fields>) => setEdited({ ...edited, ...change });
+  const setOthers = (change: OtherRules) => setEdited({ ...edited, others: { ...others, ...change } });
+  const keyed = keyedOf(name, fields, others, entry);
+  const schema = hasLaterRules ? orderedSchemaOf(edited) : schemaOf(edited);
+  const set_record_type = changeOf(name, { ...entry, schema, policy, tally, ...(keyed && { keyed }) });
+
+  const proposed = useRef<{ readonly file: File; readonly fields: readonly Field[] }>(null);
+  const sample = useSample(set_record_type, (inferred, file) => {
+    // Another way to read the same sheet leaves the person's corrections alone.
+    if (proposed.current?.file === file && proposed.current.fields !== fields) return;
+    proposed.current = { file, fields: inferred };
+    const stem = file.name.replace(/\.[^.]*$/, "");
+    if (!name) setName((stem.toLowerCase().match(/[a-z0-9]+/g) ?? []).join("-").slice(0, 64));
+    // A heading that is misspelt in a later sheet is then noticed.
+    edit({ fields: inferred, rest: { ...rest, additionalProperties: false } });
+  });
+  const { check, error } = sample;
+  const isSampleGood = !error && (!check || (check.state === "ready" && check.value.faults.length === 0));
+
   const isTaken = entry === undefined && registry.recordTypes.some((other) => other.name === name);
+  const problem = problemOf(fields, set_record_type, entry);
+  const rulesOf = (type: Omit<api.SetRecordType, "name">) =>
+    writeJson(ordered([type.policy ?? null, type.keyed ?? null, hasTally(type)]));
+  const isSame =
+    entry !== undefined && isSameSchema(schemaOf(edited), entry.schema) && rulesOf(set_record_type) === rulesOf(entry);
+  const canBeSigned = [policy, keyed?.amend, keyed?.cancel].every(
+    (one) => !one || isMeetable(one, "record-type", registry),
+  );
+  const { fixed = [], references = {}, states } = others;
+  const kept = keyFacts({
+    keyed: { key: [], fixed, references, ...(states && { states }) },
+    indexes: entry?.indexes ?? [],
+  }).filter(({ topic, isSaid }) => isSaid && topic !== "keys" && topic !== "signers");
+  return (
+    <>
+      {!entry && hasLaterRules && <SampleDrop of={sample} />}
+      <Form
+        title={entry ? `Change record type ${name}` : "Make a record type"}
+        submit={entry ? "Change" : "Make"}
+        isReady={!isTaken && !problem && canBeSigned && isSampleGood}
+        isSame={isSame}
+        operation={{ change: { set_record_type } }}
+        close={close}
+      >
+        <div class="type-form stack">
+          {entry && <p class="quiet">Records that are on the ledger stay as they are.</p>}
+          <div class="columns">
+            {!entry && <NameField label="Name" value={name} set={setName} />}
+            <label>
+              What the menu calls it (optional)
+              <input
+                autocomplete="off"
+                value={(rest.title ?? "") as string}
+                onInput={({ currentTarget: { value } }) =>
+                  edit({ rest: withKeyword(rest, "title", value || undefined) })
+                }
+              />
+            </label>
+          </div>
+          {isTaken && <p role="status">There is a record type of this name. Open it to change it.</p>}
+          <h3>Fields</h3>
+          <FieldList
+            type={name}
+            of={edited}
+            set={edit}
+            setSchema={(schema) => {
+              const next = stateOf(schema, keyed);
+              setEdited({ ...next, others: { ...others, ...next.others } });
+            }}
+            needed={[entry?.keyed?.key ?? [], entry?.indexes ?? [], others.states?.field ?? []].flat()}
+            hasLaterRules={hasLaterRules}
+          />
+          {hasLaterRules && (!entry || keyed) && (
+            <>
+              <h3>Key</h3>
+              <KeyFields
+                fields={fields}
+                set={(fields) => edit({ fields })}
+                settled={entry?.keyed?.key}
+                state={others.states?.field}
+              />
+            </>
+          )}
+          {keyed && !entry && (
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={others.common === true}
+                onChange={() => setOthers({ common: !others.common })}
+              />
+              All organisations share the keys: each is taken once
+            </label>
+          )}
+          <h3>Signers</h3>
+          <Signers
+            question="Each record needs certain signatures; its author's counts, too"
+            label="Who has to sign"
+            {...{ fields, policy, set: setPolicy }}
+          />
+          {keyed && (
+            <>
+              <Signers
+                question="Choose who signs an amendment; else the same, and a submitter of the owner"
+                label="Who has to sign an amendment"
+                {...{ fields, policy: others.amend, set: (amend) => setOthers({ amend }) }}
+              />
+              <Signers
+                question="Choose who signs a cancellation; else the same as for an amendment"
+                label="Who has to sign a cancellation"
+                {...{ fields, policy: others.cancel, set: (cancel) => setOthers({ cancel }) }}
+              />
+            </>
+          )}
+          {hasLaterRules && (
+            <>
+              <h3>Statements</h3>
+              <label class="check">
+                <input type="checkbox" checked={tally} disabled={hasTally(entry)} onChange={() => setTally(!tally)} />
+                Keep a tally, so that statements can prove that no record is left out; it never ends
+              </label>
+            </>
+          )}
+          {kept.length > 0 && (
+            <>
+              <h3>This stays as it is</h3>
+              <KeyFacts of={kept} />
+              <p class="quiet small">
+                To change it, give a file with the whole type to <code>minidlt record-type set {name} --from FILE</code>
+                .
+              </p>
+            </>
+          )}
+        </div>
+        {problem ? <Notice tone="warn">{problem}</Notice> : <SampleVerdict of={sample} />}
+      </Form>
+    </>
+  );
+}
+
+/** Why the fields make no type. */
+function problemOf(fields: readonly Field[], type: api.SetRecordType, before: api.RecordType | undefined) {
   // New ones have no name yet.
   const names = fields.map(({ name }) => name).filter(Boolean);
-  const isTwice = new Set(names).size < names.length;
-  const isSame =
-    entry !== undefined &&
-    isSameSchema(schemaOf(edited), entry.schema) &&
-    writeJson(policy) === writeJson(entry.policy) &&
-    tally === hasTally(entry);
-  const canBeSigned = policy === undefined || isMeetable(policy, "record-type", registry);
-  const hasLaterRules = (status?.rules.version ?? 0) >= LATER_RULES;
-  const schema = hasLaterRules ? orderedSchemaOf(edited) : schemaOf(edited);
-  const set_record_type = changeOf(name, { ...entry, schema, policy, tally });
-  const kept = keyFacts(entry ?? {});
-  return (
-    <Form
-      title={entry ? `Change record type ${name}` : "Make a record type"}
-      submit={entry ? "Change" : "Make"}
-      isReady={!isTaken && !isTwice && canBeSigned}
-      isSame={isSame}
-      operation={{ change: { set_record_type } }}
-      close={close}
-    >
-      {entry ? (
-        <p class="quiet">Records that are on the ledger stay as they are.</p>
-      ) : (
-        <NameField label="Name" value={name} set={setName} />
-      )}
-      {isTaken && <p role="status">There is a record type of this name. Open it to change it.</p>}
-      <fieldset>
-        <legend>Fields</legend>
-        {fields.map((field, at) => (
-          <FieldRow
-            key={at}
-            field={field}
-            set={(changed) => setFields(fields.with(at, changed))}
-            remove={() => setFields(fields.toSpliced(at, 1))}
-          />
-        ))}
-        <div>
-          <button type="button" onClick={() => setFields([...fields, NEW_FIELD])}>
-            Add a field
-          </button>
-        </div>
-        {isTwice && <p role="status">Two fields have the same name.</p>}
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={rest.additionalProperties === false}
-            onChange={({ currentTarget: { checked } }) => {
-              const others = without(rest, "additionalProperties");
-              // Else no record could have a field that is only required.
-              const described = checked ? fields.map((field) => ({ ...field, isOther: false })) : fields;
-              setEdited({ fields: described, rest: checked ? { ...others, additionalProperties: false } : others });
-            }}
-          />
-          Records have no other fields
-        </label>
-        <JsonField
-          label="JSON Schema"
-          value={schemaOf(edited)}
-          set={(schema) => setEdited(fieldsOf(schema))}
-          read={readSchema}
-        />
-      </fieldset>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={policy !== undefined}
-          onChange={({ currentTarget: { checked } }) => setPolicy(checked ? { majority: "admin" } : undefined)}
-        />
-        Each record needs certain signatures; its author's counts, too
-      </label>
-      {policy && <PolicyBuilder label="Who has to sign" use="record-type" value={policy} set={setPolicy} />}
-      {hasLaterRules && (
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={tally}
-            disabled={hasTally(entry)}
-            onChange={({ currentTarget: { checked } }) => setTally(checked)}
-          />
-          Keep a tally, so that statements can prove that no record is left out; it never ends
-        </label>
-      )}
-      {kept.some(({ isSaid }) => isSaid) && (
-        <fieldset>
-          <legend>This stays as it is</legend>
-          <KeyFacts of={kept} />
-          <p class="quiet small">
-            To change it, give a file with the whole type to <code>minidlt record-type set {name} --from FILE</code>.
-          </p>
-        </fieldset>
-      )}
-    </Form>
-  );
+  if (new Set(names).size < names.length) return "Two fields have the same name.";
+  if (!type.keyed && fields.some(({ reference }) => reference !== undefined))
+    return "Only a type with a key has references.";
+  const known = [...names, ...(before ? partiesOf(before).filter((path) => !fieldNamesOf(before).includes(path)) : [])];
+  const lost = partiesOf(type).find((path) => !known.some((name) => `${path}.`.startsWith(`${name}.`)));
+  return lost === undefined
+    ? undefined
+    : `The signers name the field “${lost}”, which is not there. Choose another one.`;
+}
+
+function fieldNamesOf({ schema }: api.RecordType): readonly string[] {
+  return typeof schema === "object" ? fieldsOf(schema).fields.map(({ name }) => name) : [];
 }

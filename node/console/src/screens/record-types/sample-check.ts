@@ -1,0 +1,79 @@
+/** Whether a sample sheet would load under a type that is not on the ledger yet. */
+
+import type { api } from "minidlt/browser";
+
+import { textOf, valuesAt } from "../../formats/json.js";
+import { keyOf } from "../../formats/keys.js";
+import { recordFields } from "../../formats/record-fields.js";
+import { inParallel } from "../../ledger/parallel.js";
+import type { Batch } from "../submit/batch.js";
+import { faultsIn, titled } from "../submit/fault-words.js";
+import { partiesOf, pointerOf } from "../submit/form/shape.js";
+import type { Surroundings } from "./inference.js";
+
+/** Limit: so many different references are looked up. */
+export const LOOKUPS = 500;
+/** Limit of the ledger. */
+const MAX_KEY_BYTES = 200;
+
+export interface SampleCheck {
+  readonly faults: readonly string[];
+  /** Whether it has more references than were looked up. */
+  readonly isPartial: boolean;
+}
+
+/** Reads the sheet as Submit will, and asks of its rows what nodes will. */
+export async function checkSample(
+  batch: Batch,
+  type: api.SetRecordType,
+  around: Surroundings,
+  signal: AbortSignal,
+): Promise<SampleCheck> {
+  await batch.want({ schema: type.schema, private: null });
+  await batch.whenRead();
+  signal.throwIfAborted();
+  if (batch.refusal) return { faults: ["It cannot be read so. The reason stands below its name."], isPartial: false };
+  const fields = recordFields(type);
+  const isClosed = typeof type.schema === "object" && type.schema.additionalProperties === false;
+  const strangers = batch.columns.filter(({ name, path = [name] }) => {
+    return isClosed && !["", "_revision", "_owner", ...fields.map((field) => field.name)].includes(path[0] ?? "");
+  });
+  if (strangers.length > 0) {
+    return { faults: strangers.map(({ heading }) => `No field has the name or title “${heading}”.`), isPartial: false };
+  }
+  const { key = [], references = {} } = type.keyed ?? {};
+  const [faults, parties] = [[] as string[], partiesOf(type)];
+  const firsts = new Map<string, string>();
+  const named = new Map<string, { place: string; path: string; target: string; name: string }>();
+  const add = (place: string, path: string, words: string) =>
+    faults.push(`${place}: ${titled(fields, [path && pointerOf(path), words])}`);
+  for (const row of batch.rows) {
+    const { place, value, fault } = row;
+    for (const one of batch.faultsOf(row).flatMap(faultsIn)) add(place, "", titled(fields, one));
+    if (fault !== null) continue;
+    const own = keyOf(key, value);
+    if (own === undefined) {
+      if (key.length > 0) add(place, "", "Its key is empty, or neither text nor a whole number.");
+    } else if (firsts.has(own)) add(place, "", `${firsts.get(own)} has the same key.`);
+    else if (new TextEncoder().encode(own).length > MAX_KEY_BYTES) add(place, "", "Its key is too long.");
+    else firsts.set(own, place);
+    for (const path of parties) {
+      const [party] = valuesAt(value, path).map(textOf);
+      if (!around.organisations.includes(party ?? "")) add(place, path, `“${party ?? ""}” is no organisation.`);
+    }
+    for (const [path, target] of Object.entries(references)) {
+      for (const name of valuesAt(value, path).map(textOf).filter(Boolean)) {
+        if (!named.has(`${target} ${name}`)) named.set(`${target} ${name}`, { place, path, target, name });
+      }
+    }
+  }
+  const [own, foreign] = [true, false].map((isOwn) =>
+    [...named.values()].filter(({ target }) => (target === type.name) === isOwn),
+  );
+  for (const { place, path, name } of own ?? []) if (!firsts.has(name)) add(place, path, `No row has the key ${name}.`);
+  await inParallel(foreign?.slice(0, LOOKUPS) ?? [], async ({ place, path, target, name }) => {
+    signal.throwIfAborted();
+    if (!(await around.hasRecord(target, name))) add(place, path, `There is no single ${target} ${name}.`);
+  });
+  return { faults, isPartial: (foreign?.length ?? 0) > LOOKUPS };
+}

@@ -13,7 +13,7 @@ import { Menu, type Section } from "./frame/menu.js";
 import { DisplayNamesProvider } from "./ledger/display-names.js";
 import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
 import { ProposalCountsContext, useProposalPolling } from "./ledger/proposals.js";
-import { type Session, SessionContext, hasRole, openSession } from "./ledger/session.js";
+import { type Session, SessionContext, hasRole } from "./ledger/session.js";
 import { StatusProvider } from "./ledger/status.js";
 import { RecordTypesProvider } from "./registry/record-types.js";
 import { Contracts } from "./screens/contracts/screen.js";
@@ -32,6 +32,9 @@ import { SearchField } from "./screens/search/field.js";
 import { Search } from "./screens/search/screen.js";
 import { Submit } from "./screens/submit/screen.js";
 import { Transaction } from "./screens/transaction/screen.js";
+import { Door } from "./sign-in/door.js";
+import { useEntrance } from "./sign-in/entrance.js";
+import { PasskeyOffer } from "./sign-in/passkey-offer.js";
 import { SigningProvider } from "./signing/provider.js";
 import { useResource } from "./ui/load.js";
 import { ResourceView, Notice } from "./ui/notice.js";
@@ -63,7 +66,12 @@ const SCREENS: Readonly<Record<string, Screen>> = {
   "record-types": { title: "Record types", screen: RecordTypes },
   contracts: { title: "Contracts", screen: Contracts },
   key: { title: "Your key", screen: YourKey },
-  operation: { title: "Operation", screen: Operation, isFor: (session) => hasRole(session, "admin"), isEarly: true },
+  operation: {
+    title: "Operation",
+    screen: Operation,
+    isFor: (session) => hasRole(session, "admin") && !session.isSignedIn,
+    isEarly: true,
+  },
 };
 
 /** The links of the menu, in their order. It adds the record types itself. */
@@ -80,13 +88,17 @@ const UNKNOWN: Screen = { title: "Home", screen: Home, below: "home", isEarly: t
 const STATUS_PAUSE_MS = { overview: 1000, others: 5000 };
 
 export function App() {
-  const [session, again] = useResource(openSession, []);
-  if (session.state === "ready") return <Frame session={session.value} />;
+  const [stage, again, arrive] = useEntrance();
+  if (stage.state === "ready") {
+    const { value } = stage;
+    if (value.at !== "inside") return <Door stage={value} arrive={arrive} />;
+    return <Frame session={value.session} isByLink={value.isByLink} />;
+  }
   return (
     <div class="frame">
       <Menu links={[]} title="" />
       <main>
-        <ResourceView of={session} again={again}>
+        <ResourceView of={stage} again={again}>
           {() => null}
         </ResourceView>
       </main>
@@ -94,7 +106,7 @@ export function App() {
   );
 }
 
-function Frame({ session }: { readonly session: Session }) {
+function Frame({ session, isByLink }: { readonly session: Session; readonly isByLink: boolean }) {
   const [name = "", ...path] = usePath();
   const [genesis, again] = useResource(session.complete, [session]);
   const place = useRef<HTMLElement>(null);
@@ -142,8 +154,9 @@ function Frame({ session }: { readonly session: Session }) {
               <GuestNotice />
               <LagNotice />
               <InterruptionNotice />
+              {isByLink && <PasskeyOffer />}
               {isFor?.(session) === false ? (
-                <NotForYou title={title} />
+                <NotForYou title={title} needsCertificate={Component === Operation && session.isSignedIn} />
               ) : isEarly || genesis.state === "ready" ? (
                 <ErrorBoundary key={name}>
                   <Component path={path} />
@@ -193,11 +206,15 @@ function Providers(given: {
   );
 }
 
-function NotForYou({ title }: { readonly title: string }) {
+function NotForYou({ title, needsCertificate }: { readonly title: string; readonly needsCertificate: boolean }) {
   return (
     <>
       <h1>{title}</h1>
-      <Notice>Your roles do not allow anything here. An administrator of your organisation can give you others.</Notice>
+      <Notice>
+        {needsCertificate
+          ? "Administering a node needs a certificate. Open the address of its API with yours."
+          : "Your roles do not allow anything here. An administrator of your organisation can give you others."}
+      </Notice>
     </>
   );
 }

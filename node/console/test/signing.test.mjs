@@ -54,7 +54,7 @@ describe("signing", { skip }, () => {
     await page.reload();
     await page.getByText(advice).waitFor();
     await page.getByText("not chosen").waitFor();
-    assert.equal(await page.locator("input[type=file]").or(part(page, "Replace it by a new key")).count(), 0);
+    assert.equal(await page.locator("input[type=file]").or(part(page, "Replace your key")).count(), 0);
 
     await page.getByRole("link", { name: "Submit" }).click();
     await page

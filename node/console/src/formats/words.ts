@@ -22,3 +22,8 @@ export function sizeInWords(bytes: number): string {
   const [unit, size] = bytes < 1e6 ? (["kB", 1e3] as const) : (["MB", 1e6] as const);
   return `${(bytes / size).toLocaleString(undefined, { maximumFractionDigits: 1 })} ${unit}`;
 }
+
+/** Makes a sentence of what a node says. A name at its beginning stays as it is. */
+export function sentence(text: string): string {
+  return text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replace(/(?<![.!?])$/, ".");
+}

@@ -6,6 +6,7 @@ import { nameOf } from "../formats/words.js";
 import { useDisplayNames } from "../ledger/display-names.js";
 import { useProposalCounts } from "../ledger/proposals.js";
 import { useRecordTypes } from "../registry/record-types.js";
+import { SignOut } from "../sign-in/sign-out.js";
 import "./frame.css";
 
 /** With more record types than this, one can type to find one. */
@@ -129,6 +130,7 @@ export function Menu({ links, type, title, who }: MenuProps) {
               <bdi>{names.get(nameOf(who))}</bdi> <span>{nameOf(who)}</span>
             </p>
             {linksOf("person")}
+            <SignOut />
           </div>
         )}
       </div>

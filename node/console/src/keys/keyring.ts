@@ -1,20 +1,22 @@
 /**
- * The person's signing key. It never leaves the browser, and no message names any part of it.
+ * The person's signing key. No node sees it, and no message names any part of it.
  *
  * Keys of Ed25519 and P-256 are kept by the browser in a form that nobody can read out. A key of secp256k1, with which
- * browsers cannot sign, is used from its file until the page is closed.
+ * browsers cannot sign, is used from its file until the page is closed. For people who sign in, a passkey seals the key
+ * where it can, and then the browser keeps nothing; until then, the tab keeps what the browser cannot.
  *
  * All of this holds only at a node of the person's own organisation. At others, it takes, makes and keeps no key.
  */
 
-import { type Key, type KeyKind, type SecretKey, type api, parseKey, toBase64, withLowerS } from "minidlt/browser";
+import { type Key, type api, parseKey } from "minidlt/browser";
 
-import { pemBlock } from "../formats/der.js";
+import { fromTab, keepInTab } from "../browser/tab-storage.js";
 import { nameOf } from "../formats/words.js";
 import { Observable } from "../ui/observable.js";
-import { forgetKeys, keepKey, keepMade, keptKey, madeKey } from "./store.js";
+import { forgetKeys, keepMade, keptKey, madeKey } from "./store.js";
+import { generateKey, keepUnreadable, signerFor, signerOf } from "./web-crypto.js";
 
-/** Why a file is not taken. What it says is for the person. */
+/** Why a key is not taken, or not there. What it says is for the person. */
 export class BadKey extends Error {}
 
 /** The version of the rules that allows the keys that browsers make and keep. */
@@ -27,17 +29,27 @@ export interface NewKeyPair {
   readonly pem?: string;
 }
 
+/** Looks whether a passkey seals the key. If so, returns what asks for that passkey, and gives the key as PEM. */
+export type SealedKeyFinder = () => Promise<(() => Promise<string>) | undefined>;
+
+export const NO_KEY =
+  "Your signing key is not here. Where you have it, make a link under “Your key”, and open that here. " +
+  "If it is lost, ask your administrator for a new invitation.";
+
+export const KEEPS_NO_KEYS = "This window cannot keep a signing key. Use one that is not private.";
+
 const MAX_FILE_BYTES = 64 << 10;
-/** With which keys browsers sign. Some lack Ed25519. */
-const ALGORITHMS: Readonly<Partial<Record<KeyKind, { name: string; namedCurve?: string }>>> = {
-  ed25519: { name: "Ed25519" },
-  p256: { name: "ECDSA", namedCurve: "P-256" },
-};
 
 export class Keyring extends Observable implements Key {
   #isAtHome = false;
   #key: Key | undefined;
   #isKept = false;
+  /** The key of a person who has signed in, while no passkey seals it and this page still knows it. */
+  #pem: string | undefined;
+  #unseal: (() => Promise<string>) | undefined;
+  /** Many signatures at once wait for the same touch. */
+  #unlocking: Promise<unknown> | undefined;
+  readonly #findSealed: SealedKeyFinder | undefined;
   #made: NewKeyPair | undefined;
   /** The key that the ledger has. */
   #publicKey: string | undefined;
@@ -46,12 +58,17 @@ export class Keyring extends Observable implements Key {
   /** Tells the other windows of this browser whose key they must forget. */
   readonly #others = new BroadcastChannel("minidlt-forget-key");
 
-  constructor(readonly me: api.Caller) {
+  /** @param findSealed for people who have signed in */
+  constructor(
+    readonly me: api.Caller,
+    findSealed?: SealedKeyFinder,
+  ) {
     super();
+    this.#findSealed = findSealed;
     this.#publicKey = me.user?.public_key;
     this.#revision = me.user?.revision ?? 0;
     this.#others.onmessage = ({ data: owner }) => {
-      if (owner === this.owner) this.#close();
+      if (owner === this.owner) this.close();
     };
   }
 
@@ -67,6 +84,16 @@ export class Keyring extends Observable implements Key {
   /** Whether the browser has it also next time. */
   get isKept(): boolean {
     return this.#isKept;
+  }
+
+  /** Whether it takes a passkey to have it next time. */
+  get isSealed(): boolean {
+    return this.#unseal !== undefined && !this.#isKept && this.#pem === undefined;
+  }
+
+  /** Whether it can be passed on to another device, or to a passkey. */
+  get isReadable(): boolean {
+    return this.#pem !== undefined || this.isSealed;
   }
 
   /** The user whose key it is. */
@@ -89,6 +116,7 @@ export class Keyring extends Observable implements Key {
       // Earlier releases kept keys at every node.
       return forgetKeys(this.owner).catch(() => undefined);
     }
+    if (this.#isAtHome) return;
     this.#isAtHome = true;
     await this.#restore();
     this.tell();
@@ -99,32 +127,78 @@ export class Keyring extends Observable implements Key {
     this.#checkAtHome();
     if (file.size > MAX_FILE_BYTES) throw new BadKey(`${file.name} is no key file: it is too large.`);
     const pem = await file.text();
-    const secret = read(pem, file.name);
-    if (secret.publicKey !== this.#publicKey) {
+    if (publicKeyIn(pem, file.name) !== this.#publicKey) {
       throw new BadKey(
         `${file.name} is not the key that the ledger has for ${this.owner}. ` +
           "Choose the file user.key of this user; tls.key belongs to the certificate. " +
           "If the key was replaced, choose the new file.",
       );
     }
-    const imported = await imports(pem, secret.kind);
-    const isKept = imported !== undefined && (await keep(this.owner, secret.publicKey, imported));
-    this.#use(imported ? signerOf(imported) : secret, isKept);
+    await this.keep(pem);
+  }
+
+  /** Uses a key that no passkey seals, and keeps it as well as this browser can. */
+  async keep(pem: string): Promise<void> {
+    const key = await this.#signerFor(pem);
+    const isKept = await keepUnreadable(this.owner, pem);
+    if (this.#findSealed) {
+      this.#pem = pem;
+      keepInTab("key", isKept ? undefined : pem);
+    }
+    this.#use(key, isKept);
+  }
+
+  /** Uses a key that a passkey seals, until the page is closed. The browser keeps no copy. */
+  async borrow(pem: string): Promise<void> {
+    const key = await this.#signerFor(pem);
+    this.#unseal ??= await this.#findSealed?.();
+    this.#pem = undefined;
+    keepInTab("key", undefined);
+    if (this.#isKept) await forgetKeys(this.owner).catch(() => undefined);
+    this.#use(key, false);
+  }
+
+  /** Asks for the passkey, unless the key is at hand. */
+  async unlock(): Promise<void> {
+    if (this.isOpen) return;
+    this.#unlocking ??= this.readOut().finally(() => (this.#unlocking = undefined));
+    await this.#unlocking;
+  }
+
+  /** Returns the key as PEM, if it `isReadable`. It may ask for the passkey. */
+  async readOut(): Promise<string> {
+    const pem = this.#pem ?? (await (this.#unseal ??= await this.#findSealed?.())?.());
+    if (pem === undefined) throw new BadKey(this.#findSealed ? NO_KEY : "Choose your signing key first.");
+    // So that what follows needs no second touch.
+    if (!this.isOpen) await this.borrow(pem);
+    else this.#check(pem);
+    return pem;
+  }
+
+  /** Learns that a passkey has come or gone. */
+  async findSealed(): Promise<void> {
+    this.#unseal = await this.#findSealed?.();
+    this.tell();
   }
 
   async sign(message: Uint8Array): Promise<Uint8Array> {
-    if (this.#key === undefined) throw new BadKey("Choose your signing key first.");
+    await this.unlock();
+    if (this.#key === undefined) throw new BadKey("Your signing key has just changed. Try again.");
     return this.#key.sign(message);
   }
 
-  /** Makes a key that can take the place of the old one, and returns the text of its file. The browser keeps it already. */
-  async make(): Promise<string> {
+  /**
+   * Makes a key that can take the place of the old one, and returns the text of its file. The browser keeps it already,
+   * unless a passkey is to seal it.
+   */
+  async make({ isSealed = false } = {}): Promise<string> {
     this.#checkAtHome();
-    const pem = await generated();
-    const { kind, publicKey } = parseKey(pem);
-    const imported = await imports(pem, kind);
-    const isKept = imported !== undefined && (await keep(this.owner, publicKey, imported));
+    const pem = await generateKey();
+    const { publicKey } = parseKey(pem);
+    const isKept = !isSealed && (await keepUnreadable(this.owner, pem));
     if (isKept) await keepMade(this.owner, publicKey).catch(() => undefined);
+    // People who sign in get no file.
+    else if (!isSealed && this.#findSealed) throw new BadKey(KEEPS_NO_KEYS);
     this.#made = { publicKey, pem };
     this.tell();
     return pem;
@@ -145,8 +219,10 @@ export class Keyring extends Observable implements Key {
     this.#publicKey = publicKey;
     this.#made = undefined;
     // What the browser keeps takes its place, if it keeps it.
-    this.#use(pem === undefined ? undefined : parseKey(pem), false);
+    this.#pem = undefined;
+    this.#use(pem === undefined ? undefined : await signerFor(pem), false);
     await this.#restore();
+    if (this.#findSealed && this.#isKept) this.#pem = pem;
     await forgetKeys(this.owner, publicKey).catch(() => undefined);
   }
 
@@ -159,6 +235,7 @@ export class Keyring extends Observable implements Key {
     if (publicKey === this.#publicKey) return;
     if (publicKey === this.#made?.publicKey) return this.replace(this.#made);
     this.#publicKey = publicKey;
+    this.#pem = undefined;
     this.#use(undefined, false);
     await this.#restore();
   }
@@ -170,27 +247,45 @@ export class Keyring extends Observable implements Key {
       await forgetKeys(this.owner);
     } finally {
       this.#others.postMessage(this.owner);
-      this.#close();
+      this.close();
     }
+  }
+
+  /** Has this tab forget the key. What the browser keeps stays. */
+  close(): void {
+    this.#made = undefined;
+    this.#pem = undefined;
+    keepInTab("key", undefined);
+    this.#use(undefined, false);
   }
 
   #checkAtHome(): void {
     if (!this.#isAtHome) throw new BadKey(`Sign only at a node of ${this.me.identity.organisation}.`);
   }
 
+  #check(pem: string): void {
+    this.#checkAtHome();
+    if (parseKey(pem).publicKey === this.#publicKey) return;
+    throw new BadKey(`This is not the key that the ledger has for ${this.owner}. ${NO_KEY}`);
+  }
+
+  #signerFor(pem: string): Promise<Key> {
+    this.#check(pem);
+    return signerFor(pem);
+  }
+
   async #restore(): Promise<void> {
     if (!this.#isAtHome || this.#publicKey === undefined) return;
     const key = await keptKey(this.owner, this.#publicKey).catch(() => undefined);
+    const ofTab = fromTab("key");
     if (key) this.#use(signerOf(key), true);
+    else if (ofTab !== undefined) await this.keep(ofTab).catch(() => keepInTab("key", undefined));
+    // The next signature asks again.
+    await this.findSealed().catch(() => undefined);
     const made = await madeKey(this.owner).catch(() => undefined);
     // It may have come in force while the page was closed.
     if (made === this.#publicKey) await forgetKeys(this.owner, made).catch(() => undefined);
     else if (made !== undefined && made !== this.#made?.publicKey) this.#made = { publicKey: made };
-  }
-
-  #close(): void {
-    this.#made = undefined;
-    this.#use(undefined, false);
   }
 
   #use(key: Key | undefined, isKept: boolean): void {
@@ -200,47 +295,14 @@ export class Keyring extends Observable implements Key {
   }
 }
 
-function read(pem: string, name: string): SecretKey {
+function publicKeyIn(pem: string, name: string): string {
   if (pem.includes("BEGIN ENCRYPTED PRIVATE KEY")) {
     throw new BadKey(`${name} is encrypted. Decrypt it first: openssl pkcs8 -in ${name} -out plain.key`);
   }
   try {
-    return parseKey(pem);
+    return parseKey(pem).publicKey;
   } catch {
     // Without the cause, which may name a part of the file.
     throw new BadKey(`${name} holds no signing key. Choose the file user.key, which begins with BEGIN PRIVATE KEY.`);
   }
-}
-
-/** Gives a key to the browser, if it can sign with such keys. Nobody gets it back. */
-async function imports(pem: string, kind: KeyKind): Promise<CryptoKey | undefined> {
-  const [algorithm, block] = [ALGORITHMS[kind], pemBlock(pem, "PRIVATE KEY")];
-  if (algorithm === undefined || block === undefined) return undefined;
-  return crypto.subtle.importKey("pkcs8", block.der, algorithm, false, ["sign"]).catch(() => undefined);
-}
-
-/** Returns whether the browser has it also next time. In a private window, it may not. */
-function keep(user: string, publicKey: string, key: CryptoKey): Promise<boolean> {
-  return keepKey(user, publicKey, key).then(
-    () => true,
-    () => false,
-  );
-}
-
-function signerOf(key: CryptoKey): Key {
-  const { name } = key.algorithm;
-  return {
-    sign: async (message) => {
-      const signed = new Uint8Array(await crypto.subtle.sign({ name, hash: "SHA-256" }, key, new Uint8Array(message)));
-      return name === "ECDSA" ? withLowerS(signed, "p256") : signed;
-    },
-  };
-}
-
-async function generated(): Promise<string> {
-  const make = (algorithm: object) => crypto.subtle.generateKey(algorithm as EcKeyGenParams, true, ["sign", "verify"]);
-  const { privateKey } = await make(ALGORITHMS.ed25519 ?? {}).catch(() => make(ALGORITHMS.p256 ?? {}));
-  const bytes = new Uint8Array(await crypto.subtle.exportKey("pkcs8", privateKey));
-  const base64 = toBase64(bytes).replace(/.{64}(?=.)/g, "$&\n");
-  return `-----BEGIN PRIVATE KEY-----\n${base64}\n-----END PRIVATE KEY-----\n`;
 }

@@ -13,7 +13,12 @@ const signal = AbortSignal.timeout(KEPT_MS);
 const asked = new Map(paths.map((path) => [path, fetch(path, { signal })]));
 // Whoever takes an answer hears of a failure.
 for (const answer of asked.values()) answer.catch(() => undefined);
-signal.addEventListener("abort", () => asked.clear());
+signal.addEventListener("abort", dropPrefetched);
+
+/** The answers were for whoever had signed in then. */
+export function dropPrefetched(): void {
+  asked.clear();
+}
 
 /** Returns the answer to an early question, once. */
 export function takePrefetched(path: string): Promise<Response> | undefined {

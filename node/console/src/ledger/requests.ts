@@ -11,6 +11,13 @@ export class NodeProblem extends Error {
   }
 }
 
+/** The event of the window by which the session may have ended. */
+export const SESSION_IN_DOUBT = "minidlt-session-in-doubt";
+
+export function doubtSession(): void {
+  dispatchEvent(new Event(SESSION_IN_DOUBT));
+}
+
 export async function get<Contents>(path: string, signal?: AbortSignal): Promise<Contents> {
   return ask(path, { signal: signal ?? null });
 }
@@ -36,15 +43,22 @@ export async function getText(path: string): Promise<string> {
   throw await problemOf(response);
 }
 
-export async function send<Contents>(method: "POST" | "PUT", path: string, body?: unknown): Promise<Contents> {
-  const json = { "content-type": "application/json" };
-  return ask(path, { method, ...(body !== undefined && { headers: json, body: writeJson(body) }) });
+export type Send = <Contents>(method: "POST" | "PUT", path: string, body?: unknown) => Promise<Contents>;
+
+export async function send<Contents>(
+  method: "POST" | "PUT",
+  path: string,
+  body?: unknown,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<Contents> {
+  const json = { ...headers, "content-type": "application/json" };
+  return ask(path, { method, headers, ...(body !== undefined && { headers: json, body: writeJson(body) }) });
 }
 
 async function ask<Contents>(path: string, init: RequestInit): Promise<Contents> {
   const response = await request(path, init);
   if (!response.ok) throw await problemOf(response);
-  return parseJson(await response.text()) as Contents;
+  return (response.status === 204 ? undefined : parseJson(await response.text())) as Contents;
 }
 
 async function request(path: string, init?: RequestInit): Promise<Response> {
@@ -58,6 +72,7 @@ async function request(path: string, init?: RequestInit): Promise<Response> {
 }
 
 async function problemOf(response: Response): Promise<NodeProblem> {
+  if (response.status === 401 || response.status === 403) doubtSession();
   const said = (await response.json().catch(() => undefined)) as Partial<Problem> | undefined;
   return new NodeProblem({ title: `HTTP status ${response.status}`, ...said, status: response.status });
 }

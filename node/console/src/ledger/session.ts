@@ -7,13 +7,19 @@ import { useContext } from "preact/hooks";
 import { nameOf } from "../formats/words.js";
 import { Journal } from "../journal/journal.js";
 import { Keyring } from "../keys/keyring.js";
-import { get, getText } from "./requests.js";
+import { sendConfirmed } from "../sign-in/confirmation.js";
+import { findSealedKey } from "../sign-in/logins.js";
+import { type Send, get, getText, send } from "./requests.js";
 
 export interface Session {
   readonly me: api.Caller;
+  /** Whether the person has signed in, and has no certificate. */
+  readonly isSignedIn: boolean;
+  /** Asks the node for a change that is not signed in itself. Without a certificate, the person's key confirms it. */
+  readonly change: Send;
   /** Asks again what the person may do, and which key is theirs. Returns whether they may do something else now. */
   readonly renew: () => Promise<boolean>;
-  /** Reads as the certificate allows, and signs with the key of the keyring. */
+  /** Reads as this person, and signs with the key of the keyring. */
   readonly ledger: Ledger;
   readonly keys: Keyring;
   readonly journal: Journal;
@@ -28,7 +34,10 @@ export interface Session {
 
 export async function openSession(): Promise<Session> {
   let me = await get<api.Caller>("/v1/me");
-  const keys = new Keyring(me);
+  const isSignedIn = me.certificate === null;
+  const keys = new Keyring(me, isSignedIn ? findSealedKey : undefined);
+  // People sign in only at nodes of their own organisation.
+  if (isSignedIn) await keys.locate(me.identity.organisation);
   // The ledger reads the genesis when it signs or proves something.
   const user = { identity: me.identity, key: keys, genesis: "" };
   const ledger = new Ledger(user);
@@ -36,6 +45,8 @@ export async function openSession(): Promise<Session> {
     get me() {
       return me;
     },
+    isSignedIn,
+    change: isSignedIn ? (...request) => sendConfirmed(me.identity, [keys], ...request) : send,
     renew: async () => {
       const before = writeJson(me.roles);
       me = await get<api.Caller>("/v1/me");

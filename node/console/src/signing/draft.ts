@@ -12,6 +12,7 @@ import {
   Unreachable,
   refusals,
 } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
 
 import { BadKey } from "../keys/keyring.js";
 import type { Session } from "../ledger/session.js";
@@ -36,7 +37,7 @@ interface Drafter {
 export interface SignRequest {
   readonly what: Operation | Drafter | { readonly proposal: string };
   /** What the person must know besides, such as whom it disturbs. */
-  readonly warning?: string;
+  readonly warning?: ComponentChildren;
 }
 
 /** What is to be signed, and how. */

@@ -1,8 +1,9 @@
 /** The window in which a person is asked to sign, with the choice of the key. */
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 
+import { asError } from "../ui/load.js";
 import { Notice } from "../ui/notice.js";
 import { KeyChoice, useKeyring } from "./key-choice.js";
 import "./signing.css";
@@ -24,7 +25,20 @@ interface FrameProps {
 export function Frame({ title, action, isReady, working, error, sign, decline, children }: FrameProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const keys = useKeyring();
-  const isWorking = working !== undefined;
+  const [touch, setTouch] = useState<{ readonly working?: string; readonly error?: string }>({});
+  const [work, problem] = [working ?? touch.working, touch.error ?? error];
+  const isWorking = work !== undefined;
+  const unlockAndSign = () => {
+    if (keys.isOpen) return sign();
+    setTouch({ working: "Waiting for your passkey …" });
+    keys.unlock().then(
+      () => {
+        setTouch({});
+        sign();
+      },
+      (error: unknown) => setTouch({ error: asError(error).message }),
+    );
+  };
   useEffect(() => {
     const before = document.activeElement;
     dialog.current?.showModal();
@@ -57,10 +71,14 @@ export function Frame({ title, action, isReady, working, error, sign, decline, c
       {children}
       <div class="stack actions">
         <KeyChoice />
-        {error !== undefined && <Notice tone="bad">{error}</Notice>}
+        {problem !== undefined && <Notice tone="bad">{problem}</Notice>}
         <div class="row">
-          <button class="main" disabled={!keys.isOpen || !isReady || isWorking} onClick={sign}>
-            {working ?? action}
+          <button
+            class="main"
+            disabled={!(keys.isOpen || keys.isSealed) || !isReady || isWorking}
+            onClick={unlockAndSign}
+          >
+            {work ?? action}
           </button>
           <button disabled={isWorking} onClick={decline}>
             Cancel

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 
 import { href, usePath } from "../browser/router.js";
-import { KEY_RULES, type Keyring } from "../keys/keyring.js";
+import { KEY_RULES, type Keyring, NO_KEY } from "../keys/keyring.js";
 import { whereToSign } from "../ledger/other-nodes.js";
 import { useSession } from "../ledger/session.js";
 import { useNodeStatus } from "../ledger/status.js";
@@ -25,8 +25,9 @@ export function useKeyring(): Keyring {
 /** Says whose key signs, or lets the person choose its file. */
 export function KeyChoice() {
   const keys = useKeyring();
-  const [error, setError] = useState<Error>();
+  const { isSignedIn } = useSession();
   if (!keys.isAtHome) return <GuestHint />;
+  if (keys.isSealed) return <p class="quiet small">Signed with the key of {keys.owner}, which your passkey unlocks.</p>;
   if (keys.isOpen) {
     return (
       <p class="quiet small">
@@ -34,6 +35,23 @@ export function KeyChoice() {
       </p>
     );
   }
+  if (!isSignedIn) return <KeyFile />;
+  return (
+    <>
+      <Notice tone="warn">{NO_KEY}</Notice>
+      <details class="small">
+        <summary>I have the key as a file</summary>
+        <div class="stack">
+          <KeyFile />
+        </div>
+      </details>
+    </>
+  );
+}
+
+function KeyFile() {
+  const { keys } = useSession();
+  const [error, setError] = useState<Error>();
   return (
     <>
       <label>
@@ -71,8 +89,10 @@ function GuestHint() {
 /** Says why the browser will ask for the file again, and what helps. */
 function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
   const { status } = useNodeStatus();
+  const { isSignedIn } = useSession();
   const [screen] = usePath();
   const kind = keyKind(publicKey);
+  if (isSignedIn) return <>which this tab keeps until you close it.</>;
   if (kind !== "secp256k1") return <>for this visit only, because this window keeps no keys.</>;
   return (
     <>

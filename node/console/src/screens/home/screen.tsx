@@ -5,6 +5,7 @@ import { useDisplayNames } from "../../ledger/display-names.js";
 import { useSession } from "../../ledger/session.js";
 import { useRecordTypes } from "../../registry/record-types.js";
 import { ResourceView } from "../../ui/notice.js";
+import { InvitationNotice } from "../members/invitations.js";
 import { Changes } from "./changes.js";
 import { OwnProposals } from "./proposals.js";
 import "./screen.css";
@@ -24,6 +25,7 @@ export function Home() {
           {isReader && "Search for a record, or choose its type in the menu: its page has its history and its proof."}
         </p>
       </div>
+      <InvitationNotice />
       <ResourceView of={types} again={again}>
         {(types) => (
           <div class="columns wide home">

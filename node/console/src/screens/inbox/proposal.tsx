@@ -127,7 +127,8 @@ function Actions({ proposal, title, correct }: ActionsProps) {
   const { id, author, asks_you, ended, notes = [] } = proposal;
   const isOwn = nameOf(author) === nameOf(session.me.identity);
   const isDone = ended?.outcome === "committed" || notes.some(({ note }) => note.kind === "replace");
-  const withdraw = () => session.ledger.withdraw(id).catch((error: unknown) => setError(asError(error)));
+  const withdraw = () =>
+    session.change("POST", `/v1/proposals/${id}/withdraw`).catch((error: unknown) => setError(asError(error)));
   return (
     <>
       {error && <Notice tone="bad">{error.message}</Notice>}

@@ -12,6 +12,7 @@ import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView, Notice } from "../../ui/notice.js";
+import { replaceKey } from "./replacement.js";
 
 /** Another name than that of the old key, which is needed until the new one is in force. */
 const FILE = "user-new.key";
@@ -19,16 +20,19 @@ const FILE = "user-new.key";
 export function NewKey() {
   const keys = useKeyring();
   const [status, again] = useResource((signal) => get<api.Status>("/v1/status", signal), []);
+  const { isSignedIn } = useSession();
   const [isDone, setDone] = useState(false);
   return (
     <section class="card" aria-labelledby="new-key">
-      <h2 id="new-key">Replace it by a new key</h2>
+      <h2 id="new-key">Replace your key</h2>
       <ResourceView of={status} again={again}>
         {({ rules }) =>
           rules.version < KEY_RULES ? (
             <p class="quiet">
               Browsers make keys that need version {KEY_RULES} of the rules. This network has version {rules.version}.
             </p>
+          ) : isSignedIn ? (
+            <Replacement />
           ) : keys.made ? (
             <Offer made={keys.made} done={() => setDone(true)} />
           ) : isDone ? (
@@ -47,6 +51,25 @@ export function NewKey() {
         }
       </ResourceView>
     </section>
+  );
+}
+
+/** For people who sign in, it is one step, and needs no file. */
+function Replacement() {
+  const session = useSession();
+  const sign = useSigning();
+  const [pem, setPem] = useState<string>();
+  return (
+    <>
+      <p>
+        Do this if a device of yours is lost. The old key then signs nothing more, and only this device signs you in.
+      </p>
+      {pem !== undefined && <Notice tone="good">The new key is in force. Your other devices need a new link.</Notice>}
+      <div class="row">
+        <Action run={async () => setPem(await replaceKey(session, sign))}>Make a new key</Action>
+        {pem !== undefined && <button onClick={() => save(FILE, pem)}>Save it as a file, for programs</button>}
+      </div>
+    </>
   );
 }
 

@@ -3,16 +3,20 @@
 import { useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
+import type { Keyring } from "../../keys/keyring.js";
 import { useSession } from "../../ledger/session.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { asError } from "../../ui/load.js";
 import { Mark, Notice } from "../../ui/notice.js";
 import { Question } from "../../ui/question.js";
+import { Devices } from "./devices.js";
 import { NewKey } from "./new-key.js";
 
 export function YourKey() {
   const keys = useKeyring();
+  const { isSignedIn } = useSession();
   const [error, setError] = useState<Error>();
+  const isHere = keys.isOpen || keys.isSealed;
   return (
     <>
       <div class="head">
@@ -21,34 +25,48 @@ export function YourKey() {
       <section class="card">
         <div class="head">
           <h2>{keys.owner}</h2>
-          <Mark tone={keys.isOpen ? "good" : undefined}>
-            {keys.isKept ? "kept in this browser" : keys.isOpen ? "for this visit only" : "not chosen"}
-          </Mark>
+          <Mark tone={isHere ? "good" : undefined}>{placeOf(keys, isSignedIn)}</Mark>
         </div>
         <p>
-          What you submit is signed with this key, here in your browser. It is sent to nobody. Whoever has it can sign
-          in your name, so keep its file safe.
+          What you submit is signed with this key, here in your browser. No node can read it.
+          {!isSignedIn && " Whoever has it can sign in your name, so keep its file safe."}
         </p>
         <dl>
           <dt>public key</dt>
           <dd class="mono">{keys.publicKey}</dd>
         </dl>
-        {keys.isOpen ? <Forget fail={(reason) => setError(asError(reason))} /> : keys.isAtHome && <KeyChoice />}
+        {keys.isOpen && !keys.isSealed && <Forget fail={(reason) => setError(asError(reason))} />}
+        {!isHere && keys.isAtHome && <KeyChoice />}
         {error && <Notice tone="bad">{error.message}</Notice>}
       </section>
+      {keys.isAtHome && <Devices />}
       {keys.isAtHome && <NewKey />}
     </>
   );
 }
 
+function placeOf({ isSealed, isKept, isOpen }: Keyring, isSignedIn: boolean): string {
+  if (isSealed) return "locked by your passkey";
+  if (isKept) return "kept in this browser";
+  if (isOpen) return "for this visit only";
+  return isSignedIn ? "not here" : "not chosen";
+}
+
 /** Has the browser forget the key, and what it keeps of submissions: somebody else may use it next. */
 function Forget({ fail }: { readonly fail: (reason: unknown) => void }) {
-  const { keys, journal } = useSession();
+  const { keys, journal, isSignedIn } = useSession();
   const [isAsking, setAsking] = useState(false);
   const unknown = journal.unknown.reduce((sum, { counts }) => sum + counts.sent, 0);
+  const isInterrupted = journal.unknown.length > 0;
+  const losses = [
+    isInterrupted &&
+      `The page was closed before an answer came about ${counted(unknown, "record")}. If the browser forgets them, ` +
+        "only the ledger tells whether they are there.",
+    isSignedIn && "Unless another device has the key, you need a new invitation to sign again.",
+  ];
   const ask = async () => {
     await journal.load().catch(() => undefined);
-    if (journal.unknown.length > 0) setAsking(true);
+    if (journal.unknown.length > 0 || isSignedIn) setAsking(true);
     else await forget();
   };
   const forget = async () => {
@@ -64,12 +82,9 @@ function Forget({ fail }: { readonly fail: (reason: unknown) => void }) {
       <button onClick={() => void ask().catch(fail)}>Forget this key</button>
       {isAsking && (
         <Question
-          title="Forget what was interrupted, too?"
-          text={
-            `The page was closed before an answer came about ${counted(unknown, "record")}. If the browser forgets them, ` +
-            "only the ledger tells whether they are there."
-          }
-          button="Forget both"
+          title={isInterrupted ? "Forget what was interrupted, too?" : "Forget this key?"}
+          text={losses.filter(Boolean).join(" ")}
+          button={isInterrupted ? "Forget both" : "Forget it"}
           isGrave
           answer={(isYes) => {
             setAsking(false);

@@ -3,19 +3,24 @@ import { useState } from "preact/hooks";
 
 import { nameOf } from "../../formats/words.js";
 import { useDisplayNames } from "../../ledger/display-names.js";
-import { hasRole, useSession } from "../../ledger/session.js";
+import { type Session, hasRole, useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
 import { Member } from "../../ui/values.js";
 
-/** What a user is called. The user and the admins of its organisation can change that, without signing. */
+/** An empty name erases it. */
+export function setDisplayName({ change }: Session, user: string, display_name: string): Promise<void> {
+  return change("PUT", `/v1/users/${user}/display-name`, { display_name });
+}
+
+/** What a user is called. The user and the admins of its organisation can change that. It is not on the ledger. */
 export function DisplayName({ of: user }: { readonly of: api.User }) {
   const session = useSession();
   const { names, again } = useDisplayNames();
   const [typed, setTyped] = useState("");
   const [me, identity] = [session.me.identity, nameOf(user)];
   const mayChange = nameOf(me) === identity || (me.organisation === user.organisation && hasRole(session, "admin"));
-  const change = async (name: string | null) => {
-    await session.ledger.setDisplayName(identity, name);
+  const change = async (name: string) => {
+    await setDisplayName(session, identity, name);
     setTyped("");
     again();
   };
@@ -37,7 +42,7 @@ export function DisplayName({ of: user }: { readonly of: api.User }) {
           <Action disabled={typed.trim() === ""} run={() => change(typed.trim())}>
             Save
           </Action>
-          {names.has(identity) && <Action run={() => change(null)}>Erase</Action>}
+          {names.has(identity) && <Action run={() => change("")}>Erase</Action>}
         </div>
       )}
     </section>

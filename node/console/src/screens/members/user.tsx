@@ -14,6 +14,7 @@ import { Notice } from "../../ui/notice.js";
 import { GatewayChoice, RoleChoice } from "./choices.js";
 import { differences } from "./differences.js";
 import { DisplayName } from "./display-name.js";
+import { LostDevice } from "./invite.js";
 import { KeyField } from "./key-fields.js";
 import { mayChangeUser } from "./rights.js";
 import { StandingButtons } from "./standing.js";
@@ -59,6 +60,7 @@ export function UserEntry({ name }: { readonly name: string }) {
         )}
       </section>
       {edited && <ChangeUser user={edited} close={close} />}
+      {mayChangeUser(session, user) && user.standing !== "revoked" && <LostDevice user={user} />}
       <DisplayName key={name} of={user} />
       <History kind="users" name={name} revision={user.revision} />
     </>

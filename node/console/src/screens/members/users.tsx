@@ -8,20 +8,38 @@ import { EntryTable } from "../../registry/entry-table.js";
 import { Roles, StandingMark } from "../../registry/members.js";
 import { activeFirst, useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
-import { FormButton } from "../../ui/form-button.js";
+import { useEditor } from "../../ui/editor.js";
 import { Member } from "../../ui/values.js";
 import { GatewayChoice, RoleChoice, useOwnGateways } from "./choices.js";
+import { Invitations, useInvitations } from "./invitations.js";
+import { InviteUser } from "./invite.js";
 import { KeyField } from "./key-fields.js";
 import { rolesToGive } from "./rights.js";
 
 export function Users() {
   const { users } = useRegistry();
   const mayEnrol = rolesToGive(useSession()).length > 0;
+  const invitations = useInvitations();
+  const [inviting, enrolling] = [useEditor<true>(), useEditor<true>()];
   return (
     <>
-      <FormButton label="Enrol a user" isAllowed={mayEnrol}>
-        {(close) => <EnrolUser close={close} />}
-      </FormButton>
+      {inviting.edited ? (
+        <InviteUser done={invitations.again} close={inviting.close} />
+      ) : enrolling.edited ? (
+        <EnrolUser close={enrolling.close} />
+      ) : (
+        mayEnrol && (
+          <div class="row">
+            <button {...enrolling.edit(true)}>Enrol a user</button>
+            {invitations.list && (
+              <button class="main" {...inviting.edit(true)}>
+                Invite a person
+              </button>
+            )}
+          </div>
+        )
+      )}
+      <Invitations {...invitations} />
       <EntryTable
         label="Users"
         columns={["User", "Roles", "Gateways", "State"]}

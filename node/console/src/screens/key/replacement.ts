@@ -1,0 +1,43 @@
+import { type api, parseKey } from "minidlt/browser";
+
+import { touch } from "../../keys/passkeys.js";
+import { seal } from "../../keys/sealing.js";
+import { get } from "../../ledger/requests.js";
+import type { Session } from "../../ledger/session.js";
+import { getSignIn, sendConfirmed } from "../../sign-in/confirmation.js";
+import { addPasskey, listLogins, thisDevice } from "../../sign-in/logins.js";
+import type { SignRequest, SignResult } from "../../signing/draft.js";
+
+const WARNING = "This device keeps the new key. Each other device of yours then needs a new link.";
+
+/**
+ * Gives a person who has signed in a new key, and returns it as PEM once it is in force. The session's login is carried
+ * over first, since all others end with the old key.
+ */
+export async function replaceKey(
+  session: Session,
+  sign: (wanted: SignRequest) => Promise<SignResult>,
+): Promise<string | undefined> {
+  const { keys, me } = session;
+  const before = await getSignIn();
+  // A link leaves no login that could be carried over.
+  if (!before.provider && !before.session?.passkey) await addPasskey(session);
+  const [now, logins, { user }] = await Promise.all([getSignIn(), listLogins(), get<api.Caller>("/v1/me")]);
+  await keys.unlock();
+  const own = logins.find(({ passkey, sealed_key }) => sealed_key && passkey === now.session?.passkey)?.passkey;
+  const secret = own ? (await touch([own])).secret : undefined;
+  const pem = await keys.make({ isSealed: secret !== undefined });
+  const made = parseKey(pem);
+  const public_key = made.publicKey;
+  const sealed_key = secret ? await seal(pem, secret) : null;
+  await sendConfirmed(me.identity, [keys, made], "POST", "/v1/logins", {
+    public_key,
+    sealed_key,
+    device: thisDevice(),
+  });
+  const change_user = { user: me.identity, revision: user?.revision ?? 0, public_key };
+  const { state } = await sign({ what: { change: { change_user } }, warning: WARNING });
+  if (state !== "committed") return undefined;
+  await keys.replace({ publicKey: public_key, pem });
+  return pem;
+}

@@ -1,0 +1,116 @@
+/** Invites a new person, or one who has lost the key. */
+
+import type { api } from "minidlt/browser";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+
+import { hasRole, useSession } from "../../ledger/session.js";
+import { memberOf, useRegistry } from "../../registry/registry.js";
+import { LinkView } from "../../sign-in/link-view.js";
+import { NameField } from "../../signing/form.js";
+import { Action } from "../../ui/action.js";
+import { asError } from "../../ui/load.js";
+import { Notice } from "../../ui/notice.js";
+import { RoleChoice } from "./choices.js";
+import { Invitations, useInvitations } from "./invitations.js";
+
+const ADVICE = "Pass it on to this person alone. When it is accepted, compare the code, and confirm it here.";
+
+export function InviteUser({ done, close }: { readonly done: () => void; readonly close: () => void }) {
+  const session = useSession();
+  const { users } = useRegistry();
+  const { organisation } = session.me.identity;
+  const form = useRef<HTMLFormElement>(null);
+  const [name, setName] = useState("");
+  const [shown, setShown] = useState("");
+  const [roles, setRoles] = useState<readonly api.UserRole[]>(["submitter"]);
+  const [state, setState] = useState<{ isWorking?: true; link?: api.SignInLink; error?: Error }>({});
+  const isTaken = memberOf(users, { name, organisation }) !== undefined;
+  // At once: later, it would take the focus from somebody who types already.
+  useLayoutEffect(() => form.current?.querySelector("input")?.focus(), []);
+  const invite = async () => {
+    setState({ isWorking: true });
+    const invitation: api.NewInvitation = { user: name, roles: [...roles], display_name: shown.trim() || null };
+    setState({ link: await session.change<api.SignInLink>("POST", "/v1/invitations", invitation) });
+    done();
+  };
+  // Once the person is enrolled, the link is of no use.
+  useLayoutEffect(() => void (state.link && isTaken && close()), [isTaken]);
+  if (state.link) {
+    return (
+      <section class="card" aria-labelledby="invited">
+        <div class="head">
+          <h2 id="invited">The link for {name}</h2>
+          <button class="plain" onClick={close}>
+            Close
+          </button>
+        </div>
+        <LinkView of={state.link}>{ADVICE}</LinkView>
+      </section>
+    );
+  }
+  return (
+    <form
+      ref={form}
+      class="card form"
+      aria-labelledby="invite"
+      onSubmit={(event) => {
+        event.preventDefault();
+        invite().catch((error: unknown) => setState({ error: asError(error) }));
+      }}
+    >
+      <h2 id="invite">Invite a person to {organisation}</h2>
+      <div class="columns">
+        <NameField label="User name, which stays on the ledger for ever" value={name} set={setName} />
+        {hasRole(session, "admin") && (
+          <label>
+            Display name, which can be changed and erased
+            <input
+              dir="auto"
+              autocomplete="off"
+              value={shown}
+              onInput={({ currentTarget }) => setShown(currentTarget.value)}
+            />
+          </label>
+        )}
+      </div>
+      {isTaken && <Notice tone="warn">There is a user {name} already. For a lost device, open that user below.</Notice>}
+      <RoleChoice value={roles} set={setRoles} />
+      {state.error && <Notice tone="bad">{state.error.message}</Notice>}
+      <div class="row">
+        <button class="main" disabled={isTaken || roles.length === 0 || state.isWorking}>
+          Make the link
+        </button>
+        <button type="button" onClick={close}>
+          Cancel
+        </button>
+      </div>
+    </form>
+  );
+}
+
+export function LostDevice({ user }: { readonly user: api.User }) {
+  const { change } = useSession();
+  const { list, again } = useInvitations();
+  const [link, setLink] = useState<api.SignInLink>();
+  if (list === undefined) return null;
+  const own = list.filter((invitation) => invitation.user.name === user.name);
+  const invite = async () => {
+    setLink(await change<api.SignInLink>("POST", "/v1/invitations", { user: user.name }));
+    again();
+  };
+  return (
+    <>
+      <section class="card" aria-labelledby="lost">
+        <h2 id="lost">A lost device</h2>
+        <p>
+          A new invitation gives this person a new key. The old one counts until you confirm that, or suspend the user.
+        </p>
+        <div class="row">
+          <Action run={invite}>Invite again</Action>
+        </div>
+        {link && own.some(({ public_key }) => !public_key) && <LinkView of={link}>{ADVICE}</LinkView>}
+      </section>
+      <Invitations list={own} again={again} />
+    </>
+  );
+}

@@ -1,0 +1,131 @@
+/** Who gets in, and who stands at the door. */
+
+import type { api } from "minidlt/browser";
+import { useLayoutEffect, useState } from "preact/hooks";
+
+import { fromTab, keepInTab } from "../browser/tab-storage.js";
+import { fromBase64Url } from "../formats/base64url.js";
+import { nameOf } from "../formats/words.js";
+import { unseal } from "../keys/sealing.js";
+import { dropPrefetched } from "../ledger/prefetch.js";
+import { NodeProblem, SESSION_IN_DOUBT, send } from "../ledger/requests.js";
+import { type Session, openSession } from "../ledger/session.js";
+import { type Resource, useResource } from "../ui/load.js";
+import { getSignIn } from "./confirmation.js";
+
+/** What a person comes with. */
+export interface Arrival {
+  readonly link?: { readonly token: string; readonly secret: string | undefined };
+  /** The signing key as PEM, which a passkey has just unsealed. */
+  readonly unsealed?: string | undefined;
+  /** What the door says, unless the node has more to say. */
+  readonly farewell?: string | undefined;
+}
+
+export type Stage = { readonly at: "inside"; readonly session: Session; readonly isByLink: boolean } | Outside;
+
+export type Outside = { readonly signIn: api.SignIn } & (
+  | { readonly at: "door"; readonly refusal?: string | undefined; readonly farewell?: string | undefined }
+  | { readonly at: "invitation"; readonly token: string; readonly invitation: api.Invitation }
+  | { readonly at: "waiting"; readonly unsealed: string | undefined }
+);
+
+/** A link or an invitation: its kind, its token, and the secret of a link. */
+const LINK = /^#\/(link|invitation)\/([^/]+)(?:\/(.*))?$/;
+
+/** Returns where the person is, a function that looks again, and one to call when the person has signed in. */
+export function useEntrance(): [Resource<Stage>, () => void, (arrival: Arrival) => void] {
+  const [arrival, arrive] = useState(takeArrival);
+  const [stage, again] = useResource(() => admit(arrival), [arrival]);
+  useLayoutEffect(() => addEventListener("hashchange", () => LINK.test(location.hash) && location.reload()), []);
+  const session = stage.state === "ready" && stage.value.at === "inside" ? stage.value.session : undefined;
+  useLayoutEffect(() => (session?.isSignedIn ? watch(session) : undefined), [session]);
+  return [stage, again, arrive];
+}
+
+/** Goes to the door. The page is loaded anew, so that the next person finds nothing that this one has read or typed. */
+export function leave(farewell: string): void {
+  keepInTab("farewell", farewell);
+  location.reload();
+}
+
+/** Read before the address is taken. */
+export const isBackFromProvider = fromTab("address") !== undefined;
+
+/** Goes to the company's provider, and comes back to the same address. */
+export function goToProvider(): void {
+  keepInTab("address", location.hash || "#/");
+  location.assign("/v1/sign-in/provider");
+}
+
+/** Takes a link or an invitation out of the address and the history, or puts back the address from before the provider. */
+function takeArrival(): Arrival {
+  const [, kind, token, secret] = LINK.exec(location.hash) ?? [];
+  const [before, farewell] = [fromTab("address"), fromTab("farewell")];
+  keepInTab("address", undefined);
+  keepInTab("farewell", undefined);
+  if (token === undefined) {
+    if (before && location.hash === "") history.replaceState(null, "", before);
+    return { farewell };
+  }
+  history.replaceState(null, "", "#/");
+  keepInTab("invitation", kind === "invitation" ? token : undefined);
+  return kind === "link" ? { link: { token, secret } } : {};
+}
+
+async function admit({ link, unsealed, farewell }: Arrival): Promise<Stage> {
+  const token = fromTab("invitation");
+  if (link ?? token) dropPrefetched();
+  try {
+    if (link) return await openLink(link);
+    if (token !== undefined) {
+      const invitation = await send<api.Invitation>("POST", "/v1/sign-in/invitation", { token });
+      return { at: "invitation", signIn: await getSignIn(), token, invitation };
+    }
+  } catch (error) {
+    if (!(error instanceof NodeProblem) || (error.problem.status ?? 0) >= 429) throw error;
+    keepInTab("invitation", undefined);
+    return { at: "door", signIn: await getSignIn(), refusal: error.message };
+  }
+  try {
+    const session = await openSession();
+    // If it is not the ledger's key, the first signature says so.
+    if (unsealed !== undefined) await session.keys.borrow(unsealed).catch(() => undefined);
+    return { at: "inside", session, isByLink: false };
+  } catch (error) {
+    dropPrefetched();
+    // With a certificate, the refusal is all there is to say.
+    const signIn = error instanceof NodeProblem ? await getSignIn().catch(() => undefined) : undefined;
+    if (signIn === undefined || signIn.session?.state === "active") throw error;
+    if (signIn.session?.state === "unconfirmed") return { at: "waiting", signIn, unsealed };
+    return { at: "door", signIn, refusal: signIn.session?.detail ?? undefined, farewell };
+  }
+}
+
+async function openLink({ token, secret }: NonNullable<Arrival["link"]>): Promise<Stage> {
+  const { sealed_key } = await send<api.OpenedLink>("POST", "/v1/sign-in/link", { token });
+  const session = await openSession();
+  try {
+    if (sealed_key) await session.keys.keep(await unseal(sealed_key, fromBase64Url(secret ?? "")));
+  } catch {
+    const refusal =
+      "This link brought no signing key: it may have been cut off. You can read, but need a new link to sign";
+    return { at: "door", signIn: await getSignIn(), refusal };
+  }
+  return { at: "inside", session, isByLink: true };
+}
+
+/** Leaves when the session has ended, or is somebody else's: all tabs share it. Returns what ends the watch. */
+function watch(session: Session): () => void {
+  const end = new AbortController();
+  const check = async () => {
+    const now = (await getSignIn(end.signal)).session;
+    if (now?.state === "active" && now.user && nameOf(now.user) === session.keys.owner) return;
+    end.abort();
+    leave("Your session has ended. Sign in again to go on where you were.");
+  };
+  // A node that does not answer is shown elsewhere.
+  for (const event of [SESSION_IN_DOUBT, "focus"])
+    addEventListener(event, () => void check().catch(() => undefined), end);
+  return () => end.abort();
+}

@@ -1,0 +1,109 @@
+/** An invitation, as the invited person sees it. */
+
+import { parseKey, type api } from "minidlt/browser";
+import { useEffect } from "preact/hooks";
+
+import { keepInTab } from "../browser/tab-storage.js";
+import { nameOf } from "../formats/words.js";
+import { KEEPS_NO_KEYS } from "../keys/keyring.js";
+import { makePasskey } from "../keys/passkeys.js";
+import { seal } from "../keys/sealing.js";
+import { generateKey, keepUnreadable } from "../keys/web-crypto.js";
+import { Action } from "../ui/action.js";
+import { useResource } from "../ui/load.js";
+import { getSignIn, sendConfirmed } from "./confirmation.js";
+import type { DoorProps } from "./door.js";
+import { type Arrival, goToProvider, isBackFromProvider } from "./entrance.js";
+import { KeyCode } from "./key-code.js";
+import { thisDevice } from "./logins.js";
+
+const PAUSE_MS = 1000;
+
+export function Invitation({ stage, arrive }: DoorProps<"invitation">) {
+  const { user, display_name, invited_by } = stage.invitation;
+  const { provider, session } = stage.signIn;
+  // Somebody else may have signed in here, or the same person by a link.
+  const needsAccount = provider !== null && (session === null || (session.user !== null && !isBackFromProvider));
+  const leave = () => {
+    keepInTab("invitation", undefined);
+    arrive({});
+  };
+  return (
+    <>
+      <p>
+        {nameOf(invited_by)} invites you to work on the ledger as <b>{nameOf(user)}</b>
+        {display_name && (
+          <>
+            {" "}
+            (<bdi>{display_name}</bdi>)
+          </>
+        )}
+        .
+      </p>
+      {needsAccount ? (
+        <button class="main" onClick={goToProvider}>
+          Use your company’s account
+        </button>
+      ) : (
+        <>
+          <Action class="main" working="Waiting for your passkey …" run={async () => arrive(await accept(stage))}>
+            Accept the invitation
+          </Action>
+          <p class="quiet small">
+            Your device then makes a passkey: it asks for your fingerprint, face or PIN.{" "}
+            {provider ? "That guards the key with which you sign. You may skip it." : "You need no password."}
+          </p>
+        </>
+      )}
+      {session?.state === "active" && session.user && (
+        <button class="plain" onClick={leave}>
+          Leave it, and go on as {nameOf(session.user)}
+        </button>
+      )}
+    </>
+  );
+}
+
+/** Makes the person's signing key, and a passkey. The invitation is used up only when the key is safe. */
+async function accept({ signIn, token, invitation }: DoorProps<"invitation">["stage"]): Promise<Arrival> {
+  const user = nameOf(invitation.user);
+  const making = makePasskey({ network: signIn.network, user });
+  // Beside a provider, a passkey only unlocks the key.
+  const { passkey, secret } = (await (signIn.provider ? making.catch(() => undefined) : making)) ?? {};
+  const pem = await generateKey();
+  if (secret === undefined && !(await keepUnreadable(user, pem))) throw new Error(KEEPS_NO_KEYS);
+  const key = parseKey(pem);
+  const login: api.NewLogin = {
+    public_key: key.publicKey,
+    passkey: passkey && (secret || !signIn.provider) ? passkey : null,
+    sealed_key: secret ? await seal(pem, secret) : null,
+    device: thisDevice(),
+  };
+  await sendConfirmed(invitation.user, [key], "POST", "/v1/sign-in/acceptance", { token, login });
+  keepInTab("invitation", undefined);
+  return { unsealed: secret && pem };
+}
+
+export function Waiting({ stage: { signIn, unsealed }, arrive }: DoorProps<"waiting">) {
+  const [now, again] = useResource(getSignIn, []);
+  useEffect(() => {
+    if (now.state === "ready" && now.value.session?.state !== "unconfirmed") {
+      return arrive({ unsealed, farewell: "Your invitation was withdrawn, or your session has ended." });
+    }
+    const timer = setTimeout(again, PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [now]);
+  return (
+    <>
+      <p>Whoever invited you must now confirm that it is you. Tell them this code:</p>
+      <p class="code">
+        <KeyCode of={signIn.session?.public_key ?? ""} />
+      </p>
+      <p class="quiet small" role="status">
+        {now.state === "failed"
+          ? "The node does not answer at the moment. This page keeps trying."
+          : "This page goes on by itself. You may also close it, and sign in at this address later."}
+      </p>
+    </>
+  );
+}

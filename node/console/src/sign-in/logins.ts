@@ -1,0 +1,59 @@
+/** The person's ways to sign in at this node. Each counts while the ledger has the signing key for which it was made. */
+
+import type { api } from "minidlt/browser";
+
+import { BadKey, NO_KEY, type SealedKeyFinder } from "../keys/keyring.js";
+import { makePasskey, touch } from "../keys/passkeys.js";
+import { type Secret, seal, unseal } from "../keys/sealing.js";
+import { get } from "../ledger/requests.js";
+import type { Session } from "../ledger/session.js";
+import { getSignIn } from "./confirmation.js";
+
+/** The first that fits counts: browsers also name those from which they descend. */
+const BROWSERS = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrom|CriOS/, Safari: /Safari/ };
+const SYSTEMS = { Android: /Android/, iPhone: /iPhone/, iPad: /iPad/, Windows: /Windows/, Mac: /Mac/, Linux: /Linux/ };
+
+export async function listLogins(signal?: AbortSignal): Promise<readonly api.Login[]> {
+  return (await get<api.Logins>("/v1/logins", signal)).logins;
+}
+
+export const findSealedKey: SealedKeyFinder = async () => {
+  const logins = (await listLogins()).filter(({ passkey, sealed_key }) => passkey && sealed_key);
+  if (logins.length === 0) return undefined;
+  return async () => {
+    const { assertion, secret } = await touch(passkeysOf(logins));
+    const pem = await unsealLogin(logins, assertion.id, secret);
+    if (pem === undefined) throw new BadKey(`This passkey unlocks nothing in this browser. ${NO_KEY}`);
+    return pem;
+  };
+};
+
+/** Returns the signing key, if this passkey seals it. */
+export async function unsealLogin(logins: readonly api.Login[], passkey: string, secret: Secret | undefined) {
+  const sealed = logins.find((login) => login.passkey === passkey)?.sealed_key;
+  return sealed && secret ? unseal(sealed, secret).catch(() => undefined) : undefined;
+}
+
+/** Makes a passkey on this device. If it can seal the signing key, the browser keeps that no longer. */
+export async function addPasskey({ keys, change }: Session): Promise<void> {
+  const [{ network }, logins] = await Promise.all([getSignIn(), listLogins()]);
+  const pem = keys.isReadable ? await keys.readOut() : undefined;
+  // Without the key, the node would refuse the passkey.
+  await keys.unlock();
+  const { passkey, secret } = await makePasskey({ network, user: keys.owner, passkeys: passkeysOf(logins) });
+  const sealed_key = pem && secret ? await seal(pem, secret) : null;
+  await change("POST", "/v1/logins", { public_key: keys.publicKey, passkey, sealed_key, device: thisDevice() });
+  if (pem && secret) await keys.borrow(pem);
+  await keys.findSealed();
+}
+
+/** What people know this device by, such as `Chrome on Windows`. */
+export function thisDevice(): string {
+  const first = (names: Record<string, RegExp>) =>
+    Object.keys(names).find((name) => names[name]?.test(navigator.userAgent));
+  return [first(BROWSERS) ?? "A browser", first(SYSTEMS)].filter(Boolean).join(" on ");
+}
+
+function passkeysOf(logins: readonly api.Login[]): readonly string[] {
+  return logins.flatMap(({ passkey }) => passkey ?? []);
+}

@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command};
 
-use minidlt_integration::{Cluster, Mode, commands::done, root, run};
+use minidlt_integration::{Cluster, Mode, binary, commands::done, free_base_port, root, run};
 
 use crate::clients::node;
 
@@ -76,6 +76,25 @@ fn console_lets_admins_agree_by_the_inbox_alone() {
 #[test]
 fn console_makes_signs_declines_and_corrects_proposals() {
     run(&mut tests(&network(), &["inbox"], "trader"));
+}
+
+/// These tests set a node up themselves.
+fn sign_in_tests(name: &str) {
+    run(Command::new("node")
+        .arg("--test")
+        .arg(root().join(format!("node/console/test/{name}.test.mjs")))
+        .env("TEST_PROGRAM", binary())
+        .env("TEST_BASE_PORT", free_base_port(1).to_string()));
+}
+
+#[test]
+fn console_lets_people_in_by_invitations_passkeys_and_links() {
+    sign_in_tests("sign-in");
+}
+
+#[test]
+fn console_lets_people_in_by_their_provider() {
+    sign_in_tests("provider");
 }
 
 #[test]

@@ -9,6 +9,7 @@ import { readUser } from "minidlt";
 import { chromium } from "playwright-core";
 
 import { files } from "../build.mjs";
+import { linkFor } from "./requests.mjs";
 
 const executablePath = process.env.TEST_CHROMIUM ?? "/usr/bin/chromium";
 export const skip =
@@ -16,6 +17,15 @@ export const skip =
 
 export function launch() {
   return chromium.launch({ executablePath });
+}
+
+/** A text that is still fading in has too little contrast. */
+const CALM = { reducedMotion: "reduce" };
+let bundle;
+
+/** Starts a browser of its own, which keeps in this directory what outlives a restart. Returns its context. */
+export function launchProfile(directory) {
+  return chromium.launchPersistentContext(directory, { executablePath, ...CALM });
 }
 
 /**
@@ -28,11 +38,25 @@ export async function open(browser, directory, screen = "", { node, ...options }
   const context = await browser.newContext({
     ignoreHTTPSErrors: true,
     clientCertificates,
-    // A text that is still fading in has too little contrast.
-    reducedMotion: "reduce",
+    ...CALM,
     ...options,
   });
+  context.hasCertificate = true;
   return show(await context.newPage(), `${origin}/#/${screen}`);
+}
+
+/** The same without a certificate: by a link, which brings the user's signing key along. */
+export async function openByLink(browser, directory, screen = "", options = {}) {
+  const page = await openAt(browser, await linkFor(directory), options);
+  await page.getByRole("button", { name: "Not now" }).click();
+  await page.evaluate((hash) => (location.hash = hash), `#/${screen}`);
+  return page;
+}
+
+/** Opens a window that has no certificate, and has never been anywhere. */
+export async function openAt(browser, address, options = {}) {
+  const context = await browser.newContext({ ...CALM, ...options });
+  return show(await context.newPage(), address);
 }
 
 /** Opens one more window of the same browser, with the same screen. */
@@ -40,12 +64,14 @@ export async function openBeside(page) {
   return show(await page.context().newPage(), page.url());
 }
 
-async function show(page, address) {
+export async function show(page, address) {
   const { origin } = new URL(address);
   page.errors = [];
   page.on("pageerror", (error) => page.errors.push(error));
   page.on("console", (message) => message.type() === "error" && page.errors.push(new Error(message.text())));
-  for (const [name, body] of await files()) {
+  for (const [name, body] of await (bundle ??= files())) {
+    // The node sends the page itself where there is no certificate: else Chromium takes it for one from the internet.
+    if (name === "index.html" && !page.context().hasCertificate) continue;
     const path = name === "index.html" ? "/" : `/console/${name}`;
     await page.route(`${origin}${path}`, async (route) => route.fulfill({ response: await route.fetch(), body }));
   }

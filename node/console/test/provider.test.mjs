@@ -1,0 +1,253 @@
+// People get in by their company's provider, and programs by its tokens.
+
+import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { after, afterEach, before, describe, test } from "node:test";
+
+import { Draft, Ledger, parseKey, readUser } from "minidlt";
+
+import { launch, openByLink, skip } from "./browser.mjs";
+import {
+  assertFaultless,
+  button,
+  confirm,
+  deliver,
+  device,
+  goTo,
+  heading,
+  invite,
+  isIn,
+  putAway,
+  storedKeys,
+  wipe,
+} from "./devices.mjs";
+import { ADMIN, API, DOOR, TRADER, change, dissolve, found, restart, setStanding, until } from "./lone-node.mjs";
+import { look } from "./people.mjs";
+import { Company, SETTINGS, newKey, tokenOf, wayBack } from "./provider.mjs";
+import { ask } from "./requests.mjs";
+
+const HEADER = "minidlt-confirmation";
+const BY_PROVIDER = "Use your company’s account";
+
+const bearing = (token, more) => ({ authorization: `Bearer ${token}`, ...more });
+const me = (token) => ask(`${DOOR}/v1/me`, { headers: bearing(token) });
+const signingKey = () => parseKey(generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" }));
+const now = () => Math.floor(Date.now() / 1000);
+const claimsOf = (sub) => ({ iss: SETTINGS.issuer, aud: SETTINGS.audience, sub, iat: now(), exp: now() + 600 });
+
+/** The header by which a key confirms a request of the admin. */
+async function confirmation(key, request) {
+  const { network, challenge } = (await ask(`${DOOR}/v1/sign-in`)).json;
+  const text = `admin@Org01\n${challenge}\n${request}`;
+  const between = Buffer.from(network + text.length.toString(16).padStart(16, "0"), "hex");
+  const signature = await key.sign(Buffer.concat([Buffer.from("minidlt/request/v1\0"), between, Buffer.from(text)]));
+  return { [HEADER]: `${challenge}.${Buffer.from(signature).toString("base64url")}` };
+}
+
+/** Comes back from the provider, and returns the cookies that the node sets. */
+async function cookieBy({ url, cookie }) {
+  const { headers } = await ask(url, { headers: { cookie } });
+  return (headers["set-cookie"] ?? []).map((set) => set.split(";")[0]).join("; ");
+}
+
+/** The same, and returns who has signed in by that. */
+async function comeBack(way) {
+  return (await ask(`${DOOR}/v1/sign-in`, { headers: { cookie: await cookieBy(way) } })).json.session?.user.name;
+}
+
+describe("the company's provider", { skip }, () => {
+  const company = new Company();
+  let browser, admin;
+  before(async () => {
+    await company.start();
+    [browser] = await Promise.all([launch(), found(SETTINGS)]);
+    admin = await openByLink(browser, ADMIN, "users");
+  });
+  afterEach(async () => {
+    company.forge = company.intercept = undefined;
+    await putAway();
+  });
+  after(async () => {
+    company.stop();
+    await Promise.all([browser.close(), dissolve()]);
+    assertFaultless(admin);
+  });
+
+  async function signIn(page, account) {
+    await button(page, BY_PROVIDER).click();
+    await page.getByLabel("Account").fill(account);
+    await button(page, "Continue").click();
+  }
+
+  /** Makers of tokens that are wrong in one way each. */
+  const badTokens = () => ({
+    expired: (claims) => tokenOf({ ...claims, iat: now() - 7200, exp: now() - 3600 }, company.key),
+    "for another audience": (claims) => tokenOf({ ...claims, aud: "payroll" }, company.key),
+    "of another issuer": (claims) => tokenOf({ ...claims, iss: `${SETTINGS.issuer}/other` }, company.key),
+    unsigned: (claims) => tokenOf(claims, { kid: company.key.kid }),
+    "signed by another key": (claims) => tokenOf(claims, { ...newKey(), kid: company.key.kid }),
+  });
+
+  test("an invited person comes in by it, and a passkey unlocks the key", async () => {
+    const page = await device(browser, await invite(admin, "clerk"));
+    await signIn(page, "4711");
+    await button(page, "Accept the invitation").click();
+    await admin.getByText("signs in as 4711@company.example").waitFor();
+    await confirm(admin, page, "clerk");
+    await deliver(page, "clerk");
+
+    await wipe(page);
+    await page.goto(`${DOOR}/#/policies`);
+    await button(page, BY_PROVIDER).waitFor();
+    await look(page, "door-provider");
+    page.touches = 0;
+    await signIn(page, "4711");
+    await heading(page, "Policies").waitFor();
+    await deliver(page, "clerk");
+    assert.deepEqual([page.touches, await storedKeys(page)], [1, []]);
+  });
+
+  test("without a passkey the key is kept unreadable", async () => {
+    const page = await device(browser, await invite(admin, "packer"), { isUserVerified: false });
+    await signIn(page, "4712");
+    await button(page, "Accept the invitation").click();
+    await confirm(admin, page, "packer");
+    await page.reload();
+    await deliver(page, "packer");
+    assert.deepEqual(await storedKeys(page), ["unreadable"]);
+  });
+
+  test("whom the node does not know, or has suspended, is told so", async () => {
+    const [stranger, robot] = [await device(browser, DOOR), await device(browser, DOOR)];
+    await signIn(stranger, "nobody");
+    await stranger.getByRole("status").getByText(/invit/).waitFor();
+    await look(stranger, "unknown");
+    await signIn(robot, "robot");
+    await isIn(robot, "trader");
+    const token = await company.accessToken();
+    assert.equal((await me(token)).json.identity.name, "trader");
+    await setStanding("trader", "suspended");
+    assert.equal((await me(token)).status, 403);
+    await robot
+      .getByRole("status")
+      .getByText(/suspended/)
+      .waitFor();
+    await setStanding("trader", "active");
+  });
+
+  test("whoever captures it reads, and changes nothing", async () => {
+    const token = tokenOf(claimsOf("boss"), company.key);
+    assert.equal((await me(token)).json.identity.name, "admin");
+    await change({ set_record_type: { name: "order", schema: true, policy: { majority: "admin" } } });
+    const trader = await Ledger.open(TRADER);
+    const { id } = await trader.propose({ record: { type: "order", contents: [1] } }).finally(() => trader.close());
+    const key = signingKey();
+    const byCookie = { cookie: await cookieBy(await wayBack("boss")) };
+    for (const [method, path, body] of [
+      ["POST", "/v1/sign-in-links", {}],
+      ["POST", "/v1/logins", { public_key: key.publicKey, device: "the captor's" }],
+      ["POST", "/v1/logins/any/remove"],
+      ["POST", "/v1/invitations", { user: "captor", roles: ["admin"] }],
+      ["POST", "/v1/invitations/clerk/withdraw"],
+      ["PUT", "/v1/users/admin@Org01/display-name", { display_name: "Captor" }],
+      ["POST", `/v1/proposals/${id}/withdraw`],
+    ]) {
+      for (const more of [{}, await confirmation(key, `${method} ${path}`)]) {
+        const { kind } = await ask(DOOR + path, { method, body, headers: { ...byCookie, ...more } });
+        assert.equal(kind, "confirmation-required", path);
+      }
+    }
+    const owner = await readUser(ADMIN);
+    const headers = bearing(token, await confirmation(owner.key, "POST /v1/sign-in-links"));
+    assert.equal((await ask(`${DOOR}/v1/sign-in-links`, { body: {}, headers })).status, 200);
+    const change_user = { user: "admin@Org01", revision: 0, public_key: key.publicKey };
+    const draft = await Draft.sign({ ...owner, key }, { change: { change_user } });
+    const { body, signature } = JSON.parse(draft.text);
+    const forged = await ask(`${DOOR}/v1/transactions`, { body: { body, signature }, headers: bearing(token) });
+    assert.equal(forged.kind, "bad-signature");
+    assert.equal((await ask(`${DOOR}/v1/admin/stop`, { method: "POST", headers: bearing(token) })).status, 403);
+
+    // With the key, the console can.
+    await goTo(admin, `inbox/${id}`);
+    await button(admin, "Withdraw").click();
+    const answer = admin.waitForResponse(`${DOOR}/v1/proposals/${id}/withdraw`);
+    await button(admin.getByRole("dialog"), "Withdraw").click();
+    assert.ok((await answer).ok());
+  });
+
+  test("nobody gets a login for a key that is somebody else's", async () => {
+    const [{ key: own }, next] = [await readUser(ADMIN), signingKey()];
+    const cookie = await cookieBy(await wayBack("boss"));
+    const add = async (...keys) => {
+      const all = await Promise.all(keys.map((key) => confirmation(key, "POST /v1/logins")));
+      const headers = { cookie, [HEADER]: all.map((one) => one[HEADER]).join() };
+      return (await ask(`${DOOR}/v1/logins`, { body: { public_key: next.publicKey, device: "any" }, headers })).status;
+    };
+    assert.deepEqual(
+      [await add(own), await add(own, own), await add(next, next), await add(own, next)],
+      [403, 403, 403, 204],
+    );
+  });
+
+  test("bad tokens are refused, of programs and of people", async () => {
+    company.forge = (claims) => tokenOf(claims, company.key);
+    assert.equal(await comeBack(await wayBack("robot")), "trader");
+    assert.equal((await me(company.forge(claimsOf("robot")))).status, 200);
+    for (const [fault, forge] of Object.entries(badTokens())) {
+      company.forge = forge;
+      assert.equal((await me(forge(claimsOf("robot")))).status, 401, fault);
+      assert.equal(await comeBack(await wayBack("robot")), undefined, fault);
+    }
+    company.forge = (claims) => tokenOf({ ...claims, nonce: "of another sign-in" }, company.key);
+    const page = await device(browser, DOOR);
+    await signIn(page, "robot");
+    await page.getByText(/again/).first().waitFor();
+    await look(page, "refused-token");
+  });
+
+  test("a code or a state counts once, and only in the browser that asked for it", async () => {
+    const [used, other, foreign] = [await wayBack("robot"), await wayBack("robot"), await wayBack("robot")];
+    assert.equal(await comeBack(used), "trader");
+    assert.equal(await comeBack(used), undefined);
+    const replayed = new URL(other.url);
+    replayed.searchParams.set("code", new URL(used.url).searchParams.get("code"));
+    assert.equal(await comeBack({ ...other, url: replayed.href }), undefined);
+    assert.equal(await comeBack({ ...foreign, cookie: "" }), undefined);
+  });
+
+  test("a key that was rotated out counts no more", async () => {
+    const [before, old] = [await company.accessToken(), company.key];
+    assert.equal((await me(before)).status, 200);
+    company.rotate();
+    const after = await company.accessToken();
+    await until("the node has the new key", async () => (await me(after)).status === 200);
+    assert.equal((await me(before)).status, 401);
+    company.forge = (claims) => tokenOf(claims, old);
+    assert.equal(await comeBack(await wayBack("robot")), undefined);
+  });
+
+  test("while it is slow or down, people are told, and certificates go on working", async () => {
+    const works = async () => assert.equal((await ask(`${API}/v1/me`, { as: ADMIN })).status, 200);
+    const way = await wayBack("robot");
+    const asked = new Promise((resolve) => (company.intercept = resolve));
+    let isOver = false;
+    const waiting = comeBack(way).finally(() => (isOver = true));
+    await asked;
+    await works();
+    assert.deepEqual([(await ask(`${DOOR}/v1/sign-in`)).status, isOver], [200, false]);
+    assert.equal(await waiting, undefined);
+
+    company.intercept = (request) => request.destroy();
+    await restart();
+    await works();
+    const page = await device(browser, DOOR);
+    await button(page, BY_PROVIDER).click();
+    await page
+      .getByText(/provider/)
+      .first()
+      .waitFor();
+    await look(page, "provider-down");
+    company.intercept = undefined;
+    await until("it is asked again", async () => (await comeBack(await wayBack("robot"))) === "trader");
+  });
+});

@@ -255,6 +255,21 @@ long_growth() { integration/growth.sh "$CARGO_TARGET_DIR/release/minidlt" "${TES
 
 long_install() { integration/install.sh; }
 
+long_keycloak() {
+    local version=26.7.3 place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt"
+    command -v mvn >/dev/null || install_packages maven
+    if [ ! -d "$place/keycloak-$version" ]; then
+        mvn --quiet --batch-mode --strict-checksums dependency:copy -DoutputDirectory="$place/download" \
+            -Dartifact="org.keycloak:keycloak-quarkus-dist:$version:tar.gz"
+        tar -xzf "$place/download/keycloak-quarkus-dist-$version.tar.gz" -C "$place/download"
+        mv "$place/download/keycloak-$version" "$place"
+        rm -r "$place/download"
+    fi
+    npm run --silent --prefix node/clients/typescript build
+    TEST_KEYCLOAK="$place/keycloak-$version" TEST_PROGRAM="$CARGO_TARGET_DIR/release/minidlt" TEST_BASE_PORT=21001 \
+        node --test node/console/test/keycloak.test.mjs
+}
+
 # Also the limits that take minutes to meet, or thousands of connections.
 long_limits() { TEST_ALL_LIMITS=1 TEST_ATTACKS=1000 tests --test everyday hostile_requests:: -- --nocapture; }
 

@@ -128,10 +128,8 @@ export async function prepareDelivery(page) {
   const number = `D-${++deliveries}`;
   await page.getByRole("navigation").getByRole("link", { name: "Submit" }).click();
   await page.getByRole("combobox", { name: "Record type" }).selectOption("delivery");
-  await page.getByText("Fill in a form instead").click();
-  await page.getByLabel("number").fill(number);
-  await button(page, "Add the record").click();
-  await button(page, "Sign and submit").click();
+  await page.getByRole("form", { name: "New record" }).getByLabel("number").fill(number);
+  await button(page, "Check and sign").click();
   return number;
 }
 

@@ -85,3 +85,19 @@ test("a key that was replaced elsewhere", async () => {
   await keys.renew(user(made, 3));
   assert.deepEqual([keys.isOpen, keys.made, keys.publicKey], [true, undefined, parseKey(made).publicKey]);
 });
+
+test("many signatures take one touch, and a sealed key counts only if the ledger has it", async () => {
+  const [own, other] = [1, 2].map(() =>
+    generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" }),
+  );
+  const sealed = [other, own];
+  const keys = new Keyring(
+    { identity, user: { public_key: parseKey(own).publicKey } },
+    async () => async () => sealed.shift(),
+  );
+  await keys.locate("Org01");
+  await assert.rejects(keys.keep(other), /not the key that the ledger has/);
+  await assert.rejects(keys.sign(message), /not the key that the ledger has/);
+  const signatures = await Promise.all(Array.from({ length: 100 }, () => keys.sign(message)));
+  assert.ok(signatures.every((signature) => verify(null, message, own, signature)));
+});

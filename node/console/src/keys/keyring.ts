@@ -223,6 +223,7 @@ export class Keyring extends Observable implements Key {
     this.#use(pem === undefined ? undefined : await signerFor(pem), false);
     await this.#restore();
     if (this.#findSealed && this.#isKept) this.#pem = pem;
+    this.tell();
     await forgetKeys(this.owner, publicKey).catch(() => undefined);
   }
 

@@ -8,7 +8,7 @@ import { getSignIn, sendConfirmed } from "../../sign-in/confirmation.js";
 import { addPasskey, listLogins, thisDevice } from "../../sign-in/logins.js";
 import type { SignRequest, SignResult } from "../../signing/draft.js";
 
-const WARNING = "This device keeps the new key. Each other device of yours then needs a new link.";
+const WARNING = "This device keeps the new key. Your other devices then need a new link, and programs the new key.";
 
 /**
  * Gives a person who has signed in a new key, and returns it as PEM once it is in force. The session's login is carried

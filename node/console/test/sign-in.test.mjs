@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { join as joinPath } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 
-import { faultsOf, launch, launchProfile, open, openByLink, show, shut, skip } from "./browser.mjs";
+import { faultsOf, launch, launchProfile, open, openBeside, openByLink, show, shut, skip } from "./browser.mjs";
 import {
   addAuthenticator,
   assertDelivered,
@@ -216,6 +216,41 @@ describe("signing in", { skip }, () => {
     await button(lost, BY_PASSKEY).click();
     await refused;
     assert.notEqual((await ask(`${DOOR}/v1/me`, { headers: { cookie: await cookieOf(lost) } })).status, 200);
+  });
+
+  test("neither somebody's link nor an invitation takes anything from who is in", async () => {
+    const page = await newcomer("cashier");
+    await page.goto(await linkFor(TRADER));
+    await button(page, "Go on as cashier@Org01").click();
+    await isIn(page, "cashier");
+
+    await goTo(admin, "users/cashier@Org01");
+    await button(admin, "Invite again").click();
+    await page.goto(await linkOn(admin));
+    await button(page, "Accept the invitation").click();
+    await heading(page, "Almost there").waitFor();
+    await button(admin, "Withdraw the invitation of cashier").click();
+    // The first one alone unlocks the key that is still in force.
+    assert.equal((await page.authenticator("getCredentials")).credentials.length, 2);
+  });
+
+  test("who came by a link alone leaves no key behind, in no tab", async () => {
+    const page = await newcomer("visitor");
+    await goTo(page, "key");
+    await button(page, FOR_ANOTHER).click();
+    const borrowed = await device(browser, await linkOn(page));
+    await isIn(borrowed, "visitor");
+    await borrowed.reload();
+    await button(borrowed, "Sign out").click();
+    await heading(borrowed, "Sign in").waitFor();
+    assert.deepEqual(await storedKeys(borrowed), []);
+
+    // A key that the browser cannot hold is in the storage of its tab.
+    await borrowed.goto(await linkFor(TRADER));
+    await isIn(borrowed, "trader");
+    const other = await openBeside(borrowed);
+    await button(other, "Sign out").click();
+    await borrowed.waitForFunction(() => sessionStorage.getItem("minidlt-key") === null);
   });
 
   test("an invitation that is withdrawn lets nobody in", async () => {

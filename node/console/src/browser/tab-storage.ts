@@ -1,7 +1,10 @@
 /** What outlives a reload, and ends with the tab. A browser that forbids this keeps nothing. */
 
-/** `key`: a signing key that the browser cannot hold. `address`: where to go on after the provider. */
-type Item = "key" | "invitation" | "address" | "farewell";
+/**
+ * `key`: a signing key that the browser cannot hold. `guest`: the user whose key only a link has brought here.
+ * `address`: where to go on after the provider.
+ */
+type Item = "key" | "guest" | "invitation" | "address" | "farewell";
 
 export function fromTab(item: Item): string | undefined {
   try {

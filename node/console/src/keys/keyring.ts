@@ -68,7 +68,7 @@ export class Keyring extends Observable implements Key {
     this.#publicKey = me.user?.public_key;
     this.#revision = me.user?.revision ?? 0;
     this.#others.onmessage = ({ data: owner }) => {
-      if (owner === this.owner) this.close();
+      if (owner === this.owner) this.#close();
     };
   }
 
@@ -247,13 +247,17 @@ export class Keyring extends Observable implements Key {
     try {
       await forgetKeys(this.owner);
     } finally {
-      this.#others.postMessage(this.owner);
-      this.close();
+      this.closeAll();
     }
   }
 
-  /** Has this tab forget the key. What the browser keeps stays. */
-  close(): void {
+  /** Has all tabs forget the key. What the browser keeps stays. */
+  closeAll(): void {
+    this.#others.postMessage(this.owner);
+    this.#close();
+  }
+
+  #close(): void {
     this.#made = undefined;
     this.#pem = undefined;
     keepInTab("key", undefined);

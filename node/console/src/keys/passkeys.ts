@@ -13,19 +13,17 @@ const extensions = { prf: { eval: { first: PURPOSE } } };
 /** ES256, EdDSA and RS256, as COSE numbers them. */
 const ALGORITHMS = [-7, -8, -257];
 
-export interface PasskeyOwner {
-  readonly network: string;
-  /** As `name@organisation`. */
-  readonly user: string;
-  /** The ids of the passkeys that still count. A device that has one of them makes no other. */
-  readonly passkeys?: readonly string[];
-}
-
-/** Makes a passkey. It takes the place of one that this device has for the same user. */
-export async function makePasskey({ network, user, passkeys = [] }: PasskeyOwner) {
+/**
+ * Makes a passkey for `name@organisation`.
+ *
+ * @param passkeys the ids of those that still count. A device that has one of them makes no other.
+ */
+export async function makePasskey(user: string, passkeys: readonly string[] = []) {
+  const name = `${user}, ${new Date().toLocaleDateString()}`;
   const publicKey: PublicKeyCredentialCreationOptions = {
     rp: { name: "minidlt" },
-    user: { id: await crypto.subtle.digest("SHA-256", encode(`${network} ${user}`)), name: user, displayName: user },
+    // With an id that it knows, the device would destroy an earlier passkey, which may seal the only copy of a key.
+    user: { id: newSecret(), name, displayName: name },
     // Nothing is attested: the signing key vouches for the passkey.
     challenge: newSecret(),
     pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: "public-key", alg })),

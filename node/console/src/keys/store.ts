@@ -1,6 +1,6 @@
 /** The keys that this browser keeps. It signs with them, but gives them to nobody, not even to this page. */
 
-import { using } from "../browser/database.js";
+import { rangeOf, using } from "../browser/database.js";
 
 const KEYS = { database: "minidlt", store: "keys" };
 
@@ -25,7 +25,7 @@ export function madeKey(user: string): Promise<string | undefined> {
 
 /** Removes all keys of a user, but for the one that is named, and the note of a new one. */
 export async function forgetKeys(user: string, but?: string): Promise<void> {
-  const all = await using(KEYS, "readonly", (keys) => keys.getAllKeys(IDBKeyRange.bound([user], [user, []])));
+  const all = await using(KEYS, "readonly", (keys) => keys.getAllKeys(rangeOf([user])));
   for (const key of all) {
     if (but === undefined || (key as string[])[1] !== but) await using(KEYS, "readwrite", (keys) => keys.delete(key));
   }

@@ -19,7 +19,12 @@ export interface DoorProps<At extends Outside["at"] = Outside["at"]> {
   readonly arrive: (arrival: Arrival) => void;
 }
 
-const TITLES = { door: "Sign in", invitation: "You are invited", waiting: "Almost there" };
+const TITLES = {
+  door: "Sign in",
+  link: "You are signed in already",
+  invitation: "You are invited",
+  waiting: "Almost there",
+};
 
 export function Door({ stage, arrive }: DoorProps) {
   const title = TITLES[stage.at];
@@ -36,6 +41,7 @@ export function Door({ stage, arrive }: DoorProps) {
       <div class="card">
         <h1 tabIndex={-1}>{title}</h1>
         {stage.at === "door" && <SignIn stage={stage} arrive={arrive} />}
+        {stage.at === "link" && <LinkQuestion stage={stage} arrive={arrive} />}
         {stage.at === "invitation" && <Invitation stage={stage} arrive={arrive} />}
         {stage.at === "waiting" && <Waiting stage={stage} arrive={arrive} />}
       </div>
@@ -68,6 +74,20 @@ function SignIn({ stage: { signIn, refusal, farewell }, arrive }: DoorProps<"doo
           make a link under “Your key” on one that you use already.
         </p>
       )}
+    </>
+  );
+}
+
+function LinkQuestion({ stage: { link, user }, arrive }: DoorProps<"link">) {
+  return (
+    <>
+      <p>This link signs you out, and in as whoever made it. Use it only if you made it yourself.</p>
+      <button class="main" onClick={() => arrive({})}>
+        Go on as {user}
+      </button>
+      <button class="plain" onClick={() => arrive({ link, isWanted: true })}>
+        Use the link
+      </button>
     </>
   );
 }

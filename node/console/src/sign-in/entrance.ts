@@ -16,6 +16,8 @@ import { getSignIn } from "./confirmation.js";
 /** What a person comes with. */
 export interface Arrival {
   readonly link?: { readonly token: string; readonly secret: string | undefined };
+  /** The person wants the link in the place of the session that the browser has. */
+  readonly isWanted?: true;
   /** The signing key as PEM, which a passkey has just unsealed. */
   readonly unsealed?: string | undefined;
   /** What the door says, unless the node has more to say. */
@@ -26,6 +28,7 @@ export type Stage = { readonly at: "inside"; readonly session: Session; readonly
 
 export type Outside = { readonly signIn: api.SignIn } & (
   | { readonly at: "door"; readonly refusal?: string | undefined; readonly farewell?: string | undefined }
+  | { readonly at: "link"; readonly link: NonNullable<Arrival["link"]>; readonly user: string }
   | { readonly at: "invitation"; readonly token: string; readonly invitation: api.Invitation }
   | { readonly at: "waiting"; readonly unsealed: string | undefined }
 );
@@ -73,11 +76,16 @@ function takeArrival(): Arrival {
   return kind === "link" ? { link: { token, secret } } : {};
 }
 
-async function admit({ link, unsealed, farewell }: Arrival): Promise<Stage> {
+async function admit({ link, isWanted, unsealed, farewell }: Arrival): Promise<Stage> {
   const token = fromTab("invitation");
   if (link ?? token) dropPrefetched();
   try {
-    if (link) return await openLink(link);
+    if (link) {
+      const signIn = await getSignIn();
+      const user = signIn.session?.state === "active" && signIn.session.user;
+      // Any page can lead here, with a link of somebody who wants to read what this person enters.
+      return user && !isWanted ? { at: "link", signIn, link, user: nameOf(user) } : await openLink(link);
+    }
     if (token !== undefined) {
       const invitation = await send<api.Invitation>("POST", "/v1/sign-in/invitation", { token });
       return { at: "invitation", signIn: await getSignIn(), token, invitation };
@@ -105,6 +113,7 @@ async function admit({ link, unsealed, farewell }: Arrival): Promise<Stage> {
 async function openLink({ token, secret }: NonNullable<Arrival["link"]>): Promise<Stage> {
   const { sealed_key } = await send<api.OpenedLink>("POST", "/v1/sign-in/link", { token });
   const session = await openSession();
+  keepInTab("guest", session.keys.isKept ? undefined : session.keys.owner);
   try {
     if (sealed_key) await session.keys.keep(await unseal(sealed_key, fromBase64Url(secret ?? "")));
   } catch {

@@ -67,7 +67,7 @@ export function Invitation({ stage, arrive }: DoorProps<"invitation">) {
 /** Makes the person's signing key, and a passkey. The invitation is used up only when the key is safe. */
 async function accept({ signIn, token, invitation }: DoorProps<"invitation">["stage"]): Promise<Arrival> {
   const user = nameOf(invitation.user);
-  const making = makePasskey({ network: signIn.network, user });
+  const making = makePasskey(user);
   // Beside a provider, a passkey only unlocks the key.
   const { passkey, secret } = (await (signIn.provider ? making.catch(() => undefined) : making)) ?? {};
   const pem = await generateKey();

@@ -7,7 +7,6 @@ import { makePasskey, touch } from "../keys/passkeys.js";
 import { type Secret, seal, unseal } from "../keys/sealing.js";
 import { get } from "../ledger/requests.js";
 import type { Session } from "../ledger/session.js";
-import { getSignIn } from "./confirmation.js";
 
 /** The first that fits counts: browsers also name those from which they descend. */
 const BROWSERS = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrom|CriOS/, Safari: /Safari/ };
@@ -36,11 +35,11 @@ export async function unsealLogin(logins: readonly api.Login[], passkey: string,
 
 /** Makes a passkey on this device. If it can seal the signing key, the browser keeps that no longer. */
 export async function addPasskey({ keys, change }: Session): Promise<void> {
-  const [{ network }, logins] = await Promise.all([getSignIn(), listLogins()]);
+  const logins = await listLogins();
   const pem = keys.isReadable ? await keys.readOut() : undefined;
   // Without the key, the node would refuse the passkey.
   await keys.unlock();
-  const { passkey, secret } = await makePasskey({ network, user: keys.owner, passkeys: passkeysOf(logins) });
+  const { passkey, secret } = await makePasskey(keys.owner, passkeysOf(logins));
   const sealed_key = pem && secret ? await seal(pem, secret) : null;
   await change("POST", "/v1/logins", { public_key: keys.publicKey, passkey, sealed_key, device: thisDevice() });
   if (pem && secret) await keys.borrow(pem);

@@ -108,7 +108,9 @@ function Logins({ of, inUse, again }: LoginsProps) {
           text={
             of.length === 1
               ? "It is your last way to sign in. To come back, you will need a new invitation."
-              : "It signs you in no more, and your other devices must sign in again. If the device is lost, also make a new key: it may still have this one."
+              : asked.sealed_key && !keys.isKept && of.filter(({ sealed_key }) => sealed_key).length === 1
+                ? "No other passkey unlocks your signing key. Unless another device keeps the key, you will need a new invitation to sign."
+                : "It signs you in no more, and your other devices must sign in again. If the device is lost, also make a new key: it may still have this one."
           }
           button="Remove"
           isGrave

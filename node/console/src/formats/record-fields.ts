@@ -11,7 +11,7 @@ export interface RecordField {
   readonly name: string;
   /** As searches and `references` name it, such as `lines.lot`. */
   readonly path: string;
-  /** The name, if the schema has no title. */
+  /** The name, if the schema has no title, or one that fits another field, too. */
   readonly title: string;
   /** Of a list: that of its items. A `time` has a date, too. */
   readonly kind: "text" | "number" | "date" | "time" | "choice" | "boolean" | "group" | "any";
@@ -35,6 +35,7 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
     const properties = new Map(Object.entries(isObject(object.properties) ? object.properties : {}));
     const named = new Set([...(above ? [] : key), ...listOf(object.required), ...properties.keys()]);
     const names = [...new Set([...first.filter((name) => named.has(name)), ...named])] as string[];
+    const titles = titlesOf(names, properties);
     return names.map((name) => {
       const whole = keywordsOf(properties.get(name));
       const isList = typeOf(whole) === "array";
@@ -44,7 +45,7 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
       return {
         name,
         path,
-        title: titleOf(whole) ?? name,
+        title: titles.get(name) ?? name,
         kind: kindOf(each),
         isList,
         isKey: key.includes(path),
@@ -57,6 +58,26 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
     });
   };
   return within(keywordsOf(inlined(schema)), [...key, ...listOf(keywordsOf(schema)["x-order"])], "");
+}
+
+/** Those that tell their fields from all others: for who signs, and for Submit, which finds a column by its title. */
+function titlesOf(names: readonly string[], properties: ReadonlyMap<string, unknown>): ReadonlyMap<string, string> {
+  const folded = (text: string) => text.replace(/^'+/, "").trim().replace(/\s+/g, " ").toLowerCase();
+  const titles = names.map((name) => [name, titleOf(keywordsOf(properties.get(name))) ?? name] as const);
+  const uses = new Map<string, number>();
+  for (const word of titles.flatMap((both) => [...new Set(both.map(folded))]))
+    uses.set(word, (uses.get(word) ?? 0) + 1);
+  return new Map(titles.filter(([, title]) => uses.get(folded(title)) === 1 && !/^_|^'+\s*$/.test(title)));
+}
+
+/** The members of a record, or of a group in it: in the order of their fields, and then those that have none. */
+export function membersIn(value: Readonly<Record<string, unknown>>, fields: readonly RecordField[]) {
+  const known = new Map(fields.map((field) => [field.name, field]));
+  const names = [...new Set([...known.keys(), ...Object.keys(value)])].filter((name) => Object.hasOwn(value, name));
+  return names.map((name) => {
+    const field = known.get(name);
+    return { name, field, title: field && !Object.hasOwn(value, field.title) ? field.title : name, value: value[name] };
+  });
 }
 
 export function titleOf(schema: Schema): string | undefined {

@@ -1,7 +1,7 @@
 import { visible, writeJson } from "minidlt/browser";
 
-import { isJson } from "../formats/json.js";
-import type { RecordField } from "../formats/record-fields.js";
+import { isJson, isObject } from "../formats/json.js";
+import { type RecordField, membersIn } from "../formats/record-fields.js";
 
 interface ExactValueProps {
   readonly of: unknown;
@@ -13,17 +13,14 @@ interface ExactValueProps {
 export function ExactValue({ of, fields = [] }: ExactValueProps) {
   if (typeof of === "string") return <bdi class="lines">{written(of)}</bdi>;
   if (isGroup(of)) {
-    const members = new Map<string, unknown>(Object.entries(of));
-    const known = new Map(fields.map((field) => [field.name, field]));
-    const names = [...new Set([...known.keys(), ...members.keys()])].filter((name) => members.has(name));
     return (
       <dl>
-        {names.map((name) => [
+        {membersIn(of, fields).map(({ title, value, field }) => [
           <dt>
-            <bdi>{written(known.get(name)?.title ?? name)}</bdi>
+            <bdi>{written(title)}</bdi>
           </dt>,
           <dd>
-            <ExactValue of={members.get(name)} fields={known.get(name)?.fields} />
+            <ExactValue of={value} fields={field?.fields} />
           </dd>,
         ])}
       </dl>
@@ -43,8 +40,8 @@ export function ExactValue({ of, fields = [] }: ExactValueProps) {
   return <bdi>{visible(writeJson(of))}</bdi>;
 }
 
-function isGroup(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value) && Object.keys(value).length > 0;
+function isGroup(value: unknown): value is Readonly<Record<string, unknown>> {
+  return isObject(value) && Object.keys(value).length > 0;
 }
 
 /** Quotes texts that could be read as another value, such as the number 27. */

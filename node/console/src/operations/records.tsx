@@ -3,7 +3,7 @@
 import { visible } from "minidlt/browser";
 import { useMemo, useState } from "preact/hooks";
 
-import type { RecordField } from "../formats/record-fields.js";
+import { type RecordField, membersIn } from "../formats/record-fields.js";
 import { Pager } from "../ui/pager.js";
 import { Json } from "../ui/values.js";
 import { ExactValue } from "./exact-value.js";
@@ -67,7 +67,8 @@ interface TableProps extends Pick<RecordsProps, "fields"> {
   readonly first: number;
 }
 
-function Table({ columns, fields, records, first }: TableProps) {
+function Table({ columns, fields = [], records, first }: TableProps) {
+  const headings = membersIn(Object.fromEntries(columns.map((name) => [name, null])), fields);
   return (
     <table>
       <thead>
@@ -75,7 +76,7 @@ function Table({ columns, fields, records, first }: TableProps) {
           <th scope="col">Record</th>
           {columns.map((name) => (
             <th key={name} scope="col">
-              <bdi>{visible(fields?.find((field) => field.name === name)?.title ?? name)}</bdi>
+              <bdi>{visible(headings.find((one) => one.name === name)?.title ?? name)}</bdi>
             </th>
           ))}
         </tr>

@@ -5,7 +5,7 @@ import { Fragment } from "preact";
 
 import { decimalOf, isNumber, writeDecimal } from "../formats/decimal.js";
 import { clipped, isObject, textOf } from "../formats/json.js";
-import type { RecordField } from "../formats/record-fields.js";
+import { type RecordField, membersIn } from "../formats/record-fields.js";
 import { useRecordTypes } from "../registry/record-types.js";
 import { Mark } from "./notice.js";
 import { recordHref } from "./record-link.js";
@@ -94,24 +94,23 @@ interface MembersProps extends FieldValueProps {
 
 /** The fields of a record, or of a group in it. */
 export function Members({ of, value, ...rest }: MembersProps) {
-  const fields = new Map(of.map((one) => [one.name, one]));
-  const names = [...new Set([...fields.keys(), ...Object.keys(value)])].filter((name) => Object.hasOwn(value, name));
-  const shown = (name: string) => <FieldValue {...rest} field={fields.get(name)} value={value[name]} />;
+  const members = membersIn(value, of);
+  const shown = members.map(({ field, value }) => <FieldValue {...rest} field={field} value={value} />);
   if (rest.isBrief) {
     return (
       <>
-        {names.slice(0, BRIEF.items).map((name, at) => [at > 0 && " · ", shown(name)])}
-        {names.length > BRIEF.items && " …"}
+        {shown.slice(0, BRIEF.items).map((one, at) => [at > 0 && " · ", one])}
+        {shown.length > BRIEF.items && " …"}
       </>
     );
   }
   return (
     <dl>
-      {names.map((name) => [
+      {members.map(({ title }, at) => [
         <dt>
-          <bdi>{visible(fields.get(name)?.title ?? name)}</bdi>
+          <bdi>{visible(title)}</bdi>
         </dt>,
-        <dd>{shown(name)}</dd>,
+        <dd>{shown[at]}</dd>,
       ])}
     </dl>
   );

@@ -4,6 +4,7 @@ import { type api, visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { isObject, textOf } from "../formats/json.js";
+import { membersIn } from "../formats/record-fields.js";
 import type { RecordType } from "../registry/record-types.js";
 import { FieldValue } from "./field-value.js";
 import "./items.css";
@@ -38,13 +39,9 @@ interface RecordItemProps {
 }
 
 export function RecordItem({ of, type, found, children }: RecordItemProps) {
-  const content = isObject(of.content) ? of.content : {};
-  const fields = new Map(type.fields.map((field) => [field.name, field]));
-  const isTold = (name: string) => fields.get(name)?.isKey === true || name === type.keyed?.states?.field;
-  const names = [...new Set([...fields.keys(), ...Object.keys(content)])].filter(
-    (name) => Object.hasOwn(content, name) && !isTold(name),
-  );
-  const shown = names.filter((name, at) => at < FIELDS || name === found);
+  const shown = membersIn(isObject(of.content) ? of.content : {}, type.fields)
+    .filter(({ name, field }) => !field?.isKey && name !== type.keyed?.states?.field)
+    .filter(({ name }, at) => at < FIELDS || name === found);
   return (
     <li>
       <div>
@@ -54,16 +51,10 @@ export function RecordItem({ of, type, found, children }: RecordItemProps) {
         {of.owner && <span class="quiet">of {of.owner} </span>}
         <StateMark of={of} type={type} /> {of.holders && <Mark>private</Mark>}
         <p class="facts small">
-          {shown.map((name) => (
+          {shown.map(({ name, title, ...member }) => (
             <span key={name}>
-              <bdi class="quiet">{visible(fields.get(name)?.title ?? name)}</bdi>{" "}
-              <FieldValue
-                field={fields.get(name)}
-                value={content[name]}
-                links={of.links}
-                holders={of.holders}
-                isBrief
-              />
+              <bdi class="quiet">{visible(title)}</bdi>{" "}
+              <FieldValue {...member} links={of.links} holders={of.holders} isBrief />
             </span>
           ))}
         </p>

@@ -71,15 +71,11 @@ export async function exportOf(
 }
 
 function columnsOf(fields: readonly RecordField[]): readonly Column[] {
-  const folded = (text: string) => text.replace(/^'+/, "").trim().replace(/\s+/g, " ").toLowerCase();
   return fields.map((field) => {
     const { name, title, kind, isList, choices } = field;
-    // Submit finds a field by its title, unless that fits another one, too.
-    const taken = [...fields.filter((other) => other !== field).flatMap(({ name, title }) => [name, title]), ""];
-    const isClear = !title.startsWith("_") && !taken.some((other) => folded(other) === folded(title));
     const isGeneral = !isList && !isText(field) && kind !== "group";
     return {
-      heading: isClear ? title : name,
+      heading: fields.some((other) => other.name === title) ? name : title,
       style: kind === "date" && !isList ? "date" : isGeneral ? "general" : "text",
       choices: isText(field) && !isList ? (choices as readonly string[]) : [],
     };

@@ -44,12 +44,21 @@ export function memberOf<Value>(members: Readonly<Record<string, Value>> | undef
 /** Returns the record. It lacks the fields that have faults. */
 export function jsonOf(shape: Shape, written: FormValue): { readonly json: string; readonly faults: FieldFaults } {
   const faults = new Map<string, string>();
-  const read = (shape: Shape, written: FormValue | undefined, isRequired: boolean, at: string): string | undefined => {
-    if (isEmpty(written) && (!isRequired || shape.orNull)) return isRequired ? "null" : undefined;
+  const read = (
+    shape: Shape,
+    written: FormValue | undefined,
+    isRequired: boolean,
+    at: string,
+    before?: unknown,
+  ): string | undefined => {
+    if (before !== undefined && isSame(written, writtenOf(shape, before))) return writeJson(before);
+    if (isEmpty(written) && !hidesMembers(written) && (!isRequired || shape.orNull))
+      return isRequired ? "null" : undefined;
     if (shape.is === "group") return ofGroup(shape, membersOf(written), at);
     if (shape.is === "list") {
+      const items = new Map([before ?? []].flat().map((item) => [writtenOf(shape.each, item), item]));
       const rows = rowsOf(written).filter((row) => !isBlank(row));
-      return `[${rows.map((row, nth) => read(shape.each, row, true, pointerTo(at, nth)) ?? "null").join()}]`;
+      return `[${rows.map((row, nth) => read(shape.each, row, true, pointerTo(at, nth), items.get(row)) ?? "null").join()}]`;
     }
     const text = typeof written === "string" ? written.trim() : "";
     // Choices are JSON already.
@@ -64,13 +73,18 @@ export function jsonOf(shape: Shape, written: FormValue): { readonly json: strin
       Object.entries(original ?? {}).map(([name, value]) => [name, writeJson(value)]),
     );
     for (const { name, shape, isRequired } of fields) {
-      const member = memberOf(members, name);
-      const isUntouched = all.has(name) && isSame(member, writtenOf(shape, memberOf(original, name)));
-      if (!isUntouched) all.set(name, read(shape, member, isRequired, pointerTo(at, name)));
+      all.set(name, read(shape, memberOf(members, name), isRequired, pointerTo(at, name), memberOf(original, name)));
     }
     return recordOf([...all].map(([name, json]) => [name, json === undefined ? {} : { json }]));
   };
   return { json: read(shape, written, true, "") ?? "null", faults };
+}
+
+/** Whether a group has, at any depth, members for which the form has no input. */
+function hidesMembers(written: FormValue | undefined): boolean {
+  const members = membersOf(written);
+  const isHidden = (name: string) => !Object.hasOwn(members, name);
+  return Object.keys(members[ORIGINAL] ?? {}).some(isHidden) || Object.values(members).some(hidesMembers);
 }
 
 function syntaxErrorOf(json = "null"): string | undefined {

@@ -183,6 +183,18 @@ describe("the pages of records", { skip }, () => {
     await look(page, "record-cancelled");
   });
 
+  test("a recall misses no owner, and says that private records are not followed", async () => {
+    const [grain, bread] = [fresh("grain"), fresh("bread")];
+    await mill.records("lot").load([lot(grain)]);
+    await bakery.receipt((await mill.records("lot").get(grain)).transaction);
+    const { transactions } = await bakery.records("lot").load([lot(bread, { product: "Farm", made_from: [grain] })]);
+    await mill.receipt(transactions[0]);
+    const page = await people.show("miller", `record/lot/${grain}`);
+    await part(page, "Where it went").waitFor();
+    assert.deepEqual(await part(page, "Where it went").getByRole("term").allInnerTexts(), ["Farm", "Bakery"]);
+    assert.match(await part(page, "Links").innerText(), /Private records are not followed/);
+  });
+
   test("300 linked records stand in groups, also on a phone, and the words name all", async () => {
     const root = fresh("G");
     const numbers = Array.from({ length: 150 }, (_, at) => `${root}.${at}`);

@@ -289,6 +289,31 @@ describe("the table of a record type", { skip }, () => {
     await other.getByText("No record fits these filters.").waitFor();
   });
 
+  test("says what its totals leave out, and does not deny a type that it could not fetch", async () => {
+    const name = fresh("tank");
+    await setRecordType({ name, schema: {}, keyed: { key: ["id"] } });
+    await ledger.records(name).load([5, "7", null].map((litres, id) => ({ id, litres })));
+    const { revision } = (await ledger.entries("record-types")).find((type) => type.name === name);
+    await setRecordType({
+      name,
+      revision,
+      schema: { properties: { litres: { type: "number" } } },
+      keyed: { key: ["id"] },
+    });
+    const page = await open(browser, directory, `records/${name}`);
+    await totalsAre(page, "3", "5");
+    assert.match(await part(page, "Totals").innerText(), /leave out 1 value that is no number/);
+
+    const listed = page.waitForResponse(`**/v1/record-types/${CRATE}`);
+    await page.route(`**/v1/record-types/${name}`, async (route) => {
+      await (await listed).finished();
+      await route.fulfill({ status: 400, json: { title: "It failed." } });
+    });
+    await page.reload();
+    await page.getByRole("main").getByRole("button", { name: "Try again" }).waitFor();
+    await shut(page);
+  });
+
   test("is found in a menu of 200 types, which leaves the other entries in sight", async () => {
     const page = await open(browser, beside("admin"), "records/none");
     const names = Array.from({ length: 200 }, (_, at) => `type-${at}`);

@@ -32,6 +32,8 @@ export function RecordTypesProvider({ children }: { readonly children: Component
   const known = useMemo(() => new Map<string, RecordType>(), [ledger]);
   // Nodes tell a schema one block after the list. That block is also the time to try again after a failure.
   const awaitsBlock = useRef(false);
+  // After a failure, what was whole once may stay. A part would deny the other types.
+  const wasWhole = useRef(false);
   const lastHeight = useRef<number | undefined>(undefined);
   if (awaitsBlock.current) lastHeight.current = blocks[0]?.height;
   const [loaded, again] = useResource(
@@ -42,9 +44,10 @@ export function RecordTypesProvider({ children }: { readonly children: Component
         const isLate = ({ name, revision }: api.ListedRecordType) => (known.get(name)?.revision ?? -1) < revision;
         await inParallel(listed.filter(isLate), ({ name }) => fetchInto(known, ledger, name, signal));
         awaitsBlock.current = listed.some(isLate);
+        wasWhole.current = true;
       } catch (error) {
         awaitsBlock.current = !signal.aborted;
-        if (known.size === 0) throw error;
+        if (!wasWhole.current) throw error;
       }
       return [...known.values()].sort((one, other) =>
         one.title.localeCompare(other.title, undefined, { numeric: true }),

@@ -36,8 +36,11 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
   );
   const neighbours = useMemo(() => {
     const names = new Set(organisations.map(({ name }) => name));
+    // A type that is not known yet hides no record.
+    const typeOf = (name: string) =>
+      types.find((type) => type.name === name) ?? { name, title: name, fields: [], schema: true, revision: 0 };
     const linked = (records: readonly api.KeyedRecord[] = []) =>
-      records.flatMap((one) => types.filter(({ name }) => name === one.type).map((of) => withParties(one, of, names)));
+      records.map((one) => withParties(one, typeOf(one.type), names));
     const [out, within] = walks.state === "ready" ? walks.value : [];
     return { record: linked([record])[0]!, origins: linked(out?.records), destinations: linked(within?.records) };
   }, [walks, loaded, organisations]);
@@ -57,11 +60,14 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
               {walks.map(({ records, isCut }, at) => isCut && <Cut key={at} count={records.length} isOut={at === 0} />)}
               <div class="links">
                 <div class="stack parties">
-                  <Parties title="Where it went" of={[...named(own), ...destinations.flatMap(receivers)]} />
+                  <Parties title="Where it went" of={receivers(own, destinations)} />
                   <Parties title="Where it came from" of={origins.flatMap((one) => [owner(one), ...named(one)])} />
                 </div>
                 <Picture of={neighbours} />
               </div>
+              <p class="quiet small">
+                Private records are not followed: ask these organisations whether they have any.
+              </p>
             </>
           ) : (
             <p class="quiet">It names no other record, and no public record names it.</p>
@@ -74,8 +80,13 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
 
 const named = (record: LinkedRecord) => record.parties.map((party) => [party, record] as const);
 const owner = (record: LinkedRecord) => [{ organisation: record.owner }, record] as const;
-/** A shipment goes to those whom it names. A lot names nobody, and is where it was made. */
-const receivers = (record: LinkedRecord) => (record.parties.length > 0 ? named(record) : [owner(record)]);
+
+/** A shipment goes to those whom it names. A lot is where it was made, also if it names its supplier. */
+function receivers(own: LinkedRecord, destinations: readonly LinkedRecord[]) {
+  const all = [...named(own), ...destinations.flatMap((one) => (one.parties.length > 0 ? named(one) : [owner(one)]))];
+  const told = new Set([own.owner, ...all.map(([{ organisation }]) => organisation)]);
+  return [...all, ...destinations.filter((one) => !told.has(one.owner)).map(owner)];
+}
 
 function Cut({ count, isOut }: { readonly count: number; readonly isOut: boolean }) {
   return (

@@ -41,7 +41,7 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
       {lost > 0 && <Notice tone="warn">It leaves out {counted(lost, "private record")} that this node lacks.</Notice>}
       <p class="quiet small">
         {type.keyed
-          ? "To amend many records, edit the workbook and load it again. Keep its last two columns. "
+          ? "Cancelled and private records are left out. To amend many records, edit the workbook and load it again. Keep its last two columns. "
           : "It includes the private records that you may read, so take care whom you give it to. "}
         A sheet holds at most {MAX_ROWS.toLocaleString()} records, and a cell {MAX_TEXT.toLocaleString()} characters.
         Whole numbers of more than 15 digits become text.

@@ -26,6 +26,8 @@ export class Sums {
   readonly all: Total;
   readonly rest: Total;
   readonly groups = new Map<string, Group>();
+  /** Values that are no numbers, as records from before a change of the schema may have. */
+  skipped = 0;
 
   constructor(
     readonly fields: readonly RecordField[],
@@ -41,6 +43,7 @@ export class Sums {
   add(rows: readonly Row[]): void {
     for (const row of rows) {
       const values = this.fields.map(({ path }) => valueAt(row.content, path));
+      this.skipped += values.filter((value) => !isNumber(value) && (value ?? "") !== "").length;
       const numbers = values.map((value) => (isNumber(value) ? decimalOf(value) : ZERO));
       for (const total of this.by === undefined ? [this.all] : [this.all, this.#groupOf(row, this.by)]) {
         total.count++;

@@ -73,6 +73,12 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
           These totals leave out {counted(lost, "private record")} that this node lacks. Ask its operator.
         </Notice>
       )}
+      {isComplete && sums.skipped > 0 && (
+        <Notice tone="warn">
+          These totals leave out {counted(sums.skipped, "value")} that{" "}
+          {sums.skipped === 1 ? "is no number" : "are no numbers"}.
+        </Notice>
+      )}
       {isComplete && sums.groups.size > 0 && <Groups key={view.by} sums={sums} view={view} show={show} />}
     </section>
   );

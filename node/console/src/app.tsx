@@ -98,9 +98,7 @@ export function App() {
     <div class="frame">
       <Menu links={[]} title="" />
       <main>
-        <ResourceView of={stage} again={again}>
-          {() => null}
-        </ResourceView>
+        <ResourceView of={stage} again={again} />
       </main>
     </div>
   );
@@ -162,9 +160,7 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
                   <Component path={path} />
                 </ErrorBoundary>
               ) : (
-                <ResourceView of={genesis} again={again}>
-                  {() => null}
-                </ResourceView>
+                <ResourceView of={genesis} again={again} />
               )}
             </main>
           </div>

@@ -3,6 +3,7 @@
 import { writeJson } from "minidlt/browser";
 
 import { isObject } from "./json.js";
+import { stepsOf } from "./pointer.js";
 
 type Keywords = Readonly<Record<string, unknown>>;
 export type Schema = Keywords | boolean;
@@ -85,8 +86,7 @@ function targetsIn(root: Keywords): (reference: string) => Schema | undefined {
       return named.length === 1 ? named[0] : undefined;
     }
     let found: unknown = root;
-    for (const step of decoded(fragment).split("/").slice(1)) {
-      const name = step.replaceAll("~1", "/").replaceAll("~0", "~");
+    for (const name of stepsOf(decoded(fragment))) {
       const isThere = typeof found === "object" && found !== null && Object.hasOwn(found, name);
       found = isThere ? (found as Keywords)[name] : undefined;
     }

@@ -5,7 +5,7 @@ import { type Path, href } from "../browser/router.js";
 import { nameOf } from "../formats/words.js";
 import { useDisplayNames } from "../ledger/display-names.js";
 import { useProposalCounts } from "../ledger/proposals.js";
-import { useRecordTypes } from "../registry/record-types.js";
+import { useKnownTypes } from "../registry/record-types.js";
 import { SignOut } from "../sign-in/sign-out.js";
 import "./frame.css";
 
@@ -33,9 +33,8 @@ interface MenuProps {
 export function Menu({ links, type, title, who }: MenuProps) {
   const waiting = useProposalCounts()?.asks_you ?? 0;
   const { names } = useDisplayNames();
-  const [loaded] = useRecordTypes();
+  const types = useKnownTypes();
   const [wanted, setWanted] = useState("");
-  const types = loaded.state === "ready" ? loaded.value : [];
   const found = types.filter(({ name, title }) => `${title} ${name}`.toLowerCase().includes(wanted.toLowerCase()));
   const [isOpen, setOpen] = useState(false);
   const place = useRef<HTMLElement>(null);

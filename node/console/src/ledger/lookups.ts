@@ -5,6 +5,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { asError } from "../ui/load.js";
 import { AT_ONCE } from "./parallel.js";
+import { type Parameters, withQuery } from "./queries.js";
 import { get } from "./requests.js";
 
 /** Limit: most requests until the person asks for more. */
@@ -129,9 +130,6 @@ export class Sweep<Hit> {
   }
 }
 
-/** A query of the API. A list is given once for each item. */
-export type Parameters = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
-
 /** Asks a route whose pages follow each other by `next` and `after`. */
 export function pagesOf<Page extends { readonly next?: string | null }, Hit>(
   path: string,
@@ -139,10 +137,7 @@ export function pagesOf<Page extends { readonly next?: string | null }, Hit>(
   pick: (page: Page) => { readonly hits: readonly Hit[]; readonly read?: number },
 ): Lookup<Hit>["ask"] {
   return async (signal) => {
-    const pairs = Object.entries(parameters).flatMap(([name, value = []]) =>
-      [value].flat().map((item) => `${name}=${encodeURIComponent(item)}`),
-    );
-    const page = await get<Page>(`${path}?${pairs.join("&")}`, signal);
+    const page = await get<Page>(withQuery(path, parameters), signal);
     return { ...pick(page), next: page.next ? pagesOf(path, { ...parameters, after: page.next }, pick) : undefined };
   };
 }

@@ -1,12 +1,11 @@
 /** The records with a key that a transaction or a proposal is about. */
 
 import { type Identity, type api, visible } from "minidlt/browser";
-import { useState } from "preact/hooks";
 
 import { keyOf, privateEditOf } from "../formats/keys.js";
 import { useSession } from "../ledger/session.js";
-import { type RecordType, useRecordTypes } from "../registry/record-types.js";
-import { Pager } from "../ui/pager.js";
+import { type RecordType, useKnownTypes } from "../registry/record-types.js";
+import { usePage } from "../ui/pager.js";
 import { type RecordAddress, RecordLink } from "../ui/record-link.js";
 
 /** Limit: how many are shown at once. */
@@ -55,27 +54,27 @@ export function editedRecords(
 
 export function useEditedRecords(): (of: Revising, isCommitted: boolean) => readonly EditedRecord[] {
   const { me } = useSession();
-  const [types] = useRecordTypes();
-  return (of, isCommitted) => editedRecords(of, isCommitted, types.state === "ready" ? types.value : [], me);
+  const types = useKnownTypes();
+  return (of, isCommitted) => editedRecords(of, isCommitted, types, me);
 }
 
 /** Leads to their pages. */
 export function EditedRecords({ of, isCommitted }: { readonly of: Revising; readonly isCommitted: boolean }) {
-  const [first, setFirst] = useState(0);
   const records = useEditedRecords()(of, isCommitted);
+  const [shown, pager] = usePage(records, PAGE);
   if (records.length === 0) return null;
   return (
     <nav class="stack" aria-label="Pages of records">
       <p>
         <span class="quiet">{records.length === 1 ? "The record as it is now:" : "The records as they are now:"}</span>
-        {records.slice(first, first + PAGE).map((record, at, shown) => [
+        {shown.map((record, at) => [
           at > 0 ? ", " : " ",
           <RecordLink to={record}>
             <bdi>{visible(shown[at - 1]?.type === record.type ? record.key : `${record.title} ${record.key}`)}</bdi>
           </RecordLink>,
         ])}
       </p>
-      <Pager count={records.length} size={PAGE} first={first} show={setFirst} />
+      {pager}
     </nav>
   );
 }

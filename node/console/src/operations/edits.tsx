@@ -1,14 +1,14 @@
 /** The edits of a transaction: some at a time, and in the end all of them. */
 
 import { type api, visible } from "minidlt/browser";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 
 import { isObject } from "../formats/json.js";
 import { changesOf } from "../formats/keys.js";
 import { counted } from "../formats/words.js";
 import { useKeys } from "../registry/keys.js";
 import { More } from "../ui/more.js";
-import { Pager } from "../ui/pager.js";
+import { usePage } from "../ui/pager.js";
 import { Table } from "../ui/table.js";
 import { editName, typesOf, verbOf } from "./edit-titles.js";
 import { ExactValue } from "./exact-value.js";
@@ -19,7 +19,7 @@ import "./records.css";
 const PAGE = 20;
 
 export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
-  const [first, setFirst] = useState(0);
+  const [shown, pager, first] = usePage(edits, PAGE);
   const types = useMemo(() => typesOf(edits), [edits]);
   const keys = useKeys(types);
   const created = useMemo(() => {
@@ -33,7 +33,7 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
       {/* Each page begins at its top. */}
       <div key={first} class="records" tabIndex={0} role="group" aria-label="Edits">
         <ol class="bare edits">
-          {edits.slice(first, first + PAGE).map((edit, at) => (
+          {shown.map((edit, at) => (
             <li key={at} class="stack">
               <p>
                 <strong>
@@ -50,7 +50,7 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
           ))}
         </ol>
       </div>
-      <Pager count={edits.length} size={PAGE} first={first} show={setFirst} />
+      {pager}
     </div>
   );
 }

@@ -4,7 +4,7 @@ import { visible } from "minidlt/browser";
 import { useMemo, useState } from "preact/hooks";
 
 import { type RecordField, membersIn } from "../formats/record-fields.js";
-import { Pager } from "../ui/pager.js";
+import { usePage } from "../ui/pager.js";
 import { Json } from "../ui/values.js";
 import { ExactValue } from "./exact-value.js";
 import "./records.css";
@@ -25,10 +25,9 @@ interface RecordsProps {
 }
 
 export function Records({ of: records, columns: order, fields }: RecordsProps) {
-  const [first, setFirst] = useState(0);
+  const [shown, pager, first] = usePage(records, PAGE);
   const [isJson, setJson] = useState(false);
   const columns = useMemo(() => columnsOf(records, order), [records]);
-  const shown = records.slice(first, first + PAGE);
   return (
     <div class="stack">
       {/* Each page begins at its top. */}
@@ -50,7 +49,7 @@ export function Records({ of: records, columns: order, fields }: RecordsProps) {
         )}
       </div>
       <div class="row">
-        <Pager count={records.length} size={PAGE} first={first} show={setFirst} />
+        {pager}
         <label class="check small">
           <input type="checkbox" checked={isJson} onChange={() => setJson(!isJson)} />
           As JSON

@@ -30,6 +30,12 @@ export function partsOf({ any, all, of }: api.Policy): readonly api.Policy[] {
   return any ?? all ?? of ?? [];
 }
 
+/** Those of its parts, at any depth, that have none. */
+export function leavesOf(policy: api.Policy | null | undefined): readonly api.Policy[] {
+  if (!policy) return [];
+  return partsOf(policy).length > 0 ? partsOf(policy).flatMap(leavesOf) : [policy];
+}
+
 export function sizeOf(policy: api.Policy): number {
   return partsOf(policy).reduce((sum, part) => sum + sizeOf(part), policy.count ?? 1);
 }

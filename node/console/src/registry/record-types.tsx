@@ -26,6 +26,14 @@ export function useRecordTypes(): RecordTypes {
   return useContext(RecordTypesContext);
 }
 
+const NONE: readonly RecordType[] = [];
+
+/** The same, and none until they have come. */
+export function useKnownTypes(): readonly RecordType[] {
+  const [types] = useRecordTypes();
+  return types.state === "ready" ? types.value : NONE;
+}
+
 export function RecordTypesProvider({ children }: { readonly children: ComponentChildren }) {
   const { ledger } = useSession();
   const { changed, blocks } = useBlockFeed();

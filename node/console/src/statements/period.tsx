@@ -22,11 +22,7 @@ function Period({ type }: { readonly type: string }) {
   const { ledger, me } = useSession();
   const [entry, again] = useResource(() => ledger.entry("record-types", type), [type]);
   if (entry.state !== "ready") {
-    return (
-      <ResourceView of={entry} again={again}>
-        {() => null}
-      </ResourceView>
-    );
+    return <ResourceView of={entry} again={again} />;
   }
   const { value } = entry.value;
   if (!hasTally(value)) {

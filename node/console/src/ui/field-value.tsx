@@ -6,7 +6,7 @@ import { Fragment } from "preact";
 import { decimalOf, isNumber, writeDecimal } from "../formats/decimal.js";
 import { clipped, isObject, textOf } from "../formats/json.js";
 import { type RecordField, membersIn } from "../formats/record-fields.js";
-import { useRecordTypes } from "../registry/record-types.js";
+import { useKnownTypes } from "../registry/record-types.js";
 import { Mark } from "./notice.js";
 import { recordHref } from "./record-link.js";
 
@@ -118,8 +118,7 @@ export function Members({ of, value, ...rest }: MembersProps) {
 
 function Reference(given: FieldValueProps & { readonly type: string; readonly text: string }) {
   const { type, text, links = [], holders } = given;
-  const [types] = useRecordTypes();
-  const isCommon = types.state === "ready" && types.value.find(({ name }) => name === type)?.keyed?.common === true;
+  const isCommon = useKnownTypes().find(({ name }) => name === type)?.keyed?.common === true;
   const link = links.find((link) => link.type === type && link.key === text);
   return (
     <a href={recordHref({ type, name: link?.owner && !isCommon ? `${text}@${link.owner}` : text, holders })}>

@@ -22,12 +22,12 @@ export function Mark({ tone, children }: { readonly tone?: Tone | undefined; rea
 export function ResourceView<Value>(given: {
   readonly of: Resource<Value>;
   readonly again?: () => void;
-  readonly children: (value: Value) => ComponentChildren;
+  readonly children?: (value: Value) => ComponentChildren;
 }) {
   const { of, again, children } = given;
   usePlaceholder(of.state);
   if (of.state === "loading") return <p class="quiet loading">Loading …</p>;
-  if (of.state === "ready") return <>{children(of.value)}</>;
+  if (of.state === "ready") return <>{children?.(of.value)}</>;
   return (
     <div class="notice bad row" role="alert">
       <span>{of.error.message}</span>

@@ -1,3 +1,5 @@
+import { useState } from "preact/hooks";
+
 interface PagerProps {
   /** How many items there are in all. */
   readonly count: number;
@@ -25,4 +27,11 @@ export function Pager({ count, size, first, show }: PagerProps) {
       </button>
     </div>
   );
+}
+
+/** Returns the items of the page that is shown, the pager for them, and the place of the first. The list may shrink. */
+export function usePage<Item>(items: readonly Item[], size: number) {
+  const [wanted, show] = useState(0);
+  const first = wanted < items.length ? wanted : 0;
+  return [items.slice(first, first + size), <Pager count={items.length} {...{ size, first, show }} />, first] as const;
 }

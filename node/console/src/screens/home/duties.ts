@@ -4,9 +4,10 @@ import { type api, writeJson } from "minidlt/browser";
 
 import { valuesAt } from "../../formats/json.js";
 import { privateEditOf } from "../../formats/keys.js";
+import { stepsOf } from "../../formats/pointer.js";
 import { type Lookup, pagesOf, recordPages } from "../../ledger/lookups.js";
 import { editedRecords } from "../../operations/edited-records.js";
-import { partsOf } from "../../registry/policy.js";
+import { leavesOf } from "../../registry/policy.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { isActive } from "../../registry/registry.js";
 import type { ListedRecord } from "../../ui/record-item.js";
@@ -101,16 +102,9 @@ function hasRole({ roles }: Person, role: string | undefined): boolean {
   return roles.some((own) => own === role);
 }
 
-function leavesOf(policy: api.Policy | null | undefined): readonly api.Policy[] {
-  if (!policy) return [];
-  return partsOf(policy).length > 0 ? partsOf(policy).flatMap(leavesOf) : [policy];
-}
-
 /** Writes a JSON pointer as queries name a field. They look at all items of a list. */
 function fieldAt(pointer: string): string {
-  const names = pointer.split("/").slice(1);
-  return names
+  return stepsOf(pointer)
     .filter((name, at) => at === 0 || !/^\d+$/.test(name))
-    .map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"))
     .join(".");
 }

@@ -1,7 +1,7 @@
 /** The proposals that wait for this person's signature, and the records that wait for their step. */
 
 import { visible } from "minidlt/browser";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { enumerate } from "../../formats/words.js";
@@ -12,7 +12,7 @@ import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { Further } from "../../ui/further.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
-import { Pager } from "../../ui/pager.js";
+import { usePage } from "../../ui/pager.js";
 import { RecordItem } from "../../ui/record-item.js";
 import { recordHref } from "../../ui/record-link.js";
 import { type Duty, dutiesOf } from "./duties.js";
@@ -37,8 +37,7 @@ export function Waiting({ types, isQuiet }: WaitingProps) {
   const lookups = useMemo(() => dutiesOf(me, types), [types, me.roles.join()]);
   const duties = useLookups(lookups, useRecordNews(NEWS_EVERY_MS));
   const records = byRecord(duties.hits);
-  const [wanted, setFirst] = useState(0);
-  const first = wanted < records.length ? wanted : 0;
+  const [shown, pager] = usePage(records, PAGE);
   const proposals = asked.state === "ready" ? asked.value.counts.asks_you : 0;
   const count = proposals + records.length;
   if (isQuiet && count === 0) return null;
@@ -67,7 +66,7 @@ export function Waiting({ types, isQuiet }: WaitingProps) {
                   <a href={href("inbox")}>All {proposals.toLocaleString()} proposals in the inbox</a>
                 </li>
               )}
-              {records.slice(first, first + PAGE).map(({ record, type, steps }) => (
+              {shown.map(({ record, type, steps }) => (
                 <RecordItem key={recordHref(record)} of={record} type={type}>
                   <Mark tone="warn">next: {visible(enumerate([...steps], "or"))}</Mark>
                 </RecordItem>
@@ -76,7 +75,7 @@ export function Waiting({ types, isQuiet }: WaitingProps) {
           )
         }
       </ResourceView>
-      <Pager count={records.length} size={PAGE} first={first} show={setFirst} />
+      {pager}
       <Further of={duties} />
     </section>
   );

@@ -20,7 +20,7 @@ import { explain } from "../../signing/draft.js";
 import { Frame } from "../../signing/frame.js";
 import { asError, useResource } from "../../ui/load.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
-import { Pager } from "../../ui/pager.js";
+import { usePage } from "../../ui/pager.js";
 import { PlaceholderProvider, usePlaceholders } from "../../ui/placeholders.js";
 import { Member } from "../../ui/values.js";
 import { NoteField, REASON } from "./conversation.js";
@@ -113,7 +113,6 @@ async function readAll(session: Session, ids: readonly string[], tell: (count: n
 type Group = [Draft, ...Draft[]];
 
 function Groups({ drafts }: { readonly drafts: readonly Draft[] }) {
-  const [first, setFirst] = useState(0);
   const groups = useMemo(() => {
     const groups = new Map<string, Group>();
     for (const draft of drafts) {
@@ -122,12 +121,13 @@ function Groups({ drafts }: { readonly drafts: readonly Draft[] }) {
     }
     return [...groups.values()];
   }, [drafts]);
+  const [shown, pager] = usePage(groups, PAGE);
   return (
     <>
-      {groups.slice(first, first + PAGE).map((group) => (
+      {shown.map((group) => (
         <GroupView key={group[0].id} of={group} />
       ))}
-      <Pager count={groups.length} size={PAGE} first={first} show={setFirst} />
+      {pager}
     </>
   );
 }

@@ -2,10 +2,10 @@
 
 import type { api } from "minidlt/browser";
 
+import { pointerTo } from "../../formats/pointer.js";
 import { enumerate } from "../../formats/words.js";
 import { PolicyBuilder } from "../../registry/policy-builder.js";
 import { Choices } from "../../signing/form.js";
-import { pointerTo } from "../submit/form/shape.js";
 import { type Field, type Kind, kindOf, titleOfField } from "./fields.js";
 
 /** A key holds texts or whole numbers. */

@@ -4,11 +4,12 @@ import type { api } from "minidlt/browser";
 
 import { textOf, valuesAt } from "../../formats/json.js";
 import { keyOf } from "../../formats/keys.js";
+import { pointerOf } from "../../formats/pointer.js";
 import { recordFields } from "../../formats/record-fields.js";
 import { inParallel } from "../../ledger/parallel.js";
 import type { Batch } from "../submit/batch.js";
 import { faultsIn, titled } from "../submit/fault-words.js";
-import { partiesOf, pointerOf } from "../submit/form/shape.js";
+import { partiesOf } from "../submit/form/shape.js";
 import type { Surroundings } from "./inference.js";
 
 /** Limit: so many different references are looked up. */

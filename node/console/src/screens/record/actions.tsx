@@ -78,11 +78,7 @@ export function Actions({ record, type, title, again }: ActionsProps) {
       {choices.map((choice) => (
         <Condition key={choice.step.to} of={choice} type={type} />
       ))}
-      {advice.state === "failed" && (
-        <ResourceView of={advice} again={askAgain}>
-          {() => null}
-        </ResourceView>
-      )}
+      {advice.state === "failed" && <ResourceView of={advice} again={askAgain} />}
     </div>
   );
 }

@@ -6,7 +6,7 @@ import { useMemo } from "preact/hooks";
 import { counted } from "../../formats/words.js";
 import { useRecordNews } from "../../ledger/record-news.js";
 import { useSession } from "../../ledger/session.js";
-import { useRecordTypes } from "../../registry/record-types.js";
+import { useKnownTypes } from "../../registry/record-types.js";
 import { useRegistry } from "../../registry/registry.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
@@ -27,8 +27,7 @@ interface Walk {
 export function Links({ record }: { readonly record: KeyedRecord }) {
   const { ledger } = useSession();
   const { organisations } = useRegistry();
-  const [loaded] = useRecordTypes();
-  const types = loaded.state === "ready" ? loaded.value : [];
+  const types = useKnownTypes();
   const [walks, again] = useLiveResource(
     () => Promise.all([walk(ledger, record, "out"), walk(ledger, record, "in")]),
     [record.revision],
@@ -43,7 +42,7 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
       records.map((one) => withParties(one, typeOf(one.type), names));
     const [out, within] = walks.state === "ready" ? walks.value : [];
     return { record: linked([record])[0]!, origins: linked(out?.records), destinations: linked(within?.records) };
-  }, [walks, loaded, organisations]);
+  }, [walks, types, organisations]);
   const { record: own, origins, destinations } = neighbours;
   const hasLinks = origins.length + destinations.length > 0;
   const canLink = types.some(({ name, keyed }) =>

@@ -4,7 +4,7 @@ import { visible } from "minidlt/browser";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { counted, enumerate } from "../../formats/words.js";
-import { Pager } from "../../ui/pager.js";
+import { usePage } from "../../ui/pager.js";
 import { RecordItem } from "../../ui/record-item.js";
 import { recordHref } from "../../ui/record-link.js";
 import { type Box, type Neighbours, ROWS, idOf, layOut } from "./layers.js";
@@ -140,7 +140,7 @@ function BoxView({ of: { records }, width, isOwn, isOpen, toggle }: BoxProps) {
 }
 
 function Group({ of: records }: { readonly of: readonly LinkedRecord[] }) {
-  const [first, setFirst] = useState(0);
+  const [shown, pager] = usePage(records, PAGE);
   const heading = useRef<HTMLHeadingElement>(null);
   // It may be far below the box that opened it.
   useLayoutEffect(() => heading.current?.focus(), []);
@@ -150,11 +150,11 @@ function Group({ of: records }: { readonly of: readonly LinkedRecord[] }) {
         {visible(linesOf(records).join(" · "))}
       </h3>
       <ul class="items">
-        {records.slice(first, first + PAGE).map((record) => (
+        {shown.map((record) => (
           <RecordItem key={idOf(record)} of={record} type={record.of} />
         ))}
       </ul>
-      <Pager count={records.length} size={PAGE} first={first} show={setFirst} />
+      {pager}
     </section>
   );
 }

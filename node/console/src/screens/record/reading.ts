@@ -2,6 +2,7 @@
 
 import { type KeyedRecord, type KeyedRecords, type Ledger, type api, refusals } from "minidlt/browser";
 
+import { withQuery } from "../../ledger/queries.js";
 import { get } from "../../ledger/requests.js";
 import type { RecordAddress } from "../../ui/record-link.js";
 
@@ -43,11 +44,14 @@ export async function revisionsOf(
   last: number,
   signal?: AbortSignal,
 ): Promise<readonly api.HistoricRecord[]> {
-  const path = `/v1/records/${type}/${encodeURIComponent(name)}/history?${holders ? `holders=${holders.join()}&` : ""}`;
+  const path = `/v1/records/${type}/${encodeURIComponent(name)}/history`;
   const revisions: api.HistoricRecord[] = [];
   // Large records end a page early.
   for (let after: number | null = first - 1; after !== null && after < last;) {
-    const page: api.RecordHistory = await get(`${path}after=${after}&limit=${last - after}`, signal);
+    const page: api.RecordHistory = await get(
+      withQuery(path, { holders: holders?.join(), after, limit: last - after }),
+      signal,
+    );
     revisions.push(...page.revisions);
     after = page.next;
   }

@@ -62,9 +62,7 @@ function Lookup({ type, address }: { readonly type: RecordType; readonly address
           <a href={href("search", address.name.replace(/@[^@]*$/, ""))}>Search for this key</a>
         </Notice>
       ) : (
-        <ResourceView of={record} again={again}>
-          {() => null}
-        </ResourceView>
+        <ResourceView of={record} again={again} />
       )}
     </>
   );

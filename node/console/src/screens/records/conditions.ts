@@ -4,13 +4,11 @@ import type { Condition } from "minidlt/browser";
 
 import { textOf, valuesAt } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
+import { LAST } from "../../ledger/queries.js";
 import { meets } from "../ledger/new-matches.js";
 import { MOST_CONDITIONS, valueFor, valueOf } from "../ledger/query.js";
 import { unknownField } from "./columns.js";
 import type { Filter } from "./view.js";
-
-/** It sorts behind all other signs. */
-const LAST = "\u{10ffff}";
 
 export interface Conditions {
   /** For the node. */

@@ -1,12 +1,12 @@
 /** Totals by month or by a field: a table, and a chart of one of its columns. */
 
 import { visible } from "minidlt/browser";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 
 import { ZERO, approximate, writeDecimal } from "../../formats/decimal.js";
 import { clipped, isObject, textOf } from "../../formats/json.js";
 import { wordsOf } from "../../ui/field-value.js";
-import { Pager } from "../../ui/pager.js";
+import { usePage } from "../../ui/pager.js";
 import { BarChart, ColumnChart } from "./chart.js";
 import { type Group, MAX_GROUPS, type Sums, type Total } from "./sums.js";
 import { COMMIT, COUNT, type Filter, type View, withFilters } from "./view.js";
@@ -34,9 +34,7 @@ export function Groups({ sums, view, show }: GroupsProps) {
       isByMonth ? textOf(other.value).localeCompare(textOf(one.value)) : sizeOf(other) - sizeOf(one);
     return [...sums.groups.values()].sort(compare);
   }, [sums, charted]);
-  const [wanted, setFirst] = useState(0);
-  const first = wanted < groups.length ? wanted : 0;
-  const shown = groups.slice(first, first + PAGE);
+  const [shown, pager] = usePage(groups, PAGE);
   const nameOf = (value: unknown) => {
     if (value === undefined) return "None";
     return isByMonth ? MONTH.format(Date.parse(textOf(value))) : visible(clipped(wordsOf(field, value), LONGEST_NAME));
@@ -108,7 +106,7 @@ export function Groups({ sums, view, show }: GroupsProps) {
             </tfoot>
           </table>
         </div>
-        <Pager count={groups.length} size={PAGE} first={first} show={setFirst} />
+        {pager}
       </div>
       {bars.length > 0 && <Chart title={`${measure} by ${isByMonth ? "month" : heading}`} bars={bars} />}
     </div>

@@ -128,12 +128,7 @@ function useFields(type: RecordType, { rows }: List): readonly RecordField[] {
 function Footer({ list, view }: { readonly list: List; readonly view: View }) {
   const { scan, rows, wanted, more, again } = list;
   const { state, error, cost } = scan;
-  if (error)
-    return (
-      <ResourceView of={{ state: "failed", error }} again={again}>
-        {() => null}
-      </ResourceView>
-    );
+  if (error) return <ResourceView of={{ state: "failed", error }} again={again} />;
   if (state === "complete" && rows.length === 0) {
     return (
       <p class="quiet empty">{isFiltered(view) ? "No record fits these filters." : "There are no records yet."}</p>

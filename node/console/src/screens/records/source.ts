@@ -3,6 +3,7 @@
 import { Ledger, type User, type api, refusals, writeJson } from "minidlt/browser";
 
 import type { Path } from "../../browser/router.js";
+import { withQuery } from "../../ledger/queries.js";
 import { NodeProblem, get } from "../../ledger/requests.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { whole } from "../ledger/export-source.js";
@@ -58,16 +59,14 @@ export function timeOf({ day }: Selection): number | undefined {
 
 async function* listed({ type, selection, height, first = PAGE }: Source, signal: AbortSignal) {
   const { where, keeps } = conditionsOf(selection.filters, columnsOf(type.fields, true));
-  const query = new URLSearchParams(
-    where.map(([field, test, value]) => ["where", `${field}:${test}:${writeJson(value)}`]),
-  );
   const time = timeOf(selection);
-  if (selection.owner !== undefined) query.set("owner", selection.owner);
-  if (time !== undefined) query.set("time", String(time));
-  else if (height !== undefined) query.set("height", String(height));
-  for (let limit = first; ; limit = PAGE) {
-    query.set("limit", String(limit));
-    const page = await ask(`/v1/records/${encodeURIComponent(type.name)}?${query.toString()}`, signal);
+  const query = {
+    where: where.map(([field, test, value]) => `${field}:${test}:${writeJson(value)}`),
+    owner: selection.owner,
+    ...(time === undefined ? { height } : { time }),
+  };
+  for (let limit = first, after: string | undefined; ; limit = PAGE) {
+    const page = await ask(withQuery(`/v1/records/${type.name}`, { ...query, limit, after }), signal);
     const rows = page.records
       .filter(({ content }) => keeps(content))
       .map((keyed) => {
@@ -76,7 +75,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
       });
     yield { rows, height: page.height, cost: limit, lost: 0, isLast: page.next === null };
     if (page.next === null) return;
-    query.set("after", page.next);
+    after = page.next;
   }
 }
 

@@ -4,6 +4,7 @@ import { type api, writeJson } from "minidlt/browser";
 
 import { isObject, textOf } from "../../formats/json.js";
 import { pagesOf, recordPages } from "../../ledger/lookups.js";
+import { between } from "../../ledger/queries.js";
 import { getIfThere } from "../../ledger/requests.js";
 import type { RecordType } from "../../registry/record-types.js";
 import type { Hit, Question } from "./hits.js";
@@ -12,8 +13,6 @@ import type { Hit, Question } from "./hits.js";
 const FOUND = 20;
 /** Limit: most records, and most transactions, that one request brings to be looked through here. */
 const READ = { records: 1000, transactions: 100 };
-/** No character comes after it. */
-const LAST = "\u{10ffff}";
 
 /** By their keys, or the beginnings of these. */
 export function byKey(text: string, type: RecordType, organisations: readonly string[]): readonly Question[] {
@@ -26,7 +25,7 @@ export function byKey(text: string, type: RecordType, organisations: readonly st
   // Most keys are in capitals, and most people type none.
   const keys = [...new Set([typed, typed.toUpperCase()])];
   const conditions = [
-    ...keys.map((key) => [`${field}:ge:${writeJson(key)}`, `${field}:lt:${writeJson(key + LAST)}`]),
+    ...keys.map((key) => between(field, key)),
     ...(/^-?\d+$/.test(typed) ? [[`${field}:eq:${typed}`]] : []),
   ];
   const hitOf = (record: api.KeyedRecord): Hit => ({ is: "record", record, type, isExact: keys.includes(record.key) });

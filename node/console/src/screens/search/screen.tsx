@@ -1,7 +1,7 @@
 /** What has a key, a value, a name or an id: `#/search/TEXT`. */
 
 import { visible } from "minidlt/browser";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo } from "preact/hooks";
 
 import type { ScreenProps } from "../../browser/router.js";
 import { useDisplayNames } from "../../ledger/display-names.js";
@@ -12,7 +12,7 @@ import { type RecordType, useRecordTypes } from "../../registry/record-types.js"
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
 import { Further } from "../../ui/further.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
-import { Pager } from "../../ui/pager.js";
+import { usePage } from "../../ui/pager.js";
 import { LONGEST_TEXT, type Question } from "./hits.js";
 import { byId } from "./ids.js";
 import { namesWith } from "./names.js";
@@ -98,7 +98,7 @@ function useOpening(address: string | undefined): void {
 }
 
 function Section({ title, of }: { readonly title: string; readonly of: readonly Result[] }) {
-  const [first, setFirst] = useState(0);
+  const [shown, pager] = usePage(of, PAGE);
   if (of.length === 0) return null;
   return (
     <section class="card" aria-label={title}>
@@ -106,8 +106,8 @@ function Section({ title, of }: { readonly title: string; readonly of: readonly 
         <h2>{title}</h2>
         <Mark>{of.length.toLocaleString()}</Mark>
       </div>
-      <ul class="items">{of.slice(first, first + PAGE).map(({ item }) => item)}</ul>
-      <Pager count={of.length} size={PAGE} first={first} show={setFirst} />
+      <ul class="items">{shown.map(({ item }) => item)}</ul>
+      {pager}
     </section>
   );
 }

@@ -1,8 +1,8 @@
 /** What schemas and nodes find wrong with a record, in plain words and with its place. */
 
+import { pointerOf, pointerTo, stepsOf } from "../../formats/pointer.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { counted } from "../../formats/words.js";
-import { pointerOf, pointerTo, stepsOf } from "./form/shape.js";
 import { MISSING } from "./form/value.js";
 import { fieldAt } from "./row.js";
 

@@ -4,6 +4,7 @@ import { type Fields, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { pointerOf } from "../../formats/pointer.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
@@ -12,7 +13,7 @@ import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { More } from "../../ui/more.js";
 import { BadFields, checkVerdict, recordIn } from "./form/check.js";
 import { RecordForm } from "./form/form.js";
-import { pointerOf, shapeOf } from "./form/shape.js";
+import { shapeOf } from "./form/shape.js";
 import { type FormValue, usualOf } from "./form/value.js";
 import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";

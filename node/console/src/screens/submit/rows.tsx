@@ -4,13 +4,13 @@ import { visible } from "minidlt/browser";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { clipped, textOf } from "../../formats/json.js";
+import { pointerTo } from "../../formats/pointer.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { Mark, type Tone } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
 import { ChangeList, ShownValue } from "./changes.js";
 import { type Fault, faultsIn, titled } from "./fault-words.js";
-import { pointerTo } from "./form/shape.js";
 import type { Column } from "./reader.js";
 import { type Row, fieldAt, isChanged, pathOf, textAt, valueIn } from "./row.js";
 import type { Verdict } from "./sheet.js";

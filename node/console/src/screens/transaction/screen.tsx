@@ -55,9 +55,7 @@ function Lookup({ id }: { readonly id: string }) {
     return (
       <>
         <h1>Transaction</h1>
-        <ResourceView of={transaction} again={again}>
-          {() => null}
-        </ResourceView>
+        <ResourceView of={transaction} again={again} />
         {isAwaited && <p class="quiet">If a new block holds it, it appears here by itself.</p>}
       </>
     );

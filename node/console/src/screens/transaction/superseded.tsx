@@ -1,11 +1,10 @@
 /** Which revisions of a transaction later ones have replaced. */
 
 import type { Transaction, api } from "minidlt/browser";
-import { useState } from "preact/hooks";
 
 import { plain } from "../../operations/edit-titles.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
-import { Pager } from "../../ui/pager.js";
+import { usePage } from "../../ui/pager.js";
 import { type RecordAddress, RecordLink } from "../../ui/record-link.js";
 
 /** Limit: how many are shown at once. */
@@ -22,8 +21,8 @@ interface SupersededProps {
 }
 
 export function Superseded({ transaction, children }: SupersededProps) {
-  const [first, setFirst] = useState(0);
   const superseded = supersededIn(transaction);
+  const [shown, pager] = usePage(superseded, PAGE);
   const secret = transaction.operation.private;
   const recordsOf = useEditedRecords();
   // Only who has the content of a private record knows its key.
@@ -39,11 +38,11 @@ export function Superseded({ transaction, children }: SupersededProps) {
         </p>
       )}
       <ul class="bare">
-        {superseded.slice(first, first + PAGE).map((status) => (
+        {shown.map((status) => (
           <Revision key={`${status.type}/${status.name}`} status={status} record={secret ? held : status} />
         ))}
       </ul>
-      <Pager count={count} size={PAGE} first={first} show={setFirst} />
+      {pager}
     </div>
   );
 }

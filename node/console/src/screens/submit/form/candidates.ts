@@ -1,7 +1,8 @@
 /** The records whose keys begin with what a person has typed. */
 
-import { type api, writeJson } from "minidlt/browser";
+import type { api } from "minidlt/browser";
 
+import { between, withQuery } from "../../../ledger/queries.js";
 import { get } from "../../../ledger/requests.js";
 import type { RecordType } from "../../../registry/record-types.js";
 
@@ -18,8 +19,8 @@ export async function candidatesOf(type: RecordType, text: string, signal: Abort
     // What follows an @ may be a part of the key, or its owner.
     for (const key of new Set([start, start.replace(/@[^@]*$/, "")])) {
       for (const where of searchesFor(type, key)) {
-        const query = new URLSearchParams([...where.map((one) => ["where", one]), ["limit", String(OFFERED + 1)]]);
-        const { records } = await get<api.RecordPage>(`/v1/records/${type.name}?${query}`, signal);
+        const path = withQuery(`/v1/records/${type.name}`, { where, limit: OFFERED + 1 });
+        const { records } = await get<api.RecordPage>(path, signal);
         found.push(...records.filter(({ name }) => name.toUpperCase().startsWith(start.toUpperCase())));
         if (found.length > OFFERED) return found;
       }
@@ -36,14 +37,9 @@ function searchesFor({ keyed, fields }: RecordType, start: string): readonly (re
   const [last = "", field = ""] = [parts.at(-1), key[parts.length - 1]];
   const whole = parts.slice(0, -1).map((part, at) => `${key[at]}:eq:${part}`);
   if (last === "") return [whole];
-  const between = (from: unknown, to: unknown) => [
-    ...whole,
-    `${field}:ge:${writeJson(from)}`,
-    `${field}:lt:${writeJson(to)}`,
-  ];
-  if (fields.find(({ path }) => path === field)?.kind !== "number") return [between(last, `${last}\u{10ffff}`)];
+  if (fields.find(({ path }) => path === field)?.kind !== "number") return [[...whole, ...between(field, last)]];
   if (!/^[1-9]\d{0,11}$/.test(last)) return [[...whole, `${field}:eq:${last}`]];
   // 12 is the beginning of 12, of 120 to 129, of 1200 to 1299, and so on.
   const scales = Array.from({ length: DIGITS + 1 }, (_, digits) => 10n ** BigInt(digits));
-  return scales.map((scale) => between(BigInt(last) * scale, (BigInt(last) + 1n) * scale));
+  return scales.map((scale) => [...whole, ...between(field, BigInt(last) * scale, (BigInt(last) + 1n) * scale)]);
 }

@@ -3,11 +3,12 @@
 import type { Fields, api } from "minidlt/browser";
 
 import { textOf, valuesAt } from "../../../formats/json.js";
+import { pointerOf, pointerTo, stepsOf } from "../../../formats/pointer.js";
 import type { RecordType } from "../../../registry/record-types.js";
 import { faultsIn } from "../fault-words.js";
 import { Faults } from "../faults.js";
 import { Reader, type Rules } from "../reader.js";
-import { type Shape, pointerOf, pointerTo, stepsOf } from "./shape.js";
+import type { Shape } from "./shape.js";
 import { type FieldFaults, type FormValue, jsonOf } from "./value.js";
 
 /** The form shows each of these at its field. */

@@ -5,10 +5,11 @@ import { type ComponentChildren, createContext } from "preact";
 import { useContext, useId } from "preact/hooks";
 
 import { readJson } from "../../../formats/json.js";
+import { pointerTo } from "../../../formats/pointer.js";
 import { wordsOf } from "../../../ui/field-value.js";
 import { RemoveButton } from "../../../ui/remove-button.js";
 import { ReferenceInput } from "./reference-input.js";
-import { type Field, type Shape, pointerTo } from "./shape.js";
+import type { Field, Shape } from "./shape.js";
 import { TimeInput } from "./time-input.js";
 import { type FieldFaults, type FormValue, isBlank, memberOf, membersOf, rowsOf, usualOf } from "./value.js";
 

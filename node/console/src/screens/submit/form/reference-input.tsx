@@ -5,7 +5,7 @@ import { useId, useLayoutEffect, useState } from "preact/hooks";
 
 import { clipped } from "../../../formats/json.js";
 import { counted } from "../../../formats/words.js";
-import { type RecordType, useRecordTypes } from "../../../registry/record-types.js";
+import { type RecordType, useKnownTypes } from "../../../registry/record-types.js";
 import { wordsOf } from "../../../ui/field-value.js";
 import { useResource } from "../../../ui/load.js";
 import { OFFERED, candidatesOf } from "./candidates.js";
@@ -23,8 +23,7 @@ interface ReferenceInputProps {
 
 export function ReferenceInput({ to, attributes, value, set }: ReferenceInputProps) {
   const id = useId();
-  const [types] = useRecordTypes();
-  const type = types.state === "ready" ? types.value.find(({ name }) => name === to.type) : undefined;
+  const type = useKnownTypes().find(({ name }) => name === to.type);
   const [isOpen, setOpen] = useState(false);
   const [active, setActive] = useState(-1);
   const [answer] = useResource(

@@ -3,9 +3,10 @@
 import type { Fields, api } from "minidlt/browser";
 
 import { isObject } from "../../../formats/json.js";
+import { stepsOf } from "../../../formats/pointer.js";
 import { type RecordField, keywordsOf, recordFields } from "../../../formats/record-fields.js";
 import { ORGANISATION } from "../../../formats/schema.js";
-import { partsOf } from "../../../registry/policy.js";
+import { leavesOf } from "../../../registry/policy.js";
 
 export type TimeFormat = "date" | "date-time" | "time";
 
@@ -105,9 +106,8 @@ export function withFieldsOf(shape: Shape, record: unknown): Shape {
 /** The fields in which the type's policies look for an organisation, named as in searches. */
 export function partiesOf({ policy, keyed }: Omit<Definition, "schema">): readonly string[] {
   const steps = keyed?.states?.steps.map((step) => step.policy) ?? [];
-  const within = (part: api.Policy | undefined): readonly string[] =>
-    part ? [pathOf(part.organisation_in) ?? [], partsOf(part).flatMap(within)].flat() : [];
-  return [...new Set([policy, keyed?.amend, keyed?.cancel, ...steps].flatMap(within))];
+  const leaves = [policy, keyed?.amend, keyed?.cancel, ...steps].flatMap(leavesOf);
+  return [...new Set(leaves.flatMap(({ organisation_in }) => pathOf(organisation_in) ?? []))];
 }
 
 function statesAfter({ first, steps }: api.States, state: unknown): readonly unknown[] {
@@ -121,21 +121,4 @@ function takesNull(keywords: Readonly<Record<string, unknown>>): boolean {
 
 function pathOf(pointer: string | undefined): string | undefined {
   return pointer && stepsOf(pointer).join(".");
-}
-
-/** That of a field which is named as in searches. */
-export function pointerOf(path: string): string {
-  return path.split(".").reduce(pointerTo, "");
-}
-
-/** A JSON pointer, one step further. */
-export function pointerTo(above: string, step: string | number): string {
-  return `${above}/${String(step).replaceAll("~", "~0").replaceAll("/", "~1")}`;
-}
-
-export function stepsOf(pointer: string): readonly string[] {
-  return pointer
-    .split("/")
-    .slice(1)
-    .map((step) => step.replaceAll("~1", "/").replaceAll("~0", "~"));
 }

@@ -3,8 +3,9 @@
 import { writeJson } from "minidlt/browser";
 
 import { isObject, readJson, textOf } from "../../../formats/json.js";
+import { pointerTo } from "../../../formats/pointer.js";
 import { recordOf, typed } from "../input.js";
-import { type Shape, pointerTo } from "./shape.js";
+import type { Shape } from "./shape.js";
 
 /** Under this, a group keeps the value from which it was filled in. What the person does not touch stays exactly so. */
 const ORIGINAL = Symbol("original");

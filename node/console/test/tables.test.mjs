@@ -264,6 +264,20 @@ describe("the table of a record type", { skip }, () => {
     await totalsAre(page, "119", "130.9");
   });
 
+  test("shows cancelled records on request, and neither adds them up nor exports them", async () => {
+    const short = [["where", "number", "begins", "C-10"], "9", "8.9"];
+    for (const [filters, ...figures] of [[[], "119", "130.9"], short]) {
+      const page = await show(CRATE, ...filters);
+      await page.getByLabel("Show cancelled").check();
+      await rowsOf(page).filter({ hasText: "C-101 cancelled" }).waitFor();
+      await totalsAre(page, ...figures);
+      await look(page, "table-cancelled");
+      await download(page, "Export");
+      await page.getByText(`has ${figures[0]} records.`).waitFor();
+      await page.keyboard.press("Escape");
+    }
+  });
+
   test("without a key has the newest first, private ones for their holders, and asks before a long sum", async () => {
     const thousand = Array.from({ length: 1000 }, (_, at) => ({ scale: "north", grams: at % 2 }));
     const sent = Array.from({ length: 22 }, () => ledger.send({ record: { type: WEIGHING, contents: thousand } }));

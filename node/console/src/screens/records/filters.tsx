@@ -97,6 +97,16 @@ export function Filters({ fields, isKeyed, view, show }: FiltersProps) {
             More fields
           </button>
         )}
+        {isKeyed && (
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={view.cancelled !== undefined}
+              onChange={({ currentTarget }) => show({ ...view, cancelled: currentTarget.checked ? "too" : undefined })}
+            />
+            Show cancelled
+          </label>
+        )}
         {isFiltered(view) && (
           <button class="plain" onClick={() => close({ filters: [], by: view.by, chart: view.chart })}>
             Clear all

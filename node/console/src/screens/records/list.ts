@@ -32,10 +32,10 @@ export interface List {
   readonly again: () => void;
 }
 
-export function useList(type: RecordType, { filters, owner, day }: Selection): List {
+export function useList(type: RecordType, { filters, owner, day, cancelled }: Selection): List {
   const { user } = useSession().ledger;
   const { blocks } = useBlockFeed();
-  const selection = { filters, owner, day };
+  const selection = { filters, owner, day, cancelled };
   const address = JSON.stringify(pathOf(selection));
   const [round, setRound] = useState(0);
   const again = () => setRound((round) => round + 1);

@@ -20,7 +20,7 @@ import { template } from "./sheet.js";
 import { PAGE } from "./source.js";
 import { RecordTable } from "./table.js";
 import { Totals } from "./totals.js";
-import { type View, isFiltered, useView } from "./view.js";
+import { type View, isFiltered, useView, withoutCancelled } from "./view.js";
 import "./screen.css";
 
 export function Records({ path: [name = ""] }: ScreenProps) {
@@ -98,12 +98,16 @@ function OfType({ type }: { readonly type: RecordType }) {
       </section>
       {isKeyed && (
         <p class="quiet small">
-          Cancelled and private records are not listed. <a href={href("ledger", "recordType", type.name)}>The ledger</a>{" "}
-          has them, and every revision.
+          {view.cancelled && "Totals and exports leave out cancelled records. "}
+          Private records are not listed. <a href={href("ledger", "recordType", type.name)}>The ledger</a> has them, and
+          every revision.
         </p>
       )}
       {isExporting && (
-        <ExportDialog source={{ user: session.ledger.user, type, selection: view }} close={() => setExporting(false)} />
+        <ExportDialog
+          source={{ user: session.ledger.user, type, selection: withoutCancelled(view) }}
+          close={() => setExporting(false)}
+        />
       )}
     </>
   );

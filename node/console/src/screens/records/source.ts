@@ -63,6 +63,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
   const query = {
     where: where.map(([field, test, value]) => `${field}:${test}:${writeJson(value)}`),
     owner: selection.owner,
+    cancelled: selection.cancelled && true,
     ...(time === undefined ? { height } : { time }),
   };
   for (let limit = first, after: string | undefined; ; limit = PAGE) {

@@ -5,6 +5,7 @@ import { go, href } from "../../browser/router.js";
 import { decimalOf, isNumber } from "../../formats/decimal.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { FieldValue, isQuantity } from "../../ui/field-value.js";
+import { Mark } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { valueAt } from "../ledger/rows.js";
 import type { Row } from "./source.js";
@@ -49,7 +50,8 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
             {shown.map(({ id, path, content, keyed, author, created }) => (
               <tr key={id} onClick={(event) => isPlainClick(event) && go(...path)}>
                 <th scope="row">
-                  <a href={href(...path)}>{keyed ? <bdi>{visible(keyed.key)}</bdi> : <Time ms={created} short />}</a>
+                  <a href={href(...path)}>{keyed ? <bdi>{visible(keyed.key)}</bdi> : <Time ms={created} short />}</a>{" "}
+                  {keyed?.cancelled && <Mark tone="bad">cancelled</Mark>}
                 </th>
                 {fields.map((field, at) => (
                   <td key={field.path} class={classOf(field)}>

@@ -14,7 +14,7 @@ import { Groups } from "./groups.js";
 import type { List } from "./list.js";
 import { Scan } from "./scan.js";
 import { Sums } from "./sums.js";
-import { COMMIT, type View } from "./view.js";
+import { COMMIT, type View, withoutCancelled } from "./view.js";
 
 /** Limit: about so many records are read without being asked for. */
 const AUTOMATIC = 20_000;
@@ -95,11 +95,12 @@ function useSums(list: List, fields: readonly RecordField[], by: Sums["by"]): { 
   const made = useMemo(() => {
     const sums = new Sums(fields, by);
     if (isComplete) {
-      sums.add(list.rows);
+      sums.add(list.rows.filter(({ keyed }) => !keyed?.cancelled));
       return { sums };
     }
     if (!isReady) return {};
-    const { user, type, selection } = list.scan.source;
+    const { user, type } = list.scan.source;
+    const selection = withoutCancelled(list.scan.source.selection);
     return { sums, scan: new Scan({ user, type, selection, height: list.scan.height }, (rows) => sums.add(rows)) };
   }, [list.scan, isComplete, isReady, paths]);
   const { scan } = made;

@@ -18,6 +18,8 @@ export interface Selection {
   readonly owner?: string | undefined;
   /** As they were at the end of this day of the reader, such as `2026-08-31`. */
   readonly day?: string | undefined;
+  /** Also those that are cancelled. */
+  readonly cancelled?: "too" | undefined;
 }
 
 export interface View extends Selection {
@@ -30,7 +32,7 @@ export interface View extends Selection {
 export const COMMIT = "_commit";
 export const COUNT = "_count";
 
-const SINGLES = ["owner", "day", "by", "chart"] as const;
+const SINGLES = ["owner", "day", "cancelled", "by", "chart"] as const;
 
 /** Such as `where/kg/ge/500/day/2026-08-31/by/product`. */
 export function pathOf(view: View): Path {
@@ -55,8 +57,15 @@ export function viewOf(path: Path): View {
     const [field, test, text] = [next(), next(), next()];
     if (field !== "" && Object.hasOwn(TESTS, test)) filters.push({ field, test: test as Filter["test"], text });
   }
-  const [owner, day = "", by, chart] = SINGLES.map((name) => singles.get(name) || undefined);
-  return { filters, owner, day: Number.isNaN(endOf(day)) ? undefined : day, by, chart };
+  const [owner, day = "", cancelled, by, chart] = SINGLES.map((name) => singles.get(name) || undefined);
+  return {
+    filters,
+    owner,
+    day: Number.isNaN(endOf(day)) ? undefined : day,
+    cancelled: cancelled ? "too" : undefined,
+    by,
+    chart,
+  };
 }
 
 /** The last millisecond of a day of the reader. */
@@ -66,6 +75,11 @@ export function endOf(day: string): number {
 
 export function isFiltered({ filters, owner, day }: Selection): boolean {
   return filters.length > 0 || owner !== undefined || day !== undefined;
+}
+
+/** Totals and workbooks have no way to mark a cancelled record, so they leave it out. */
+export function withoutCancelled(selection: Selection): Selection {
+  return { ...selection, cancelled: undefined };
 }
 
 /** Puts these filters in the place of a field's. */

@@ -59,7 +59,7 @@ describe("the pages of records", { skip }, () => {
     const went = part(page, "Where it went");
     await went.waitFor();
     assert.deepEqual(await went.getByRole("term").allInnerTexts(), ["Mill", "Bakery", "Shop"]);
-    assert.match(await went.getByRole("definition").last().innerText(), /^“To” in Shipment S-5\s+packed\s*$/);
+    assert.match(await went.getByRole("definition").last().innerText(), /^Shipment S-5\s+packed\s*$/);
     assert.deepEqual(await page.getByRole("group", { name: "Actions" }).locator("a, button").allInnerTexts(), [
       "Prove",
     ]);
@@ -108,7 +108,10 @@ describe("the pages of records", { skip }, () => {
     assert.deepEqual([record.key, record.content.status], [number, "received"]);
     await page.keyboard.press("Escape");
     await people.show("baker", "home");
-    await part(page, "Changed lately").getByText(`${number} was amended: status "packed" → "received"`).waitFor();
+    await part(page, "Changed lately")
+      .getByRole("listitem")
+      .filter({ hasText: new RegExp(`^Shipment ${number} was amended\\s*Status: packed → received`) })
+      .waitFor();
     await waiting.getByRole("link", { name: "Shipment S-3" }).waitFor();
     assert.equal(await waiting.getByRole("link", { name: number }).count(), 0);
   });

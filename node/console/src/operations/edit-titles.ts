@@ -48,7 +48,7 @@ export function editName(edit: api.Edit, keys: Keys): string {
 }
 
 /** Such as `kg 480 → 510, note none → "wet"`. */
-export function changesText(whole: readonly api.FieldChange[]): string {
+function changesText(whole: readonly api.FieldChange[]): string {
   const changes = whole.flatMap(innermost);
   const shown = (value: unknown) => (value === undefined ? "none" : visible(clipped(writeJson(value), LONGEST)));
   const named = changes.slice(0, NAMED).map(({ field, from, to }) => `${plain(field)} ${shown(from)} → ${shown(to)}`);

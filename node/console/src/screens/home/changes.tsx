@@ -4,18 +4,19 @@ import { type api, visible } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { changesOf, privateEditOf } from "../../formats/keys.js";
+import { counted, enumerate } from "../../formats/words.js";
 import { useRecordNews } from "../../ledger/record-news.js";
 import { get } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
-import { changesText, typesOf, verbOf } from "../../operations/edit-titles.js";
+import { typesOf, verbOf } from "../../operations/edit-titles.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
-import { useTitle } from "../../operations/use-title.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
-import { recordHref } from "../../ui/record-link.js";
+import { RecordLink } from "../../ui/record-link.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
+import { ChangeList } from "../submit/changes.js";
 import { concerns } from "./duties.js";
 
 /** Limit: how many are shown, and how many of the last transactions of each operation are looked at for them. */
@@ -24,6 +25,9 @@ const LOOKED_AT = 20;
 /** Each is asked for by itself, so that a flood of one kind hides no other. */
 const OPERATIONS = ["revise", "private", "record"];
 const NEWS_EVERY_MS = 5000;
+/** Limit: most records, and most changes of one, that an item names. */
+const NAMED = 3;
+const DEEDS = { create: "created", amend: "amended", cancel: "cancelled" };
 
 export function Changes({ types }: { readonly types: readonly RecordType[] }) {
   const session = useSession();
@@ -54,7 +58,7 @@ export function Changes({ types }: { readonly types: readonly RecordType[] }) {
             return (
               <ul class="items">
                 {shown.map((one) => (
-                  <Change key={one.id} of={one} />
+                  <Change key={one.id} of={one} types={types} />
                 ))}
               </ul>
             );
@@ -70,36 +74,54 @@ export function Changes({ types }: { readonly types: readonly RecordType[] }) {
   );
 }
 
-function Change({ of: { id, transaction, created } }: { readonly of: api.FoundTransaction }) {
-  const { operation, author } = transaction;
-  const title = useTitle(operation);
-  const [first, ...others] = useEditedRecords()(transaction, true);
-  const deed = first && deedOf(operation);
-  const more = others.length > 0 ? ` and ${others.length.toLocaleString()} more` : "";
+function Change({ of, types }: { readonly of: api.FoundTransaction; readonly types: readonly RecordType[] }) {
+  const { operation, author } = of.transaction;
+  const { revise = [], record, private: secret } = operation;
+  const records = useEditedRecords()(of.transaction, true);
+  const [first] = records;
+  const type = types.find(({ name }) => name === (first ?? record ?? secret)?.type);
+  const count = record?.contents.length ?? (revise.length || 1);
+  const [edit] = revise;
+  const changes = count === 1 && edit && verbOf(edit) === "Amend" ? changesOf(edit.before, edit.content) : [];
+  const named = records.slice(0, records.length > NAMED ? 1 : NAMED);
+  const more = count - named.length;
   return (
     <li>
       <div>
-        <a href={first && !more ? recordHref(first) : href("transaction", id)}>
-          <bdi>{deed ? visible(`${first.title} ${first.key}${more}`) : title}</bdi>
-        </a>{" "}
-        <bdi>{deed}</bdi> {first?.holders && <Mark>private</Mark>}
+        <p>
+          {named.map((one, at) => [
+            at > 0 && (at === count - 1 ? " and " : ", "),
+            <RecordLink to={one}>
+              <bdi>{visible(named[at - 1]?.type === one.type ? one.key : `${one.title} ${one.key}`)}</bdi>
+            </RecordLink>,
+          ])}
+          {first && more > 0 && " and "}
+          {more > 0 && (
+            <a href={href("transaction", of.id)}>
+              {first ? `${more.toLocaleString()} more` : counted(count, "record")}
+              {!first && type && <bdi> of {visible(type.title)}</bdi>}
+            </a>
+          )}{" "}
+          {count === 1 ? "was" : "were"} {deedOf(operation)} {secret && <Mark>private</Mark>}
+        </p>
+        {changes.length > 0 && changes.length <= NAMED && (
+          <div class="small">
+            <ChangeList of={changes} fields={type?.fields ?? []} isBrief />
+          </div>
+        )}
         <p class="quiet small">
-          <Time ms={created} short /> · <Member of={author} />
+          <Time ms={of.created} short /> · <Member of={author} />
         </p>
       </div>
     </li>
   );
 }
 
-/** What an operation did to its records, if it did the same to all. */
-function deedOf({ revise = [], private: secret }: api.SignedOperation): string | undefined {
-  const [edit] = revise;
-  if (edit && revise.some((other) => verbOf(other) !== verbOf(edit) || other.type !== edit.type)) return undefined;
-  const verb = edit ? verbOf(edit).toLowerCase() : privateEditOf(secret)?.is;
-  const words = verb === "create" ? "created" : verb === "cancel" ? "cancelled" : "amended";
-  if (revise.length > 1) return `were ${words}`;
-  const changes = edit && verb === "amend" && changesText(changesOf(edit.before, edit.content));
-  return changes ? `was amended: ${changes}` : `was ${words}`;
+/** What an operation did to its records. */
+function deedOf({ revise = [], private: secret }: api.SignedOperation): string {
+  const verbs = new Set([privateEditOf(secret)?.is, ...revise.map((edit) => verbOf(edit).toLowerCase())]);
+  const deeds = Object.entries(DEEDS).flatMap(([verb, deed]) => (verbs.has(verb) ? deed : []));
+  return enumerate(deeds, "or") || "submitted";
 }
 
 async function newest(signal: AbortSignal): Promise<readonly api.FoundTransaction[]> {

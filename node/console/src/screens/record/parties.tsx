@@ -47,16 +47,17 @@ interface PartiesProps {
 export function Parties({ title, of }: PartiesProps) {
   if (of.length === 0) return null;
   const byOrganisation = listsOf(of.map((pair) => [pair[0].organisation, pair] as const));
+  const roleOf = ([{ field = "Owner" }, record]: (typeof of)[number]) => [record.of.title, field] as const;
+  const roles = listsOf(of.map(roleOf));
+  // The field is named only where it tells records of one type apart.
+  const wordsOf = ([title, role]: readonly [string, string]) =>
+    roles.get(title)?.some((other) => other !== role) ? `${title} (${role})` : title;
   return (
     <section class="stack" aria-label={title}>
       <h3>{title}</h3>
       <dl>
         {[...byOrganisation].map(([organisation, pairs]) => {
-          const lines = listsOf(
-            pairs.map(([{ field }, record]) => {
-              return [field ? `“${field}” in ${record.of.title}` : `Owner of ${record.of.title}`, record] as const;
-            }),
-          );
+          const lines = listsOf(pairs.map((pair) => [wordsOf(roleOf(pair)), pair[1]] as const));
           return [
             <dt key={organisation}>{organisation}</dt>,
             <dd key={`${organisation}.`}>

@@ -10,9 +10,10 @@ import { fieldAt } from "./row.js";
 interface ChangeListProps {
   readonly of: readonly api.FieldChange[];
   readonly fields: readonly RecordField[];
+  readonly isBrief?: boolean;
 }
 
-export function ChangeList({ of: changes, fields }: ChangeListProps) {
+export function ChangeList({ of: changes, fields, isBrief = false }: ChangeListProps) {
   const placeOf = ({ field }: api.FieldChange) => fields.findIndex(({ name }) => name === field);
   return (
     <ul class="bare change-list" aria-label="Changes">
@@ -25,11 +26,11 @@ export function ChangeList({ of: changes, fields }: ChangeListProps) {
             <li key={change.field}>
               <bdi>{visible(title)}</bdi>:{" "}
               <del>
-                <ShownValue field={field} value={change.from} />
+                <ShownValue field={field} value={change.from} isBrief={isBrief} />
               </del>{" "}
               →{" "}
               <ins>
-                <ShownValue field={field} value={change.to} />
+                <ShownValue field={field} value={change.to} isBrief={isBrief} />
               </ins>
             </li>
           );

@@ -78,23 +78,27 @@ fn console_makes_signs_declines_and_corrects_proposals() {
     run(&mut tests(&network(), &["inbox"], "trader"));
 }
 
-/// These tests set a node up themselves.
-fn sign_in_tests(name: &str) {
-    run(Command::new("node")
-        .arg("--test")
-        .arg(root().join(format!("node/console/test/{name}.test.mjs")))
-        .env("TEST_PROGRAM", binary())
-        .env("TEST_BASE_PORT", free_base_port(1).to_string()));
+/// A test that sets so many nodes up itself.
+fn with_own_nodes(name: &str, nodes: usize) -> Command {
+    let mut command = Command::new("node");
+    command.arg("--test").arg(root().join(format!("node/console/test/{name}.test.mjs")));
+    command.env("TEST_PROGRAM", binary()).env("TEST_BASE_PORT", free_base_port(nodes).to_string());
+    command
+}
+
+#[test]
+fn console_is_the_place_of_work_from_the_link_that_the_demo_prints() {
+    run(&mut with_own_nodes("story", 4));
 }
 
 #[test]
 fn console_lets_people_in_by_invitations_passkeys_and_links() {
-    sign_in_tests("sign-in");
+    run(&mut with_own_nodes("sign-in", 1));
 }
 
 #[test]
 fn console_lets_people_in_by_their_provider() {
-    sign_in_tests("provider");
+    run(&mut with_own_nodes("provider", 1));
 }
 
 #[test]
@@ -109,7 +113,7 @@ fn console_names_a_node_that_was_killed() {
 #[test]
 fn console_has_the_screens_that_the_manual_shows() {
     let pictures = tempfile::tempdir().expect("a directory");
-    run(tests(&network(), &["pictures"], "trader").env("TEST_PICTURES", pictures.path()));
+    run(with_own_nodes("pictures", 4).env("TEST_PICTURES", pictures.path()));
 }
 
 #[test]

@@ -1,9 +1,10 @@
 // People who sign in: each on a device of their own, whose passkeys are those of Chromium's virtual authenticator.
 
 import assert from "node:assert/strict";
+import { join as joinPath } from "node:path";
 
-import { faultsOf, openAt, shut } from "./browser.mjs";
-import { asAdmin } from "./lone-node.mjs";
+import { faultsOf, launchProfile, openAt, show, shut } from "./browser.mjs";
+import { asAdmin, place } from "./lone-node.mjs";
 
 const opened = [];
 
@@ -12,10 +13,10 @@ export const heading = (page, name) => page.getByRole("heading", { name, exact: 
 export const goTo = (page, screen) => page.evaluate((hash) => (location.hash = hash), `#/${screen}`);
 
 /** Waits until this user is in. */
-export const isIn = (page, name) => page.getByRole("navigation").getByText(`${name}@Org01`).waitFor();
+export const isIn = (page, name) => page.getByRole("navigation").getByText(`${name}@`).waitFor();
 
 /** Gives a window an authenticator. The page counts its `touches`. */
-export async function addAuthenticator(page, options = {}) {
+async function addAuthenticator(page, options = {}) {
   const tools = await page.context().newCDPSession(page);
   await tools.send("WebAuthn.enable");
   const { authenticatorId } = await tools.send("WebAuthn.addVirtualAuthenticator", {
@@ -41,6 +42,24 @@ export async function addAuthenticator(page, options = {}) {
 export async function device(browser, address, options) {
   const page = await addAuthenticator(await openAt(browser, address), options);
   opened.push(page);
+  return page;
+}
+
+/** The same in a browser that can be restarted. It has no PRF, whose secrets Chromium gives to no other process. */
+export async function lastingDevice(address) {
+  const profile = await launchProfile(joinPath(place, "profile"));
+  const page = await addAuthenticator(await show(await profile.newPage(), address), { hasPrf: false });
+  opened.push(page);
+  return page;
+}
+
+/** Ends the browser of such a device, starts it again, and returns its page at the node's address. */
+export async function restartBrowser(first) {
+  const { credentials } = await first.authenticator("getCredentials");
+  await shut(opened.splice(opened.indexOf(first), 1)[0]);
+  assertFaultless(first);
+  const page = await lastingDevice(new URL(first.url()).origin);
+  await page.authenticator("addCredential", { credential: credentials[0] });
   return page;
 }
 

@@ -14,7 +14,7 @@ import { Ledger } from "minidlt";
 
 import { ask } from "./requests.mjs";
 
-const { TEST_PROGRAM: program, TEST_BASE_PORT } = process.env;
+export const { TEST_PROGRAM: program, TEST_BASE_PORT } = process.env;
 if (!program || !TEST_BASE_PORT) throw new Error("TEST_PROGRAM must name minidlt, and TEST_BASE_PORT ten free ports");
 
 export const port = (offset) => Number(TEST_BASE_PORT) + offset;

@@ -3,12 +3,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { join as joinPath } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 
-import { faultsOf, launch, launchProfile, open, openBeside, openByLink, show, shut, skip } from "./browser.mjs";
+import { faultsOf, launch, open, openBeside, openByLink, shut, skip } from "./browser.mjs";
 import {
-  addAuthenticator,
   assertDelivered,
   assertFaultless,
   button,
@@ -20,9 +18,11 @@ import {
   invite,
   isIn,
   join,
+  lastingDevice,
   linkOn,
   prepareDelivery,
   putAway,
+  restartBrowser,
   signDialog,
   storedKeys,
   wipe,
@@ -36,7 +36,6 @@ import {
   dissolve,
   found,
   minidlt,
-  place,
   port,
   restart,
   setStanding,
@@ -134,20 +133,11 @@ describe("signing in", { skip }, () => {
     );
   });
 
-  test("without PRF the key stays unreadable, signs after a restart, and is replaced for a second device", async (t) => {
-    const start = async (address) => {
-      const profile = await launchProfile(joinPath(place, "profile"));
-      t.after(() => profile.close());
-      return addAuthenticator(await show(await profile.newPage(), address), { hasPrf: false });
-    };
-    const first = await start(await invite(admin, "packer"));
+  test("without PRF the key stays unreadable, signs after a restart, and is replaced for a second device", async () => {
+    const first = await lastingDevice(await invite(admin, "packer"));
     await join(admin, first, "packer");
     assert.deepEqual(await storedKeys(first), ["unreadable"]);
-    const { credentials } = await first.authenticator("getCredentials");
-    await shut(first);
-
-    const page = await start(DOOR);
-    await page.authenticator("addCredential", { credential: credentials[0] });
+    const page = await restartBrowser(first);
     await button(page, BY_PASSKEY).click();
     await deliver(page, "packer");
 

@@ -1,0 +1,43 @@
+// The food chain, as `minidlt demo --example food` runs it. It takes forty ports.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+
+import { minidlt, place, port, program } from "./lone-node.mjs";
+
+const chain = join(place, "chain");
+let demo;
+
+export const userOf = (name) => join(chain, "users", name);
+
+/** Returns the link that the demo prints. */
+export function startDemo() {
+  demo = spawn(program, ["demo", "--example", "food", "--dir", chain, "--base-port", port(0)]);
+  let printed = "";
+  return new Promise((resolve, reject) => {
+    demo.stderr.on("data", (more) => (printed += more));
+    demo.stdout.on("data", (more) => {
+      const link = /^open the console as farmer@Farm: +(\S+)\n/m.exec((printed += more));
+      if (link) resolve(link[1]);
+    });
+    demo.on("exit", () => reject(new Error(`the demo has ended:\n${printed}`)));
+  });
+}
+
+export async function stopDemo() {
+  if (demo?.kill("SIGINT")) await once(demo, "exit");
+  await rm(place, { recursive: true });
+}
+
+export async function linkOf(name) {
+  return /http:\S+/.exec(await minidlt("console", "--as", userOf(name)))[0];
+}
+
+/** One of the sheets that the demo hands out. */
+export const sheetOf = (name) => readFile(join(chain, "food", name), "utf8");
+
+export function drop(page, name, text) {
+  return page.locator(".drop input").setInputFiles({ name, mimeType: "text/csv", buffer: Buffer.from(text) });
+}

@@ -117,6 +117,7 @@ test("people work on the food chain without a certificate or a terminal", { skip
   await button(farmer, "Make a record type").click();
   await drop(farmer, "samples.csv", SAMPLES);
   await farmer.getByText("samples.csv loads under this type").waitFor();
+  await farmer.getByLabel("What the menu calls it").fill("Sample");
   await farmer.getByRole("form").getByRole("button", { name: "Make", exact: true }).click();
   await signDialog(farmer);
   for (const admin of [baker, grocer]) {
@@ -124,8 +125,8 @@ test("people work on the food chain without a certificate or a terminal", { skip
     await button(admin, "Read and sign").click();
     await signDialog(admin);
   }
-  await choose(clerk, "Samples");
-  await heading(clerk, "Samples").waitFor();
+  await choose(clerk, "Sample");
+  await heading(clerk, "Sample").waitFor();
   await link(clerk, "Load a sheet").click();
   await drop(clerk, "samples.csv", SAMPLES);
   await verdict(clerk, /^3 new/);

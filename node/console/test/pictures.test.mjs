@@ -41,9 +41,9 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
   });
   after(() => Promise.all([browser?.close(), stopDemo()]));
 
-  const take = (name, user, screen, prepare, height = 780) =>
+  const take = (name, user, screen, prepare, size) =>
     test(name, async () => {
-      const page = await openByLink(browser, userOf(user), screen, { viewport: { width: 1200, height } });
+      const page = await openByLink(browser, userOf(user), screen, { viewport: { width: 1200, height: 780, ...size } });
       await prepare(page);
       await page.waitForFunction(() => !document.querySelector(".loading"));
       await page.mouse.move(0, 0);
@@ -52,16 +52,15 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
       await shut(page);
     });
 
-  take("record", "farmer", "record/lot/L-0042", (page) => part(page, "Where it went").waitFor());
+  take("record", "farmer", "record/lot/L-0042", (page) => part(page, "Where it went").waitFor(), { height: 900 });
   take("table", "farmer", "records/lot/by/product", (page) => page.getByRole("img", { name: "Chart" }).waitFor());
   take("sheet", "farmer", "submit/lot", async (page) => {
-    const lines = (await sheetOf("farm-lots-week-2.csv")).replace("L-0042,wheat,480", "L-0042,wheat,510").split("\n");
+    const lines = (await sheetOf("farm-lots-week-2.csv")).split("\n");
     const sheet = [lines[0], ...lines.slice(18, 24)].join("\n").replace(",510,", ",515,").replace(",430,", ",-430,");
     await drop(page, "week-2.csv", sheet);
     await button(page, "1 changed").waitFor();
   });
-  take("inbox", "miller", "inbox", (page) => button(page, "Select all 2").click());
-  take("overview", "farmer", "overview", (page) => page.getByText("node3").first().waitFor());
+  take("inbox", "miller", "inbox", (page) => button(page, "Select all 2").click(), { width: 1400, height: 700 });
 
   test("are all that it shows", async () => {
     const pages = (await readdir(manual, { recursive: true })).filter((name) => name.endsWith(".md"));

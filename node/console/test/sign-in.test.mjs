@@ -241,6 +241,8 @@ describe("signing in", { skip }, () => {
     const other = await openBeside(borrowed);
     await button(other, "Sign out").click();
     await borrowed.waitForFunction(() => sessionStorage.getItem("minidlt-key") === null);
+    // Chromium may never finish closing a window that is in the middle of a reload.
+    for (const tab of [other, borrowed]) await heading(tab, "Sign in").waitFor();
   });
 
   test("an invitation that is withdrawn lets nobody in", async () => {

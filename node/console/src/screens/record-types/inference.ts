@@ -168,8 +168,9 @@ function withKey(fields: readonly Field[], cells: readonly (readonly string[])[]
   const candidates = [
     // A sheet of records that another type has already begins with their key, too.
     ...[...naming, ...places(["text", "integer", "reference"]).filter((at) => at === 0)].map((at) => [at]),
+    // Times without a zone are text, and only happen to differ.
     ...places(["text"])
-      .filter((at) => cells[at]?.every((cell) => /^\S*\d\S*$/.test(cell)))
+      .filter((at) => cells[at]?.every((cell) => /^\S*\d\S*$/.test(cell) && !/(^|T)\d\d?:\d\d/.test(cell)))
       .map((at) => [at]),
     ...firsts.flatMap((one, nth) => firsts.slice(nth + 1).map((other) => [one, other])),
   ];

@@ -38,11 +38,13 @@ pub struct DiskWatch {
 }
 
 impl DiskWatch {
-    /// Measures the free room at once, so that no scrape sees a disk without any.
+    /// Measures the free room at once, so that no scrape sees a disk without any. It warns only once it runs: a node that
+    /// cannot start says nothing but why.
     pub fn new(directory: PathBuf, metrics: Arc<Metrics>) -> Self {
-        let mut watch = Self { directory, metrics, trouble: Trouble::new(1), add_up_at: Instant::now() };
-        watch.look();
-        watch
+        if let Ok(space) = disk::space(&directory) {
+            record(&metrics, space);
+        }
+        Self { directory, metrics, trouble: Trouble::new(1), add_up_at: Instant::now() }
     }
 
     /// Runs until the node ends.
@@ -74,9 +76,7 @@ impl DiskWatch {
                 return self.warn("unknown", &format!("its free room is unknown: {error}; watch it yourself"));
             }
         };
-        set(&self.metrics.disk_free_bytes, space.free_bytes);
-        set(&self.metrics.disk_total_bytes, space.total_bytes);
-        self.metrics.disk_short.set(is_short(space).into());
+        record(&self.metrics, space);
         if let Some(disk) = status(&self.metrics).filter(|disk| disk.short) {
             self.warn("short", &disk.to_string());
         }
@@ -89,6 +89,12 @@ impl DiskWatch {
             self.trouble.logged(reason, now);
         }
     }
+}
+
+fn record(metrics: &Metrics, space: Space) {
+    set(&metrics.disk_free_bytes, space.free_bytes);
+    set(&metrics.disk_total_bytes, space.total_bytes);
+    metrics.disk_short.set(is_short(space).into());
 }
 
 /// Some file systems tell no size.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use minidlt_integration::{alone, contracts::built, program, run};
+use minidlt_integration::{alone, binary, contracts::built, program, run};
 use serde_json::Value;
 
 #[test]
@@ -20,6 +20,17 @@ fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
             let (count, p99) = (&figures[format!("{what}_count")], &figures[format!("{what}_p99_ms")]);
             assert!(count.as_u64() > Some(1000) && p99.is_f64(), "{figures}");
         }
+    });
+}
+
+#[test]
+fn bench_delays_the_nodes_of_a_program_that_is_given() {
+    alone(|| {
+        let given = binary();
+        let given = given.to_str().expect("a path of text");
+        let figures = bench(&["--duration", "2s", "--keys", "p256", "--delay", "200", "--program", given]);
+        // The proposal and two votes each go one way.
+        assert!(figures["delay_ms"] == 200 && figures["latency_p50_ms"].as_f64() > Some(300.0), "{figures}");
     });
 }
 

@@ -57,11 +57,12 @@ pub enum StartError {
 }
 
 impl Node {
-    /// `sign_in` is an address for signing in that its settings lack.
+    /// Runs this program, unless another is given. `settings` are environment variables, which go before the node's file.
     pub fn start(
+        program: Option<&Path>,
         directory: &Path,
         health: SocketAddr,
-        sign_in: Option<SocketAddr>,
+        settings: impl IntoIterator<Item = (&'static str, SocketAddr)>,
         ctrl_c: CtrlC,
     ) -> Result<Self, StartError> {
         let path = log_of(directory);
@@ -69,9 +70,10 @@ impl Node {
         let output = File::options().create(true).append(true).open(&path).map_err(unwritable)?;
         let errors = output.try_clone().map_err(unwritable)?;
         let failed = |reason| StartError::Run { directory: directory.into(), reason };
-        let mut command = Command::new(env::current_exe().map_err(failed)?);
+        let mut command =
+            Command::new(program.map_or_else(env::current_exe, |given| Ok(given.into())).map_err(failed)?);
         command.arg("start").arg(directory).stdin(Stdio::null()).stdout(output).stderr(errors);
-        command.envs(sign_in.map(|address| ("MINIDLT_SIGN_IN__ADDRESS", address.to_string())));
+        command.envs(settings.into_iter().map(|(name, address)| (name, address.to_string())));
         if ctrl_c == CtrlC::SparesNodes {
             command.process_group(0);
         }

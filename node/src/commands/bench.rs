@@ -35,6 +35,12 @@ pub struct Bench {
     /// Give the users and nodes of the throwaway cluster keys of this kind: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
+    /// Delay what its nodes send each other, by so many milliseconds there and back
+    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=2_000))]
+    delay: Option<u64>,
+    /// Run its nodes with this program, such as that of an earlier release
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
     /// Measure for this long, after a warm-up of 2 s; such as 15s or 5m, at most 24h
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = measured_time)]
     duration: Duration,
@@ -67,7 +73,7 @@ pub struct Bench {
     json: Option<PathBuf>,
     /// Load the nodes of this running network that answer, as its user trader, in place of a throwaway cluster; the
     /// transactions stay on its ledger
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "down", "consensus", "keys"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "down", "consensus", "keys", "delay", "program"])]
     network: Option<PathBuf>,
 }
 
@@ -134,6 +140,8 @@ impl Bench {
             down,
             consensus: mode,
             keys: self.keys,
+            delay: self.delay.map(Duration::from_millis),
+            program: self.program,
             duration: self.duration,
             rate_per_s: self.rate,
             records_per_transaction: self.records_per_transaction,

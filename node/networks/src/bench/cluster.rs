@@ -4,23 +4,24 @@
 use std::{
     env,
     fs::{self, DirBuilder},
+    io,
     net::{Ipv4Addr, SocketAddr, TcpListener},
     os::unix::fs::DirBuilderExt as _,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use minidlt_client::{ClientError, Notices};
 use minidlt_config::network::{Local, Network, PORT_STRIDE};
-use minidlt_protocol::{crypto::KeyKind, vote::ConsensusMode};
 
-use super::error::BenchError;
+use super::{delay::relay, error::BenchError, plan::Plan};
 use crate::{
     layout::{PRIVATE_DIRECTORY, Stop, lay_out},
     nodes::{self, CtrlC, Node, READY_WITHIN, Unready, first_ended},
 };
 
-/// Each node has `PORT_STRIDE` ports to itself, and uses the first ones.
-const PORTS_USED: u16 = 3;
+/// Each node has `PORT_STRIDE` ports to itself, and uses the first ones. At the last of these it listens behind a relay.
+const PORTS_USED: u16 = 4;
 const FIRST_PORT: u16 = 21_000;
 /// Below the range that systems use for outgoing connections.
 const LAST_PORT: u16 = 32_000;
@@ -41,7 +42,8 @@ pub struct Cluster {
 
 impl Cluster {
     /// Initialises a network and starts its nodes.
-    pub fn start(count: usize, consensus: ConsensusMode, keys: KeyKind, notices: Notices) -> Result<Self, BenchError> {
+    pub fn start(plan: &Plan, notices: Notices) -> Result<Self, BenchError> {
+        let &Plan { nodes: count, consensus, keys, .. } = plan;
         let base_port = free_ports(count)?;
         let local = Local { nodes: count, consensus, base_port };
         let network = Network { keys, ..Network::local(local).map_err(ClientError::from)? };
@@ -50,11 +52,26 @@ impl Cluster {
         let made = DirBuilder::new().mode(PRIVATE_DIRECTORY).create(&directory);
         made.map_err(|reason| BenchError::File { path: directory.clone(), action: "be made", reason })?;
         let mut cluster = Self { directory, nodes: Vec::new(), notices };
-        lay_out(&network, &cluster.directory, &Stop::default())?;
+        match &plan.program {
+            Some(program) => init_by(program, plan, base_port, &cluster.directory)?,
+            None => drop(lay_out(&network, &cluster.directory, &Stop::default())?),
+        }
+        let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         for node in &network.nodes {
-            let health = SocketAddr::from((Ipv4Addr::LOCALHOST, node.health_port()));
-            let directory = cluster.directory.join(node.name.as_str());
-            cluster.nodes.push(Node::start(&directory, health, None, CtrlC::ReachesNodes)?);
+            let behind = at(node.port + PORTS_USED - 1);
+            if let Some(delay) = plan.delay {
+                let taken = |_| BenchError::NoPorts { wanted: count * usize::from(PORT_STRIDE), from: base_port };
+                relay(TcpListener::bind(at(node.peers_port())).map_err(taken)?, behind, delay / 2);
+            }
+            let (directory, program) = (cluster.directory.join(node.name.as_str()), plan.program.as_deref());
+            let settings = plan.delay.map(|_| ("MINIDLT_PEERS_LISTEN", behind));
+            cluster.nodes.push(Node::start(
+                program,
+                &directory,
+                at(node.health_port()),
+                settings,
+                CtrlC::ReachesNodes,
+            )?);
         }
         Ok(cluster)
     }
@@ -112,6 +129,17 @@ impl Drop for Cluster {
             self.notices.warn(format_args!("{}: cannot be removed: {error}", self.directory.display()));
         }
     }
+}
+
+/// An earlier program cannot run a network with today's rules.
+fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Result<(), BenchError> {
+    let failed = |reason| BenchError::File { path: program.into(), action: "lay out a network", reason };
+    let (Plan { nodes, keys, .. }, consensus) = (plan, serde_json::json!(plan.consensus));
+    let consensus = consensus.as_str().unwrap_or_default();
+    let flags = format!("init --nodes {nodes} --consensus {consensus} --keys {keys} --base-port {base_port} --dir");
+    let ended = Command::new(program).args(flags.split(' ')).arg(directory).output().map_err(failed)?;
+    let said = String::from_utf8_lossy(&ended.stderr);
+    if ended.status.success() { Ok(()) } else { Err(failed(io::Error::other(said.trim()))) }
 }
 
 fn tail(log: &Path) -> String {

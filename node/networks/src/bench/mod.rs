@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `verify` | the time that one signature check takes |
 //! | `cluster` | a throwaway cluster of real node processes, which never outlives the bench |
+//! | `delay` | relays that put its nodes far apart |
 //! | `workload`, `trade`, `users` | transactions signed beforehand, so that signing is not measured |
 //! | `calls` | calls of a contract as the load |
 //! | `keyed` | records with a key as the load, and reading them |
@@ -26,6 +27,7 @@ mod calls;
 mod cluster;
 mod commit;
 mod counters;
+mod delay;
 mod error;
 mod keyed;
 mod load;
@@ -93,7 +95,7 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
 
     let mut cluster = match &plan.network {
         Some(_) => None,
-        None => Some(Cluster::start(plan.nodes, plan.consensus, plan.keys, notices.clone())?),
+        None => Some(Cluster::start(&plan, notices.clone())?),
     };
     let directory = plan.network.clone().or_else(|| cluster.as_ref().map(|cluster| cluster.directory().to_owned()));
     let users = directory.unwrap_or_default().join("users");

@@ -20,6 +20,10 @@ pub struct Plan {
     pub down: usize,
     pub consensus: ConsensusMode,
     pub keys: KeyKind,
+    /// The time from one node to another and back.
+    pub delay: Option<Duration>,
+    /// The program of the nodes, if it is not this one.
+    pub program: Option<PathBuf>,
     pub duration: Duration,
     /// Transactions a second; as many as possible if `None`.
     pub rate_per_s: Option<f64>,

@@ -36,6 +36,7 @@ impl Report {
         report.add("nodes", json!(facts.nodes));
         report.add("down", json!(facts.down));
         report.add("consensus", json!(facts.consensus));
+        report.add("delay_ms", json!(facts.plan.delay.unwrap_or_default().as_millis() as u64));
         report.add("cores", json!(facts.cores));
         report.add("load", json!(if facts.plan.rate_per_s.is_some() { "open-loop" } else { "closed-loop" }));
         report.add("duration_s", rounded((measured.to - measured.from).as_secs_f64()));
@@ -195,6 +196,8 @@ mod tests {
             keys: Default::default(),
             consensus: ConsensusMode::Bft,
             duration: at(2000),
+            delay: None,
+            program: None,
             rate_per_s: None,
             records_per_transaction: 10,
             network: None,

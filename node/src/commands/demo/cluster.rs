@@ -42,7 +42,8 @@ impl Cluster {
         places.iter().try_for_each(Place::check_free)?;
         let mut cluster = Self { site, places, nodes: Vec::new(), left: false };
         for place @ Place { directory, health, .. } in &cluster.places {
-            let node = Node::start(directory, *health, place.free_for_sign_in(&cluster.places), CtrlC::SparesNodes)?;
+            let sign_in = place.free_for_sign_in(&cluster.places).map(|address| ("MINIDLT_SIGN_IN__ADDRESS", address));
+            let node = Node::start(None, directory, *health, sign_in, CtrlC::SparesNodes)?;
             let id = node.process.id();
             cluster.nodes.push(node);
             Process::record(directory, id).map_err(|reason| DemoError::File { path: directory.clone(), reason })?;

@@ -12,6 +12,8 @@
 //! For ECDSA, S must be the lower of the two possible values (BIP 146), so each signature has one encoding.
 
 mod batch;
+#[cfg(not(target_arch = "wasm32"))]
+mod openssl_p256;
 mod public_key;
 #[cfg(any(target_arch = "wasm32", test))]
 mod pure_secp256k1;

@@ -19,6 +19,8 @@ use crate::types::fixed_bytes;
 const ED25519: u8 = 0xed;
 /// What is added to the first byte of a compressed point of P-256, which is 2 or 3 as for secp256k1.
 const P256: u8 = 0x10;
+/// The first byte of a point with both coordinates.
+const UNCOMPRESSED: u8 = 4;
 
 /// A public key: 33 bytes, hexadecimal in text. The first byte tells the kind.
 ///
@@ -35,13 +37,14 @@ pub struct PublicKey {
     point: Point,
 }
 
-/// The point of a key of secp256k1, ready for use. The other kinds are read from their bytes for each check, which
-/// takes a twentieth of it.
+/// The point of a key of ECDSA, ready for use. One of Ed25519 is read from its bytes for each check, which takes a
+/// twentieth of it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Point {
     Secp256k1(secp256k1::PublicKey),
     Ed25519,
-    P256,
+    /// Its Y.
+    P256([u8; 32]),
 }
 
 impl PublicKey {
@@ -49,7 +52,7 @@ impl PublicKey {
         let point = match bytes[0] {
             2 | 3 => secp256k1::PublicKey::from_slice(bytes).map(Point::Secp256k1).ok(),
             ED25519 => is_of_large_order(bytes).then_some(Point::Ed25519),
-            first if first & !1 == P256 | 2 => p256(bytes).map(|_| Point::P256),
+            first if first & !1 == P256 | 2 => y_of_p256(bytes).map(Point::P256),
             _ => None,
         };
         Ok(Self { bytes: *bytes, point: point.ok_or(CryptoError::PublicKey)? })
@@ -84,7 +87,7 @@ impl PublicKey {
         match self.point {
             Point::Secp256k1(_) => KeyKind::Secp256k1,
             Point::Ed25519 => KeyKind::Ed25519,
-            Point::P256 => KeyKind::P256,
+            Point::P256(_) => KeyKind::P256,
         }
     }
 
@@ -100,9 +103,9 @@ impl PublicKey {
                 let signature = EdSignature::from_bytes(signature.as_bytes());
                 ed25519(&self.bytes).is_some_and(|key| key.verify(&signature, &statement.message()).is_ok())
             }
-            Point::P256 => {
-                let signature = signature::low_p256(signature)?;
-                p256(&self.bytes).is_some_and(|key| key.verify_prehash(digest.as_bytes(), &signature).is_ok())
+            Point::P256(y) => {
+                let point = [&[UNCOMPRESSED], &self.bytes[1..], y].concat();
+                is_of_p256(&point, digest.as_bytes(), &signature::low_p256(signature)?)
             }
         };
         if is_by_it { Ok(()) } else { Err(CryptoError::SignatureMismatch) }
@@ -126,10 +129,18 @@ fn ed25519(bytes: &[u8; 33]) -> Option<VerificationKey> {
     VerificationKey::try_from(&bytes[1..]).ok()
 }
 
-fn p256(bytes: &[u8; 33]) -> Option<VerifyingKey> {
+fn y_of_p256(bytes: &[u8; 33]) -> Option<[u8; 32]> {
     let mut point = *bytes;
     point[0] &= !P256;
-    VerifyingKey::from_sec1_bytes(&point).ok()
+    VerifyingKey::from_sec1_bytes(&point).ok()?.to_sec1_point(false).as_bytes().last_chunk().copied()
+}
+
+fn is_of_p256(point: &[u8], digest: &[u8], signature: &p256::ecdsa::Signature) -> bool {
+    #[cfg(not(target_arch = "wasm32"))]
+    if let Some(verdict) = super::openssl_p256::verify(point, digest, signature) {
+        return verdict;
+    }
+    VerifyingKey::from_sec1_bytes(point).is_ok_and(|key| key.verify_prehash(digest, signature).is_ok())
 }
 
 impl From<secp256k1::PublicKey> for PublicKey {

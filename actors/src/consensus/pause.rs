@@ -1,7 +1,7 @@
 //! The pause between a block and this node's next proposal. It is as long as the block took, but at most [`MAX_PAUSE`], and
 //! at most a quarter of the time for which others wait for a proposal. Under steady load, this halves the number of
-//! blocks, and with it the work for headers and votes. After a block with few transactions there is no pause: it would gather
-//! few more, and delay each of them by a third.
+//! blocks, and with it the work for headers and votes. There is no pause where it would gather few more
+//! transactions, and delay all: after a block that had few, or that took over twice as long as a pause may, as between sites.
 
 use std::time::{Duration, Instant};
 
@@ -33,8 +33,9 @@ impl Pause {
 
     /// The block of this height is on disk, with so many transactions. The pause begins.
     pub fn committed(&mut self, now: Instant, transactions: usize) {
-        let since = self.since.take().filter(|_| transactions >= MANY);
-        self.until = since.map(|since| now + now.duration_since(since).min(self.most));
+        let took = self.since.take().map(|since| now.duration_since(since));
+        let took = took.filter(|took| transactions >= MANY && *took <= 2 * self.most);
+        self.until = took.map(|took| now + took.min(self.most));
     }
 
     /// Returns the rest of the pause.
@@ -59,8 +60,11 @@ mod tests {
         assert_eq!(pause.left(after(10)), Some(Duration::from_millis(6)));
         assert_eq!(pause.left(after(16)), None);
         pause.proposed(after(20));
-        pause.committed(after(900), MANY);
-        assert_eq!(pause.left(after(900)), Some(MAX_PAUSE));
+        pause.committed(after(60), MANY);
+        assert_eq!(pause.left(after(60)), Some(MAX_PAUSE));
+        pause.proposed(after(80));
+        pause.committed(after(121), MANY);
+        assert_eq!(pause.left(after(121)), None, "a slow height has gathered enough");
         pause.proposed(after(920));
         pause.committed(after(930), MANY - 1);
         assert_eq!(pause.left(after(930)), None, "few transactions wait for nobody");
@@ -69,7 +73,7 @@ mod tests {
         assert_eq!(pause.left(after(940)), None);
         let mut hurried = Pause::new(Duration::from_millis(20));
         hurried.proposed(begun);
-        hurried.committed(after(20), MANY);
-        assert_eq!(hurried.left(after(20)), Some(Duration::from_millis(5)));
+        hurried.committed(after(8), MANY);
+        assert_eq!(hurried.left(after(8)), Some(Duration::from_millis(5)));
     }
 }

@@ -44,7 +44,7 @@ use minidlt_storage::{
     vote_log::VoteLogError,
 };
 use thiserror::Error;
-use tokio::{sync::Notify, task::JoinHandle};
+use tokio::{runtime::Builder, sync::Notify, task::JoinHandle};
 
 use self::{api::Servers, blocks::Blocks, network::Network, storage::Ports};
 use crate::{display_names::DisplayNames, listener::Listener, store::Store};
@@ -161,9 +161,10 @@ struct Arbiters {
 
 impl Arbiters {
     fn start() -> Self {
-        let [network, mempool, consensus, endorsement] = [(); 4].map(|()| Arbiter::new());
-        let [signer, store] = [(); 2].map(|()| Arbiter::new());
-        Self { network, mempool, consensus, endorsement, signer, store }
+        // A thread that watches no sockets is woken with fewer calls of the system.
+        let runtime = || Builder::new_current_thread().enable_time().build().expect("it asks the system for nothing");
+        let [mempool, consensus, endorsement, signer, store] = [(); 5].map(|()| Arbiter::with_tokio_rt(runtime));
+        Self { network: Arbiter::new(), mempool, consensus, endorsement, signer, store }
     }
 }
 

@@ -22,16 +22,20 @@ pub struct ChangePosition {
 /// The rows that are written beside a block. `version` is the new version of the state, if the block made one.
 pub fn entries(height: Height, execution: &Execution, version: Option<u64>) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
     let version = version.map(|version| (Family::Versions, height_key(height).to_vec(), seal(&version)));
+    let nothing = seal(&());
     let row = |key: &[u8], position: u64| {
-        let place = [prefix(key).as_slice(), &height_key(height), &position.to_be_bytes()].concat();
-        (Family::History, place, seal(&()))
+        let place = [key, END_OF_KEY, &height_key(height), &position.to_be_bytes()].concat();
+        (Family::History, place, nothing.clone())
     };
     let changed = execution.changed.iter().map(|(key, position)| row(&key.to_bytes(), *position));
     let called = execution.called.iter().flat_map(|ContractCall { position, contract, keys, has_events }| {
         let events = has_events.then(|| row(&events_of(contract), *position));
         keys.iter().map(|key| row(key, *position)).chain(events)
     });
-    version.into_iter().chain(changed).chain(called).collect()
+    let mut rows: Vec<_> = version.into_iter().chain(changed).chain(called).collect();
+    // In order, they are added to the sorted table in memory in less time.
+    rows.sort_unstable();
+    rows
 }
 
 /// The key under which the history has the transactions that made a contract emit events. No key of the state begins
@@ -41,8 +45,10 @@ pub fn events_of(contract: &Name) -> Vec<u8> {
 }
 
 /// No key contains a zero byte. So with one at its end, no key is the beginning of another.
+const END_OF_KEY: &[u8] = &[0];
+
 pub fn prefix(key: &[u8]) -> Vec<u8> {
-    [key, &[0]].concat()
+    [key, END_OF_KEY].concat()
 }
 
 impl Database {

@@ -36,7 +36,7 @@ pub struct Bench {
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
     /// Delay what its nodes send each other, by so many milliseconds there and back
-    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=2_000))]
+    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     delay: Option<u64>,
     /// Run its nodes with this program, such as that of an earlier release
     #[arg(long, value_name = "FILE")]
@@ -141,7 +141,8 @@ impl Bench {
             consensus: mode,
             keys: self.keys,
             delay: self.delay.map(Duration::from_millis),
-            program: self.program,
+            // A bare name would be searched in PATH.
+            program: self.program.map(|program| PathBuf::from(".").join(program)),
             duration: self.duration,
             rate_per_s: self.rate,
             records_per_transaction: self.records_per_transaction,

@@ -138,8 +138,12 @@ fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Res
     let consensus = consensus.as_str().unwrap_or_default();
     let flags = format!("init --nodes {nodes} --consensus {consensus} --keys {keys} --base-port {base_port} --dir");
     let ended = Command::new(program).args(flags.split(' ')).arg(directory).output().map_err(failed)?;
+    if ended.status.success() && directory.join("genesis.yaml").exists() {
+        return Ok(());
+    }
     let said = String::from_utf8_lossy(&ended.stderr);
-    if ended.status.success() { Ok(()) } else { Err(failed(io::Error::other(said.trim()))) }
+    let reason = if said.is_empty() { "it is no program of minidlt; give --program one" } else { said.trim() };
+    Err(failed(io::Error::other(reason)))
 }
 
 fn tail(log: &Path) -> String {

@@ -33,6 +33,9 @@ impl Report {
     pub fn new(facts: &Facts<'_>, measured: &Measurement) -> Self {
         let mut report = Self(Vec::new());
         report.add("version", json!(env!("CARGO_PKG_VERSION")));
+        if let Some(program) = &facts.plan.program {
+            report.add("program_of_nodes", json!(program.to_string_lossy()));
+        }
         report.add("nodes", json!(facts.nodes));
         report.add("down", json!(facts.down));
         report.add("consensus", json!(facts.consensus));

@@ -540,7 +540,10 @@ export interface paths {
         /** The caller's ways to sign in at this node */
         get: operations["listLogins"];
         put?: never;
-        /** Add a passkey, or carry the session's login over to a new key */
+        /**
+         * Add a passkey, or carry the session's login over to a new key
+         * @description A new key confirms this request, too. The header then has both, with a comma between them.
+         */
         post: operations["addLogin"];
         delete?: never;
         options?: never;
@@ -557,7 +560,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Remove a login, and end its sessions */
+        /** Remove a login, and end the user's other sessions */
         post: operations["removeLogin"];
         delete?: never;
         options?: never;

@@ -152,7 +152,7 @@ export class WrongNetwork extends Refused {
   static override readonly kind = "wrong-network";
 }
 
-/** Its time is over. Check the author's clock, and sign it anew. */
+/** Its time is over. Check the author's clock. Unless it is committed, sign it anew. */
 export class ExpiredTransaction extends Refused {
   static override readonly kind = "expired-transaction";
 }

@@ -219,7 +219,7 @@ class WrongNetwork(Refused, kind="wrong-network"):
 class ExpiredTransaction(Refused, Expired, kind="expired-transaction"):
     """Its time is over.
 
-    Check the author's clock, and sign it anew.
+    Check the author's clock. Unless it is committed, sign it anew.
     """
 
 

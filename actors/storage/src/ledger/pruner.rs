@@ -119,7 +119,10 @@ impl Pruner {
             } else if done < due {
                 done = self.step(due)?;
             }
-            if compaction.as_ref().is_none_or(JoinHandle::is_finished) && self.is_worth_compacting()? {
+            if compaction.take_if(|thread| thread.is_finished()).is_some() {
+                self.remove_replaced_files()?;
+            }
+            if compaction.is_none() && self.is_worth_compacting()? {
                 compaction = self.compact_in_background();
             }
         }
@@ -175,6 +178,14 @@ impl Pruner {
             rows += file.num_entries;
         }
         Ok(deletions >= LEAST_DELETIONS.max(rows / PAGES_FOR_DELETION))
+    }
+
+    /// A file that was being read when its compaction ended would stay until the next flush, which a quiet network never
+    /// makes. RocksDB looks for such files when deletions are enabled again.
+    fn remove_replaced_files(&self) -> Result<(), ReadError> {
+        let db = &self.reader.database.db;
+        db.disable_file_deletions()?;
+        Ok(db.enable_file_deletions()?)
     }
 
     /// On a thread of its own, because it cannot be interrupted, and a node that stops must not wait for it.

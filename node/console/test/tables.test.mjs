@@ -318,11 +318,9 @@ describe("the table of a record type", { skip }, () => {
     await totalsAre(page, "3", "5");
     assert.match(await part(page, "Totals").innerText(), /leave out 1 value that is no number/);
 
-    const listed = page.waitForResponse(`**/v1/record-types/${CRATE}`);
-    await page.route(`**/v1/record-types/${name}`, async (route) => {
-      await (await listed).finished();
-      await route.fulfill({ status: 400, json: { title: "It failed." } });
-    });
+    await page.route(`**/v1/record-types/${name}`, (route) =>
+      route.fulfill({ status: 400, json: { title: "It failed." } }),
+    );
     await page.reload();
     await page.getByRole("main").getByRole("button", { name: "Try again" }).waitFor();
     await shut(page);

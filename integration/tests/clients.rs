@@ -72,9 +72,11 @@ fn commits_each_record_once_while_nodes_are_killed(client: fn(&Cluster) -> Comma
     submit.arg("submit").arg(cluster.user("trader")).arg(RECORDS.to_string()).stdout(Stdio::piped());
     let submitting = submit.spawn().expect("it runs");
     // Node 0 is the only gateway of the user, and the one whose blocks it follows.
-    for node in [0, 2, 0] {
+    for (kills, node) in [0, 2, 0].into_iter().enumerate() {
         let before = cluster.height(1);
-        until("more is committed", || cluster.height(1) > before + 1);
+        // While a node starts again, the client may get through the rest.
+        let is_through = || kills > 0 && cluster.metric(1, "minidlt_transactions_committed_total") >= RECORDS as f64;
+        until("more is committed", || cluster.height(1) > before + 1 || is_through());
         cluster.kill_node(node);
         cluster.start_node(node);
         cluster.wait_ready(node);

@@ -9,7 +9,7 @@ import { after, before, describe, test } from "node:test";
 import { Failed, Ledger, edits } from "minidlt";
 
 import { keyOf, launch, skip } from "./browser.mjs";
-import { directory, fresh, look, pagesOf, part, setRecordType, sign, unfold } from "./people.mjs";
+import { directory, fresh, look, pagesOf, part, setRecordType, sign, spread, unfold } from "./people.mjs";
 
 const [LOT, SHIPMENT] = [fresh("lot"), fresh("shipment")];
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -264,6 +264,7 @@ describe("records with a key", { skip }, () => {
     await agree(page, "1 amended.");
     await others(page);
 
+    await spread(ledger, "admin-Org02");
     const outsider = await people.show("admin-Org02", `transaction/${first}`);
     await part(outsider, "Receipt")
       .getByText(`Revision 1 of this private ${LOT} is superseded by revision 2.`)

@@ -27,6 +27,16 @@ export async function setRecordType(set) {
   await admin.close();
 }
 
+/** Waits until the nodes of these people have all blocks that this ledger's node has. A commit needs only some nodes. */
+export async function spread(ledger, ...names) {
+  const { height } = await ledger.status();
+  for (const name of names) {
+    const other = await Ledger.open(beside(name));
+    await other.blocks({ start: height }).next();
+    await other.close();
+  }
+}
+
 /** A part of a screen that has a title. */
 export const part = (page, title) => page.getByRole("region", { name: title });
 
@@ -53,6 +63,7 @@ export async function sign(page, name, action = "Sign") {
   const dialog = page.getByRole("dialog");
   const button = dialog.getByRole("button", { name: action, exact: true });
   await button.waitFor();
+  await dialog.getByText("Waiting for the node to say whose it is").waitFor({ state: "detached" });
   const key = dialog.locator("input[type=file]");
   if ((await key.count()) > 0) await key.setInputFiles(await keyOf(beside(name)));
   await button.click();

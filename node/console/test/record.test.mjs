@@ -7,7 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { Ledger, edits, verifyRecord } from "minidlt";
 
 import { launch, skip } from "./browser.mjs";
-import { beside, fresh, look, pagesOf, part, sign } from "./people.mjs";
+import { beside, fresh, look, pagesOf, part, sign, spread } from "./people.mjs";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
 const lot = (number, more) => ({ number, product: "oats", kg: 500, made: "2026-08-03", ...more });
@@ -35,9 +35,8 @@ describe("the pages of records", { skip }, () => {
     [farm, mill, bakery] = await Promise.all(["farmer", "miller", "baker"].map((name) => Ledger.open(beside(name))));
     for (const [name, ledger] of Object.entries({ farm, mill, bakery })) {
       await ledger.records("lot").load(await sheet(`${name}-lots`));
-      const { transactions } = await ledger.records("shipment").load(await sheet(`${name}-shipments`));
-      // By then, the next one's node has it.
-      for (const id of transactions) await ledger.receipt(id);
+      await ledger.records("shipment").load(await sheet(`${name}-shipments`));
+      await spread(ledger, "miller", "baker", "auditor");
     }
   });
   after(async () => {
@@ -189,9 +188,9 @@ describe("the pages of records", { skip }, () => {
   test("a recall misses no owner, and says that private records are not followed", async () => {
     const [grain, bread] = [fresh("grain"), fresh("bread")];
     await mill.records("lot").load([lot(grain)]);
-    await bakery.receipt((await mill.records("lot").get(grain)).transaction);
-    const { transactions } = await bakery.records("lot").load([lot(bread, { product: "Farm", made_from: [grain] })]);
-    await mill.receipt(transactions[0]);
+    await spread(mill, "baker");
+    await bakery.records("lot").load([lot(bread, { product: "Farm", made_from: [grain] })]);
+    await spread(bakery, "miller");
     const page = await people.show("miller", `record/lot/${grain}`);
     await part(page, "Where it went").waitFor();
     assert.deepEqual(await part(page, "Where it went").getByRole("term").allInnerTexts(), ["Farm", "Bakery"]);

@@ -33,7 +33,7 @@ export function useBlockFeed(): BlockFeed {
 export function useBlockStream({ ledger }: Session): BlockFeed {
   const [live, setLive] = useState<BlockFeed>({ blocks: [] });
   const [changed, setChanged] = useState<number>();
-  // Before the screens ask for anything, so that no change comes between their answers and the first block.
+  // As soon as the screens ask for anything, so that no change comes between their answers and the first block.
   useLayoutEffect(() => {
     const end = new AbortController();
     const throttle = new Throttle<Block>(SHOWN_EVERY_MS, (fresh) =>
@@ -43,7 +43,8 @@ export function useBlockStream({ ledger }: Session): BlockFeed {
       let start: number | undefined;
       while (!end.signal.aborted) {
         try {
-          start ??= Math.max(1, (await ledger.status()).height);
+          // The last one may be the empty block that follows a change.
+          start ??= Math.max(1, (await ledger.status()).height - 1);
           let heard = Date.now();
           for await (const block of ledger.blocks({ start, signal: end.signal })) {
             const wasAway = Date.now() - heard > AWAY_MS;

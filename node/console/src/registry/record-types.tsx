@@ -51,10 +51,11 @@ export function RecordTypesProvider({ children }: { readonly children: Component
         const listed = await ledger.entries("record-types");
         const isLate = ({ name, revision }: api.ListedRecordType) => (known.get(name)?.revision ?? -1) < revision;
         await inParallel(listed.filter(isLate), ({ name }) => fetchInto(known, ledger, name, signal));
-        awaitsBlock.current = listed.some(isLate);
+        // A load that was given up leaves the flag to its successor.
+        awaitsBlock.current ||= !signal.aborted && listed.some(isLate);
         wasWhole.current = true;
       } catch (error) {
-        awaitsBlock.current = !signal.aborted;
+        awaitsBlock.current ||= !signal.aborted;
         if (!wasWhole.current) throw error;
       }
       return [...known.values()].sort((one, other) =>

@@ -81,6 +81,7 @@ describe("the company's provider", { skip }, () => {
 
   /** Makers of tokens that are wrong in one way each. */
   const badTokens = () => ({
+    "not valid yet": (claims) => tokenOf({ ...claims, nbf: now() + 300 }, company.key),
     expired: (claims) => tokenOf({ ...claims, iat: now() - 7200, exp: now() - 3600 }, company.key),
     "for another audience": (claims) => tokenOf({ ...claims, aud: "payroll" }, company.key),
     "of another issuer": (claims) => tokenOf({ ...claims, iss: `${SETTINGS.issuer}/other` }, company.key),
@@ -233,8 +234,8 @@ describe("the company's provider", { skip }, () => {
     let isOver = false;
     const waiting = comeBack(way).finally(() => (isOver = true));
     await asked;
-    await works();
-    assert.deepEqual([(await ask(`${DOOR}/v1/sign-in`)).status, isOver], [200, false]);
+    const [{ status }] = await Promise.all([ask(`${DOOR}/v1/sign-in`), works()]);
+    assert.deepEqual([status, isOver], [200, false]);
     assert.equal(await waiting, undefined);
 
     company.intercept = (request) => request.destroy();

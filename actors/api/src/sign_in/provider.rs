@@ -9,16 +9,18 @@ use std::{
 };
 
 use minidlt_protocol::types::Timestamp;
-use minidlt_services::log_limit::LogLimit;
+use minidlt_services::{clock, log_limit::LogLimit};
 use openidconnect::{
-    AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
-    EndpointSet, HttpRequest, HttpResponse, IssuerUrl, JsonWebTokenType, Nonce, NonceVerifier, PkceCodeChallenge,
-    PkceCodeVerifier, RedirectUrl, RequestTokenError, Scope, SignatureVerificationError, TokenResponse as _,
+    AdditionalClaims, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet,
+    EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IdToken, IdTokenClaims, IssuerUrl, JsonWebTokenType, Nonce,
+    NonceVerifier, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, RequestTokenError, Scope,
+    SignatureVerificationError, TokenResponse as _,
     core::{
-        CoreAuthenticationFlow, CoreClient, CoreIdToken, CoreIdTokenClaims, CoreIdTokenVerifier,
+        CoreAuthenticationFlow, CoreClient, CoreGenderClaim, CoreIdTokenVerifier, CoreJweContentEncryptionAlgorithm,
         CoreJwsSigningAlgorithm as Algorithm, CoreProviderMetadata,
     },
 };
+use serde::{Deserialize, Serialize};
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{challenges::Challenges, logins::Credential, refused, required, sessions::Session};
@@ -34,12 +36,33 @@ const REDEMPTIONS: usize = 16;
 const PROVIDER_KEYS_TIME: Duration = Duration::from_secs(60);
 /// Limit: the least time between two questions for the provider's keys, whatever callers send.
 const PROVIDER_PAUSE: Duration = Duration::from_secs(1);
+/// Limit: how far the provider's clock may be ahead. A token that begins later than that is refused.
+const PROVIDER_CLOCK: Duration = Duration::from_secs(60);
 
 const ALGORITHMS: [Algorithm; 4] =
     [Algorithm::RsaSsaPkcs1V15Sha256, Algorithm::RsaSsaPssSha256, Algorithm::EcdsaP256Sha256, Algorithm::EdDsa];
 
 type Client =
     CoreClient<EndpointSet, EndpointNotSet, EndpointNotSet, EndpointNotSet, EndpointMaybeSet, EndpointMaybeSet>;
+
+type Token = IdToken<NotBefore, CoreGenderClaim, CoreJweContentEncryptionAlgorithm, Algorithm>;
+type Claims = IdTokenClaims<NotBefore, CoreGenderClaim>;
+
+/// The library does not check this claim, since ID tokens need not have it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct NotBefore {
+    /// In seconds since 1970.
+    nbf: Option<f64>,
+}
+
+impl AdditionalClaims for NotBefore {}
+
+impl NotBefore {
+    fn is_ahead(&self) -> bool {
+        let latest = Duration::from_millis(clock::now().millis()) + PROVIDER_CLOCK;
+        self.nbf.is_some_and(|begin| begin > latest.as_secs_f64())
+    }
+}
 
 pub struct Provider {
     settings: minidlt_config::Provider,
@@ -89,7 +112,7 @@ impl Provider {
             error => self.down(&error),
         })?;
         let token = tokens.id_token().ok_or_else(|| refused("the provider gave no ID token; it must allow openid"))?;
-        let claims = self.verify(token, false, &nonce).await?;
+        let claims = self.verify(&token.to_string(), false, &nonce).await?;
         let claims = claims.map_err(|why| refused(format!("the provider's token {why}; sign in again")))?;
         // At some providers, people can enter any address.
         let doubt = if claims.email_verified() == Some(true) { "" } else { " (not verified)" };
@@ -101,24 +124,26 @@ impl Provider {
     /// The session that a program's token stands for.
     pub async fn bearer(&self, token: &str) -> Result<Session, Problem> {
         let wrong = |why: &str| required(format!("the token {why}; get a new one from the provider"));
-        let token: CoreIdToken = token.parse().map_err(|_| wrong("is no JWT with iss, sub, aud, iat and exp"))?;
-        let claims = self.verify(&token, true, |_: Option<&Nonce>| Ok(())).await?.map_err(|why| wrong(&why))?;
+        let claims = self.verify(token, true, |_: Option<&Nonce>| Ok(())).await?.map_err(|why| wrong(&why))?;
         let expires = Timestamp::from_millis(claims.expiration().timestamp_millis().try_into().unwrap_or_default());
         let session = self.session(&claims);
         Ok(Session { expires: expires.min(session.expires), ..session })
     }
 
-    fn session(&self, claims: &CoreIdTokenClaims) -> Session {
+    fn session(&self, claims: &Claims) -> Session {
         Session::of(Credential::Account { issuer: self.settings.issuer.clone(), subject: claims.subject().to_string() })
     }
 
     /// The claims of a token, or what is wrong with it.
     async fn verify(
         &self,
-        token: &CoreIdToken,
+        token: &str,
         is_bearer: bool,
         nonce: impl NonceVerifier + Copy,
-    ) -> Result<Result<CoreIdTokenClaims, String>, Problem> {
+    ) -> Result<Result<Claims, String>, Problem> {
+        let Ok(token) = token.parse::<Token>() else {
+            return Ok(Err("is no JWT with iss, sub, aud, iat and exp".into()));
+        };
         let audience = if is_bearer { &self.settings.audience } else { &self.settings.client };
         let types = ["JWT", "at+jwt"].map(|name| JsonWebTokenType::new(name.into()).normalize());
         let judge = |provider: &CoreProviderMetadata| {
@@ -132,6 +157,9 @@ impl Provider {
         let mut judged = judge(&*self.description(PROVIDER_KEYS_TIME).await?);
         if let Err(ClaimsVerificationError::SignatureVerification(SignatureVerificationError::NoMatchingKey)) = judged {
             judged = judge(&*self.description(PROVIDER_PAUSE).await?);
+        }
+        if judged.as_ref().is_ok_and(|claims| claims.additional_claims().is_ahead()) {
+            return Ok(Err("is not valid yet, by the node's clock".into()));
         }
         // The library's own words would repeat what the token claims.
         Ok(judged.map_err(|error| match error {

@@ -1,6 +1,6 @@
 """Drives a network with minidlt's own Python client.
 
-usage: python_client.py submit USER COUNT      submits records while nodes come and go, and follows the blocks
+usage: python_client.py submit USER            submits records until its input ends, and follows the blocks
        python_client.py private USER HOLDER    sends a private record with a file to another organisation
        python_client.py call ADMIN USER WAT    deploys a contract that returns what it is given, and calls it
        python_client.py values USER            gives values of many types to nodes, and reads them back
@@ -14,7 +14,7 @@ import runpy
 import sys
 import threading
 from contextlib import suppress
-from itertools import islice
+from itertools import count, islice, takewhile
 from pathlib import Path
 
 from wasmtime import wat2wasm
@@ -22,7 +22,7 @@ from wasmtime import wat2wasm
 from minidlt import BadProof, Ledger, Refused, Rejected, User, edits, verify
 
 
-def submit(user, count):
+def submit(user):
     """Print the ids of the transactions, and the heights of all blocks that came until the last was committed."""
     heights = []
     with Ledger.open(user) as ledger, Ledger.open(user) as reader:
@@ -38,7 +38,9 @@ def submit(user, count):
 
         following = threading.Thread(target=follow)
         following.start()
-        records = ({"number": number} for number in range(count))
+        reading = threading.Thread(target=sys.stdin.read, daemon=True)
+        reading.start()
+        records = ({"number": number} for number in takewhile(lambda _: reading.is_alive(), count()))
         committed = [(done.id, done.height) for done in ledger.submit_all(records)]
         until[0] = max(height for _, height in committed)
         last.set()
@@ -181,7 +183,7 @@ def heavy_lots(user, last):
 if sys.argv[1] == "filter":
     heavy_lots(sys.argv[2], int(sys.argv[3]))
 elif sys.argv[1] == "submit":
-    submit(sys.argv[2], int(sys.argv[3]))
+    submit(sys.argv[2])
 elif sys.argv[1] == "private":
     private(sys.argv[2], sys.argv[3])
 elif sys.argv[1] == "documents":

@@ -1,6 +1,6 @@
 // Drives a network with minidlt's own TypeScript client.
 //
-// usage: typescript_client.mjs submit USER COUNT      submits records while nodes come and go, and follows the blocks
+// usage: typescript_client.mjs submit USER            submits records until its input ends, and follows the blocks
 //        typescript_client.mjs follow USER            prints blocks and revisions, and resumes submissions after a recovery
 //        typescript_client.mjs filter USER HEIGHT     prints the heavy lots of each block up to this one
 //        typescript_client.mjs verify GENESIS FILE…   says of each proof whether it holds
@@ -10,7 +10,7 @@ import { readFile } from "node:fs/promises";
 import { BadProof, Ledger, verify } from "../../node/clients/typescript/dist/index.js";
 
 /** Prints the ids of the transactions, and the heights of all blocks that came until the last was committed. */
-async function submit(user, count) {
+async function submit(user) {
   const ledger = await Ledger.open(user);
   const start = (await ledger.status()).height + 1;
   const heights = [];
@@ -22,9 +22,12 @@ async function submit(user, count) {
     }
   })();
   const committed = [];
-  const records = Array.from({ length: Number(count) }, (_, number) => ({ number }));
-  for await (const done of ledger.submitAll(records)) committed.push(done);
-  until = Math.max(...committed.map((done) => done.height));
+  process.stdin.resume();
+  function* records() {
+    for (let number = 0; !process.stdin.readableEnded; number++) yield { number };
+  }
+  for await (const done of ledger.submitAll(records())) committed.push(done);
+  until = committed.reduce((last, { height }) => Math.max(last, height), 0);
   // So that there is another block after the last one.
   await (await ledger.submit({ number: "last" })).committed();
   await following;
@@ -90,4 +93,4 @@ async function check(genesis, files) {
 const [what, first, ...rest] = process.argv.slice(2);
 if (what === "follow") await follow(first);
 else if (what === "filter") await heavyLots(first, ...rest);
-else await (what === "submit" ? submit(first, ...rest) : check(first, rest));
+else await (what === "submit" ? submit(first) : check(first, rest));

@@ -25,8 +25,6 @@ use serde_json::{Value, json};
 
 use crate::{rotation::replace_key, websocket::python};
 
-const RECORDS: usize = 10_000;
-
 /// A Python with the client from this repository.
 pub fn python_client(cluster: &Cluster) -> Command {
     let mut command = Command::new(python());
@@ -69,29 +67,28 @@ fn typescript_client_commits_each_record_once_while_nodes_are_killed() {
 fn commits_each_record_once_while_nodes_are_killed(client: fn(&Cluster) -> Command) {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let mut submit = client(&cluster);
-    submit.arg("submit").arg(cluster.user("trader")).arg(RECORDS.to_string()).stdout(Stdio::piped());
+    submit.arg("submit").arg(cluster.user("trader")).stdin(Stdio::piped()).stdout(Stdio::piped());
     let submitting = submit.spawn().expect("it runs");
     // Node 0 is the only gateway of the user, and the one whose blocks it follows.
-    for (kills, node) in [0, 2, 0].into_iter().enumerate() {
+    for node in [0, 2, 0] {
         let before = cluster.height(1);
-        // While a node starts again, the client may get through the rest.
-        let is_through = || kills > 0 && cluster.metric(1, "minidlt_transactions_committed_total") >= RECORDS as f64;
-        until("more is committed", || cluster.height(1) > before + 1 || is_through());
+        until("more is committed", || cluster.height(1) > before + 1);
         cluster.kill_node(node);
         cluster.start_node(node);
         cluster.wait_ready(node);
     }
+    // This closes its input, so every kill came under load.
     let output = submitting.wait_with_output().expect("it ends");
     assert!(output.status.success(), "{output:?}");
     let said: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let ids: Vec<&str> = said["ids"].as_array().expect("ids").iter().filter_map(Value::as_str).collect();
-    assert_eq!((ids.len(), ids.iter().collect::<BTreeSet<_>>().len()), (RECORDS, RECORDS));
+    assert!(!ids.is_empty() && ids.iter().collect::<BTreeSet<_>>().len() == ids.len());
     let chain = cluster.chain(1);
     let records = chain.iter().flat_map(|block| block["content"].as_array().expect("transactions"));
     let numbers = records.filter_map(|one| one["operation"]["record"]["contents"][0]["number"].as_u64());
     let mut numbers: Vec<u64> = numbers.collect();
     numbers.sort_unstable();
-    assert_eq!(numbers, (0..RECORDS as u64).collect::<Vec<_>>(), "each once");
+    assert_eq!(numbers, (0..ids.len() as u64).collect::<Vec<_>>(), "each once");
     assert!(ids.iter().step_by(997).all(|id| heights_of(&chain, id).len() == 1));
     let heights: Vec<u64> = serde_json::from_value(said["heights"].clone()).expect("heights");
     let start = said["start"].as_u64().expect("a height");

@@ -32,10 +32,7 @@ pub fn entries(height: Height, execution: &Execution, version: Option<u64>) -> V
         let events = has_events.then(|| row(&events_of(contract), *position));
         keys.iter().map(|key| row(key, *position)).chain(events)
     });
-    let mut rows: Vec<_> = version.into_iter().chain(changed).chain(called).collect();
-    // In order, they are added to the sorted table in memory in less time.
-    rows.sort_unstable();
-    rows
+    version.into_iter().chain(changed).chain(called).collect()
 }
 
 /// The key under which the history has the transactions that made a contract emit events. No key of the state begins

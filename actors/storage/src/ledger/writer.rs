@@ -193,7 +193,10 @@ impl Writer {
         execution: &Execution,
     ) -> Result<(u64, StateUpdate), CommitError> {
         let version = (!execution.writes.is_empty()).then_some(head.state_version + 1);
-        for (family, key, value) in history::entries(head.height.next(), execution, version) {
+        let mut rows = history::entries(head.height.next(), execution, version);
+        // In order, they are added to the sorted table in memory in less time.
+        rows.sort_unstable();
+        for (family, key, value) in rows {
             batch.put_cf(handle(&self.database.db, family), key, value);
         }
         let Some(version) = version else {

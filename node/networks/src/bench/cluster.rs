@@ -9,10 +9,11 @@ use std::{
     os::unix::fs::DirBuilderExt as _,
     path::{Path, PathBuf},
     process::Command,
+    time::Duration,
 };
 
 use minidlt_client::{ClientError, Notices};
-use minidlt_config::network::{Local, Network, PORT_STRIDE};
+use minidlt_config::network::{Local, Network, NetworkNode, PORT_STRIDE};
 
 use super::{delay::relay, error::BenchError, plan::Plan};
 use crate::{
@@ -56,22 +57,13 @@ impl Cluster {
             Some(program) => init_by(program, plan, base_port, &cluster.directory)?,
             None => drop(lay_out(&network, &cluster.directory, &Stop::default())?),
         }
-        let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         for node in &network.nodes {
-            let behind = at(node.port + PORTS_USED - 1);
-            if let Some(delay) = plan.delay {
-                let taken = |_| BenchError::NoPorts { wanted: count * usize::from(PORT_STRIDE), from: base_port };
-                relay(TcpListener::bind(at(node.peers_port())).map_err(taken)?, behind, delay / 2);
-            }
-            let (directory, program) = (cluster.directory.join(node.name.as_str()), plan.program.as_deref());
-            let settings = plan.delay.map(|_| ("MINIDLT_PEERS_LISTEN", behind));
-            cluster.nodes.push(Node::start(
-                program,
-                &directory,
-                at(node.health_port()),
-                settings,
-                CtrlC::ReachesNodes,
-            )?);
+            let taken = |_| BenchError::NoPorts { wanted: count * usize::from(PORT_STRIDE), from: base_port };
+            let behind = plan.delay.map(|delay| relay_for(node, delay)).transpose().map_err(taken)?;
+            let settings = behind.map(|address| ("MINIDLT_PEERS_LISTEN", address));
+            let (directory, health) = (cluster.directory.join(node.name.as_str()), loopback(node.health_port()));
+            let started = Node::start(plan.program.as_deref(), &directory, health, settings, CtrlC::ReachesNodes)?;
+            cluster.nodes.push(started);
         }
         Ok(cluster)
     }
@@ -131,6 +123,17 @@ impl Drop for Cluster {
     }
 }
 
+/// Puts a relay at a node's address for peers. `delay` is that there and back. Returns where the node must listen.
+fn relay_for(node: &NetworkNode, delay: Duration) -> io::Result<SocketAddr> {
+    let behind = loopback(node.port + PORTS_USED - 1);
+    relay(TcpListener::bind(loopback(node.peers_port()))?, behind, delay / 2);
+    Ok(behind)
+}
+
+fn loopback(port: u16) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, port).into()
+}
+
 /// An earlier program cannot run a network with today's rules.
 fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Result<(), BenchError> {
     let failed = |reason| BenchError::File { path: program.into(), action: "lay out a network", reason };
@@ -159,7 +162,7 @@ fn free_ports(nodes: usize) -> Result<u16, BenchError> {
     let Some(row) = u16::try_from(nodes).ok().and_then(|nodes| nodes.checked_mul(PORT_STRIDE)) else {
         return Err(none);
     };
-    let free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+    let free = |port: u16| TcpListener::bind(loopback(port)).is_ok();
     let row_free = |base: &u16| {
         let mut used = (*base..*base + row).filter(|port| (port - base) % PORT_STRIDE < PORTS_USED);
         used.all(free)

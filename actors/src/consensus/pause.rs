@@ -1,7 +1,7 @@
 //! The pause between a block and this node's next proposal. It is as long as the block took, but at most [`MAX_PAUSE`], and
-//! at most a quarter of the time for which others wait for a proposal. Under steady load, this halves the number of
-//! blocks, and with it the work for headers and votes. There is no pause where it would gather few more
-//! transactions, and delay all: after a block that had few, or that took over twice as long as a pause may, as between sites.
+//! at most a quarter of the time for which others wait for a proposal. It gathers transactions, so that a steady load
+//! needs fewer headers and votes. There is no pause where it would gather few more, and delay all: after a block that had
+//! few, or that took over twice as long as a pause may, as between sites.
 
 use std::time::{Duration, Instant};
 

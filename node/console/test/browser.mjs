@@ -1,19 +1,17 @@
 // Opens the console in Chromium as a user of a running network. The page's files are those of the source, whatever the
 // node's program holds.
 
-import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { readUser } from "minidlt";
 import { chromium } from "playwright-core";
 
+import { executablePath } from "../../clients/typescript/test/chromium.mjs";
 import { files } from "../build.mjs";
 import { linkFor } from "./requests.mjs";
 
-const executablePath = process.env.TEST_CHROMIUM ?? "/usr/bin/chromium";
-export const skip =
-  !existsSync(executablePath) && `there is no ${executablePath}: set TEST_CHROMIUM to the path of Chromium`;
+export { skip } from "../../clients/typescript/test/chromium.mjs";
 
 export function launch() {
   return chromium.launch({ executablePath });

@@ -1,6 +1,5 @@
 // Chromium, and what the tests need in its pages.
 
-import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { join } from "node:path";
@@ -10,10 +9,11 @@ import { build } from "esbuild";
 import { readUser } from "minidlt";
 import { chromium } from "playwright-core";
 
+import { executablePath } from "./chromium.mjs";
+
+export { skip } from "./chromium.mjs";
+
 const path = (name) => fileURLToPath(new URL(name, import.meta.url));
-const executablePath = process.env.TEST_CHROMIUM ?? "/usr/bin/chromium";
-export const skip =
-  !existsSync(executablePath) && `there is no ${executablePath}: set TEST_CHROMIUM to the path of Chromium`;
 
 export function launch() {
   return chromium.launch({ executablePath });

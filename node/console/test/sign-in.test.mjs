@@ -75,7 +75,7 @@ describe("signing in", { skip }, () => {
     await isIn(page, name);
   }
 
-  test("an invited clerk commits a record within ten clicks, and needs only the passkey later", async (t) => {
+  test("an invited clerk commits a record within a minute and ten clicks, and needs only the passkey later", async (t) => {
     const link = await invite(admin, "clerk", MARKUP);
     const began = Date.now();
     const page = await device(browser, link);
@@ -99,8 +99,7 @@ describe("signing in", { skip }, () => {
     await deliver(page, "clerk");
     const [clicks, seconds] = [await page.evaluate(() => globalThis.clicks), (Date.now() - began) / 1000];
     t.diagnostic(`${clicks} clicks, ${page.touches} touch, ${seconds} s`);
-    // The time is only told: other tests share the processor.
-    assert.ok(clicks < 10);
+    assert.ok(clicks < 10 && seconds < 60);
     assert.deepEqual([page.touches, await storedKeys(page)], [1, []]);
     await admin.getByRole("link", { name: `${MARKUP} (clerk@Org01)` }).waitFor();
 

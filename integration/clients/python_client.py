@@ -14,7 +14,7 @@ import runpy
 import sys
 import threading
 from contextlib import suppress
-from itertools import count, islice, takewhile
+from itertools import islice
 from pathlib import Path
 
 from wasmtime import wat2wasm
@@ -23,8 +23,18 @@ from minidlt import BadProof, Ledger, Refused, Rejected, User, edits, verify
 
 
 def submit(user):
-    """Print the ids of the transactions, and the heights of all blocks that came until the last was committed."""
+    """Print how many records were given, their transactions' ids, and the heights of all blocks until the last."""
     heights = []
+    given = 0
+
+    def records():
+        nonlocal given
+        reading = threading.Thread(target=sys.stdin.read, daemon=True)
+        reading.start()
+        while reading.is_alive():
+            given += 1
+            yield {"number": given - 1}
+
     with Ledger.open(user) as ledger, Ledger.open(user) as reader:
         start = ledger.status()["height"] + 1
         last = threading.Event()
@@ -38,16 +48,13 @@ def submit(user):
 
         following = threading.Thread(target=follow)
         following.start()
-        reading = threading.Thread(target=sys.stdin.read, daemon=True)
-        reading.start()
-        records = ({"number": number} for number in takewhile(lambda _: reading.is_alive(), count()))
-        committed = [(done.id, done.height) for done in ledger.submit_all(records)]
+        committed = [(done.id, done.height) for done in ledger.submit_all(records())]
         until[0] = max(height for _, height in committed)
         last.set()
         # So that there is another block after the last one.
         ledger.submit({"number": "last"}).committed()
         following.join(60)
-    print(json.dumps({"ids": [one for one, _ in committed], "start": start, "heights": heights}))
+    print(json.dumps({"given": given, "ids": [one for one, _ in committed], "start": start, "heights": heights}))
 
 
 def private(user, holder):

@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises";
 
 import { BadProof, Ledger, verify } from "../../node/clients/typescript/dist/index.js";
 
-/** Prints the ids of the transactions, and the heights of all blocks that came until the last was committed. */
+/** Prints how many records were given, their transactions' ids, and the heights of all blocks until the last. */
 async function submit(user) {
   const ledger = await Ledger.open(user);
   const start = (await ledger.status()).height + 1;
@@ -22,9 +22,10 @@ async function submit(user) {
     }
   })();
   const committed = [];
+  let given = 0;
   process.stdin.resume();
   function* records() {
-    for (let number = 0; !process.stdin.readableEnded; number++) yield { number };
+    while (!process.stdin.readableEnded) yield { number: given++ };
   }
   for await (const done of ledger.submitAll(records())) committed.push(done);
   until = committed.reduce((last, { height }) => Math.max(last, height), 0);
@@ -32,7 +33,7 @@ async function submit(user) {
   await (await ledger.submit({ number: "last" })).committed();
   await following;
   await ledger.close();
-  console.log(JSON.stringify({ ids: committed.map((done) => done.id), start, heights }));
+  console.log(JSON.stringify({ given, ids: committed.map((done) => done.id), start, heights }));
 }
 
 /** Prints each block and each revision of a lot. One record is committed before a recovery, and one only signed. */

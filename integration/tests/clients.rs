@@ -82,13 +82,15 @@ fn commits_each_record_once_while_nodes_are_killed(client: fn(&Cluster) -> Comma
     assert!(output.status.success(), "{output:?}");
     let said: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let ids: Vec<&str> = said["ids"].as_array().expect("ids").iter().filter_map(Value::as_str).collect();
-    assert!(!ids.is_empty() && ids.iter().collect::<BTreeSet<_>>().len() == ids.len());
+    let given: usize = serde_json::from_value(said["given"].clone()).expect("a count");
+    assert!(given > 0);
+    assert_eq!((ids.len(), ids.iter().collect::<BTreeSet<_>>().len()), (given, given));
     let chain = cluster.chain(1);
     let records = chain.iter().flat_map(|block| block["content"].as_array().expect("transactions"));
     let numbers = records.filter_map(|one| one["operation"]["record"]["contents"][0]["number"].as_u64());
     let mut numbers: Vec<u64> = numbers.collect();
     numbers.sort_unstable();
-    assert_eq!(numbers, (0..ids.len() as u64).collect::<Vec<_>>(), "each once");
+    assert_eq!(numbers, (0..given as u64).collect::<Vec<_>>(), "each once");
     assert!(ids.iter().step_by(997).all(|id| heights_of(&chain, id).len() == 1));
     let heights: Vec<u64> = serde_json::from_value(said["heights"].clone()).expect("heights");
     let start = said["start"].as_u64().expect("a height");

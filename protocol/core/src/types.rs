@@ -62,8 +62,10 @@ impl RulesVersion {
     pub const SECOND: Self = Self(2);
     /// Records can have a key.
     pub const THIRD: Self = Self(3);
+    /// Offers can be withdrawn, and a signature covers what a step changes and what a link names.
+    pub const FOURTH: Self = Self(4);
     /// The newest version that this program knows.
-    pub const LATEST: Self = Self::THIRD;
+    pub const LATEST: Self = Self::FOURTH;
 
     pub const fn new(version: u32) -> Self {
         Self(version)

@@ -46,20 +46,28 @@ shell_scripts() {
 
 check_shell() { shell_scripts | xargs -0 shellcheck --external-sources; }
 
-# ensure_prometheus: puts prometheus and promtool in PATH. Debian's packages are only unpacked: installing them would start
-# a server that listens on all addresses.
-ensure_prometheus() {
-    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/prometheus" tool
-    PATH="$PATH:$place/usr/bin"
-    # Up to Debian 12, the first package has both.
-    for tool in prometheus promtool; do
+# ensure_server NAME TOOL…: puts a server's tools in PATH. Debian's packages are only unpacked: installing them would start
+# a system service.
+ensure_server() {
+    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/$1" tool
+    PATH="$PATH:$place/usr/bin:$place/usr/sbin"
+    for tool in "${@:2}"; do
         ! command -v "$tool" >/dev/null || continue
-        command -v apt-get >/dev/null || die "$tool is needed: install Prometheus"
+        command -v apt-get >/dev/null || die "$tool is needed: install $1"
         as_root apt-get update -qq || say "the list of packages could not be updated; trying with the one there is"
         mkdir -p "$place"
         (cd "$place" && apt-get download -qq "$tool" && dpkg-deb --extract "$tool"_*.deb . && rm "$tool"_*.deb) ||
             die "Debian's package $tool could not be unpacked in $place"
     done
+}
+
+ensure_pgbouncer() {
+    local libraries
+    ensure_server pgbouncer pgbouncer
+    ! pgbouncer --version >/dev/null 2>&1 || return 0
+    # Their names differ between releases of Debian.
+    mapfile -t libraries < <(LC_ALL=C apt-cache depends pgbouncer | sed -n 's/^ *Depends: \(lib.*\(ares\|event\).*\)/\1/p')
+    install_packages "${libraries[@]}"
 }
 
 test_tools() {
@@ -80,7 +88,9 @@ test_tools() {
     ensure_build_tools
     ensure_wasm
     ensure_clang
-    ensure_prometheus
+    # Up to Debian 12, the first package has both tools.
+    ensure_server prometheus prometheus promtool
+    ensure_pgbouncer
     # A toolchain may lack rustfmt and clippy.
     cargo fmt --version >/dev/null 2>&1 && cargo clippy --version >/dev/null 2>&1 ||
         rustup component add rustfmt clippy ||

@@ -2,6 +2,7 @@
 
 use std::{
     fs::{self, File},
+    net::TcpStream,
     os::unix::{
         fs::{MetadataExt as _, chown},
         process::CommandExt as _,
@@ -16,7 +17,7 @@ use nix::{
 };
 use tempfile::TempDir;
 
-use crate::{free_base_port, run, until};
+use crate::{Foreground, free_base_port, run, until};
 
 /// The server refuses to run as root. Then it runs as `nobody`.
 const NOBODY: u32 = 65_534;
@@ -66,6 +67,37 @@ impl Postgres {
             .psql()
             .args(["--username", "postgres", "--dbname", "postgres", "--command", sql, "--host"])
             .arg(self.directory.path()));
+    }
+
+    /// Starts PgBouncer in transaction mode in front of it. Also returns the URL of the database there.
+    pub fn pooler(&self) -> (Foreground, String) {
+        let port = free_base_port(1);
+        // In turns, so that a client's next transaction gets another connection.
+        let settings = format!(
+            "[databases]\nledger = host=127.0.0.1 port={}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n\
+             unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n\
+             server_round_robin = 1\nlog_connections = 0\nlog_disconnections = 0\n",
+            self.port
+        );
+        for (name, text) in [("pooler.ini", settings), ("users", format!("\"analyst\" \"{}\"\n", Self::PASSWORD))] {
+            fs::write(self.directory.path().join(name), text).expect("written");
+            self.hand_over(&self.directory.path().join(name));
+        }
+        // It may be unpacked where `nobody` cannot reach it, so it changes its user itself.
+        let mut command = Command::new("pgbouncer");
+        command.args(is_root().then_some("--user=nobody")).arg("pooler.ini").current_dir(self.directory.path());
+        let pooler = Foreground::start(command);
+        until("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
+        (pooler, format!("postgresql://127.0.0.1:{port}/ledger"))
+    }
+
+    /// Starts it again as a standby, which only reads.
+    pub fn become_standby(&mut self) {
+        self.kill();
+        let signal = self.directory.path().join("data/standby.signal");
+        fs::write(&signal, "").expect("written");
+        self.hand_over(&signal);
+        self.resume();
     }
 
     /// Starts it again with TLS.

@@ -1,6 +1,7 @@
 //! `minidlt mirror` and `minidlt sql`, with real databases. Other programs read what they wrote: `psql`, and Python's SQLite.
 
 mod chain;
+mod connections;
 mod faults;
 mod kills;
 mod private;

@@ -80,7 +80,15 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
     let first = site.server.query("select _id from deal_private_history where _revision = 1");
     assert!(is_on_disk(SQLITE, "secret of D-1"));
     expect(&mut site.command("admin", &["private", "purge", &first]), 0, "");
+    site.server.query("create table kept as table ledger_private; grant all on all tables in schema public to bi");
+    let as_other_role = format!("{POSTGRES}?options=-crole%3Dbi");
+    site.mirror(&as_other_role, "--once", 1, "row-level security policy");
+    site.mirror(&as_other_role, "--verify", 0, "row security may hide private records");
     site.mirror_both();
+    site.both_give("select id from ledger_private", &foreign);
+    // What release 0.3.0 left behind under such a role.
+    site.server.query("insert into ledger_private table kept on conflict do nothing");
+    site.mirror(POSTGRES, "--once", 0, "has all blocks");
     site.both_give("select id from ledger_private", &foreign);
     assert!(!is_on_disk(SQLITE, "secret of D-1") && !is_on_disk(SQLITE, "secret of brief"));
     site.mirror(POSTGRES, "--once --private --redo-from 0", 0, "has all blocks");

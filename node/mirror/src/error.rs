@@ -40,7 +40,9 @@ pub enum Fault {
     Full(String),
     #[error("{0}; name a database that can be written to")]
     ReadOnly(String),
-    #[error("{0}; the role must own the database, or a schema that PGOPTIONS=-csearch_path=SCHEMA names")]
+    #[error(
+        "{0}; the role must own the database, or a schema that PGOPTIONS=-csearch_path=SCHEMA names, and the mirror's tables"
+    )]
     Rights(String),
     #[error("{0}; end the long transaction that another program has there")]
     Locked(String),

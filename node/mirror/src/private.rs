@@ -84,15 +84,17 @@ impl Contents {
     /// `None` if the database has no private records, and is to get none.
     pub async fn open(database: &Database, wanted: Option<Keeping>) -> Result<Option<Self>, MirrorError> {
         let keeping = match (database.has(PRIVATE.name).await?, wanted) {
-            (true, _) => Keeping::Database,
+            (true, _) => {
+                // Release 0.3.0 missed purges under a role that did not own the table.
+                database.delete(&format!("delete from ledger_private where {}", is_purged_from(0, 0))).await?;
+                Keeping::Database
+            }
             (false, None) => return Ok(None),
             (false, Some(keeping)) => {
                 if keeping == Keeping::Database {
                     database.hide_files()?;
                 }
-                database
-                    .execute(&format!("begin; {} commit", database.dialect().of(&keeping.of(PRIVATE_STEP))))
-                    .await?;
+                database.execute_atomically(&database.dialect().of(&keeping.of(PRIVATE_STEP))).await?;
                 keeping
             }
         };
@@ -124,14 +126,7 @@ impl Contents {
             self.due.get_or_insert_with(Instant::now);
         }
         if let Some(first) = rows.first().filter(|_| table == PURGES) {
-            let (height, position): (u64, u64) = (database.cell(first, 0)?, database.cell(first, 1)?);
-            let new = format!("ledger_purges where (height, position) >= ({height}, {position})");
-            let purged = format!(
-                "id in (select record from {new} union all
-                 select c.id from (select distinct tag, type, holders from {new}) p cross join ledger_commitments c
-                 where {IS_OF_SERIES})"
-            );
-            self.delete(database, &purged).await?;
+            self.delete(database, &is_purged_from(database.cell(first, 0)?, database.cell(first, 1)?)).await?;
         }
         Ok(())
     }
@@ -192,6 +187,16 @@ impl Contents {
         (self.due, self.lacking) = (None, lacking);
         Ok(())
     }
+}
+
+/// Whether a row of `ledger_private` is purged by this transaction or a later one.
+fn is_purged_from(height: u64, position: u64) -> String {
+    let new = format!("ledger_purges where (height, position) >= ({height}, {position})");
+    format!(
+        "id in (select record from {new} union all
+         select c.id from (select distinct tag, type, holders from {new}) p cross join ledger_commitments c
+         where {IS_OF_SERIES})"
+    )
 }
 
 /// The rows of `ledger_purges`. The database must have the commitments that they name.

@@ -11,7 +11,7 @@ use minidlt_protocol::{
 
 use crate::{
     batch::Place,
-    database::{Access, Database, Target, literal},
+    database::{Access, Database, Dialect, Target, literal},
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, News},
     layout::{self, BLOCKS, CHAIN, PRIVATE, Table},
@@ -56,6 +56,12 @@ pub async fn verify(
     let mut check = Check { database, began: now(), verdict: Verdict { height, ..Verdict::default() } };
     check.chain(session, progress).await?;
     if database.has(PRIVATE.name).await? && check.verdict.differences.is_empty() {
+        let is_filtered = "select 1 where row_security_active('ledger_private')";
+        if database.dialect() == Dialect::Postgres && !database.query(is_filtered).await?.is_empty() {
+            let warning =
+                "row security may hide private records from this role; to check all, verify as the tables' owner";
+            session.notices.warn(format_args!("{warning}"));
+        }
         match private {
             true => check.contents(session).await?,
             false => {

@@ -5,6 +5,7 @@ use std::{
     collections::BTreeMap,
     error::Error as _,
     fs,
+    hash::{BuildHasher as _, RandomState},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
 };
@@ -16,9 +17,9 @@ use openssl::{
 };
 use percent_encoding::percent_decode_str;
 use postgres_openssl::MakeTlsConnector;
-use tokio_postgres::Config;
+use tokio_postgres::{Config, config::LoadBalanceHosts};
 
-const VARIABLES: [(&str, &str); 16] = [
+const VARIABLES: [(&str, &str); 17] = [
     ("host", "PGHOST"),
     ("hostaddr", "PGHOSTADDR"),
     ("port", "PGPORT"),
@@ -31,20 +32,22 @@ const VARIABLES: [(&str, &str); 16] = [
     ("connect_timeout", "PGCONNECT_TIMEOUT"),
     ("channel_binding", "PGCHANNELBINDING"),
     ("target_session_attrs", "PGTARGETSESSIONATTRS"),
+    ("load_balance_hosts", "PGLOADBALANCEHOSTS"),
     ("sslmode", "PGSSLMODE"),
     ("sslrootcert", "PGSSLROOTCERT"),
     ("sslcert", "PGSSLCERT"),
     ("sslkey", "PGSSLKEY"),
 ];
-/// A server that is gone without a word is noticed within a minute.
+/// A server that is gone without a word is noticed within a minute. `tcp_user_timeout` is in milliseconds.
 const DEFAULTS: [(&str, &str); 6] = [
-    ("port", "5432"),
+    ("port", PORT),
     ("application_name", "minidlt mirror"),
     ("connect_timeout", "10"),
     ("keepalives_idle", "30"),
     ("keepalives_interval", "10"),
-    ("tcp_user_timeout", "60"),
+    ("tcp_user_timeout", "60000"),
 ];
+const PORT: &str = "5432";
 /// Where Debian's server has its socket.
 const SOCKETS: &str = "/var/run/postgresql";
 
@@ -54,6 +57,22 @@ type Parameters = BTreeMap<String, String>;
 pub struct Address {
     /// For people.
     pub name: String,
+    servers: Vec<Server>,
+    /// All servers are tried for the first of these, then for the next.
+    roles: &'static [Role],
+}
+
+/// The part of `target_session_attrs` that the driver does not check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    Any,
+    Primary,
+    Standby,
+}
+
+/// One host of an address. Each has its own line in `~/.pgpass`.
+#[derive(Clone)]
+pub struct Server {
     pub config: Config,
     pub tls: MakeTlsConnector,
 }
@@ -67,28 +86,94 @@ impl Address {
         if variable("PGSERVICE").is_some() {
             return Err("PGSERVICE is set, and files of services are not read; unset it".into());
         }
+        translate(&mut all)?;
         let mut add =
             |key: &str, value: Option<String>| value.map(|value| all.entry(key.into()).or_insert(value).clone());
         VARIABLES.iter().for_each(|(key, name)| drop(add(key, variable(name))));
         DEFAULTS.iter().for_each(|(key, value)| drop(add(key, Some((*value).into()))));
-        add("user", variable("USER"));
+        add("user", variable("USER").or_else(|| variable("LOGNAME")));
         let home = PathBuf::from(variable("HOME").unwrap_or_else(|| "/nonexistent".into()));
-        let host = all.get("hostaddr").cloned().unwrap_or_else(|| SOCKETS.into());
-        let host = all.entry("host".into()).or_insert(host).clone();
-        let (port, user) = (all["port"].clone(), all.get("user").cloned().unwrap_or_default());
-        let database = all.get("dbname").cloned().unwrap_or_else(|| user.clone());
+        let roles: &[Role] = match all.get("target_session_attrs").map(String::as_str) {
+            Some("primary") => &[Role::Primary],
+            Some("standby") => &[Role::Standby],
+            Some("prefer-standby") => &[Role::Standby, Role::Any],
+            _ => &[Role::Any],
+        };
+        if roles != [Role::Any] {
+            all.remove("target_session_attrs");
+        }
+        let hosts = by_host(&all)?;
+        let places = Vec::from_iter(hosts.iter().map(|one| format!("{}:{}", one["host"], one["port"]))).join(",");
+        let database = all.get("dbname").or(all.get("user")).map_or("", String::as_str);
+        let servers = hosts.into_iter().map(|one| Server::new(one, database, &home)).collect::<Result<_, _>>()?;
+        Ok(Self { name: format!("database {database} at {places}"), servers, roles })
+    }
+
+    /// The servers in the order in which to try them, each with the role that it must have.
+    pub fn attempts(&self) -> Vec<(&Server, Role)> {
+        let mut servers = Vec::from_iter(&self.servers);
+        if servers.iter().any(|server| server.config.get_load_balance_hosts() == LoadBalanceHosts::Random) {
+            servers.sort_by_cached_key(|_| RandomState::new().hash_one(0));
+        }
+        self.roles.iter().flat_map(|role| servers.iter().map(|server| (*server, *role))).collect()
+    }
+}
+
+impl Server {
+    fn new(mut all: Parameters, database: &str, home: &Path) -> Result<Self, String> {
         let passwords = all.remove("passfile").map_or_else(|| home.join(".pgpass"), Into::into);
         if !all.contains_key("password") {
-            let host = if host == SOCKETS { "localhost" } else { &host };
-            all.extend(password(&passwords, [host, &port, &database, &user])?.map(|found| ("password".into(), found)));
+            let host = if all["host"] == SOCKETS { "localhost" } else { &all["host"] };
+            let found =
+                password(&passwords, [host, &all["port"], database, all.get("user").map_or("", String::as_str)])?;
+            all.extend(found.map(|found| ("password".into(), found)));
         }
         let tls = tls(&mut all, &home.join(".postgresql"))?;
         let quoted =
             |(key, value): (&String, &String)| format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"));
         let config = all.iter().map(quoted).collect::<String>().parse::<Config>();
         let config = config.map_err(|error| error.source().map_or_else(|| error.to_string(), ToString::to_string))?;
-        Ok(Self { name: format!("database {database} at {host}:{port}"), config, tls })
+        Ok(Self { config, tls })
     }
+}
+
+/// Replaces the parameters of libpq that the driver knows by another name, or does not need.
+fn translate(all: &mut Parameters) -> Result<(), String> {
+    for (key, value) in std::mem::take(all) {
+        match (key.as_str(), value.as_str()) {
+            ("gssencmode", "require") => return Err("encryption by GSSAPI is not supported; use sslmode".into()),
+            ("client_encoding" | "fallback_application_name" | "gssencmode" | "sslcompression", _) => None,
+            ("keepalives_count", _) => all.insert("keepalives_retries".into(), value),
+            // An explicit `sslmode` sorts later, and replaces this.
+            ("ssl", "true") => all.insert("sslmode".into(), "require".into()),
+            _ => all.insert(key, value),
+        };
+    }
+    Ok(())
+}
+
+/// The parameters for each item of the lists `host`, `hostaddr` and `port`. An empty item means the default.
+fn by_host(all: &Parameters) -> Result<Vec<Parameters>, String> {
+    let [hosts, addresses, ports] = ["host", "hostaddr", "port"]
+        .map(|key| Vec::from_iter(all.get(key).into_iter().flat_map(|list| list.split(','))));
+    let count = hosts.len().max(addresses.len()).max(1);
+    let ports = if ports.len() == 1 { ports.repeat(count) } else { ports };
+    if [&hosts, &addresses, &ports].iter().any(|list| !list.is_empty() && list.len() != count) {
+        return Err(
+            "host, hostaddr and port list different numbers of servers; give one of each for every server".into()
+        );
+    }
+    let of_host = |at: usize| {
+        let [host, address, port] =
+            [&hosts, &addresses, &ports].map(|list| list.get(at).copied().filter(|item| !item.is_empty()));
+        let mut one = all.clone();
+        one.remove("hostaddr");
+        one.extend(address.map(|address| ("hostaddr".into(), address.into())));
+        one.insert("host".into(), host.or(address).unwrap_or(SOCKETS).into());
+        one.insert("port".into(), port.unwrap_or(PORT).into());
+        one
+    };
+    Ok((0..count).map(of_host).collect())
 }
 
 /// Of `USER:PASSWORD@HOST:PORT,…/DATABASE?KEY=VALUE&…`, where all may be missing.
@@ -188,6 +273,8 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
 
 #[cfg(test)]
 mod tests {
+    use tokio_postgres::config::SslMode;
+
     use super::*;
 
     fn parse(url: &str, variables: &[(&str, &str)]) -> Result<Address, String> {
@@ -199,10 +286,10 @@ mod tests {
         let variables = [("PGHOST", "other"), ("PGPORT", "6000"), ("PGUSER", "bi"), ("PGPASSWORD", "of variable")];
         let address = parse("ann:a%2F'b%5C@db/books?options=-csearch_path%3Dx", &variables).unwrap();
         assert_eq!(address.name, "database books at db:6000");
-        let Address { config, .. } = address;
+        let config = &address.servers[0].config;
         assert_eq!((config.get_user(), config.get_password()), (Some("ann"), Some(&b"a/'b\\"[..])));
         assert_eq!(config.get_options(), Some("-csearch_path=x"));
-        assert_eq!(parse("[::1]:1,db:2", &variables).unwrap().config.get_ports(), [1, 2]);
+        assert_eq!(parse("[::1]:1,db", &variables).unwrap().name, "database bi at ::1:1,db:5432");
 
         let home = tempfile::tempdir().unwrap();
         let (file, variables) =
@@ -211,7 +298,26 @@ mod tests {
         fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
         assert!(parse("/books", &variables).is_err_and(|said| said.contains("chmod 600")));
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
-        assert_eq!(parse("/books", &variables).unwrap().config.get_password(), Some(&b"a:b"[..]));
+        assert_eq!(parse("/books", &variables).unwrap().servers[0].config.get_password(), Some(&b"a:b"[..]));
+        let servers = parse("db,localhost,third/other", &variables).unwrap().servers;
+        let passwords = Vec::from_iter(servers.iter().map(|server| server.config.get_password()));
+        assert_eq!(passwords, [Some(&b"wrong"[..]), Some(b"a:b"), None]);
+    }
+
+    #[test]
+    fn parameters_mean_what_they_mean_in_libpq() {
+        let servers = parse("%2Ftmp,db?keepalives_count=4&ssl=true&gssencmode=disable", &[]).unwrap().servers;
+        let modes = Vec::from_iter(servers.iter().map(|server| server.config.get_ssl_mode()));
+        assert_eq!(modes, [SslMode::Disable, SslMode::Require], "only the socket goes without TLS");
+        assert_eq!(servers[1].config.get_keepalives_retries(), Some(4));
+        assert_eq!(servers[1].config.get_tcp_user_timeout().map(|time| time.as_secs()), Some(60));
+
+        let address = parse("a:1,b:2?target_session_attrs=prefer-standby", &[]).unwrap();
+        let attempts = address.attempts().into_iter().map(|(server, role)| (server.config.get_ports()[0], role));
+        assert_eq!(Vec::from_iter(attempts), [(1, Role::Standby), (2, Role::Standby), (1, Role::Any), (2, Role::Any)]);
+        for url in ["a,b?port=1,2,3", "a,b?hostaddr=127.0.0.1", "a?target_session_attrs=main", "a?gssencmode=require"] {
+            assert!(parse(url, &[]).is_err(), "{url}");
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! PostgreSQL and SQLite behind one set of calls. Values go in and come out as text.
 
 mod address;
+mod connection;
 mod postgres;
 mod sqlite;
 
@@ -114,7 +115,7 @@ enum Engine {
 macro_rules! call {
     ($database:expr, $method:ident($($argument:expr),*)) => {
         match &$database.engine {
-            Engine::Postgres(engine) => postgres::in_time(engine.$method($($argument),*)).await,
+            Engine::Postgres(engine) => engine.run(engine.$method($($argument),*)).await,
             Engine::Sqlite(engine) => engine.$method($($argument),*),
         }
         .map_err(|fault| $database.fault(fault))
@@ -185,16 +186,28 @@ impl Database {
     /// Writes the cells as the database would give them back.
     pub async fn normalise(&self, table: Table, rows: &mut [Row]) -> Result<(), MirrorError> {
         let Engine::Postgres(engine) = &self.engine else { return Ok(()) };
-        postgres::in_time(engine.normalise(table, rows)).await.map_err(|fault| self.fault(fault))
+        engine.run(engine.normalise(table, rows)).await.map_err(|fault| self.fault(fault))
     }
 
+    /// The transaction ends when `commit` or `rollback` is executed, as a script of its own.
     pub async fn begin(&self) -> Result<(), MirrorError> {
-        self.execute(if self.sqlite().is_some() { "begin immediate" } else { "begin" }).await
+        self.begin_by(if self.sqlite().is_some() { "begin immediate" } else { "begin" }).await
     }
 
     /// From here on, it sees no more of what others write.
     pub async fn begin_snapshot(&self) -> Result<(), MirrorError> {
-        self.execute(if self.sqlite().is_some() { "begin" } else { "begin isolation level repeatable read" }).await
+        self.begin_by(if self.sqlite().is_some() { "begin" } else { "begin isolation level repeatable read" }).await
+    }
+
+    async fn begin_by(&self, statement: &str) -> Result<(), MirrorError> {
+        let Engine::Postgres(engine) = &self.engine else { return self.execute(statement).await };
+        engine.begin(statement).await.map_err(|fault| self.fault(fault))
+    }
+
+    pub async fn execute_atomically(&self, script: &str) -> Result<(), MirrorError> {
+        self.begin().await?;
+        self.execute(script).await?;
+        self.execute("commit").await
     }
 
     /// The first cell of the first row, unless that is null or missing.

@@ -1,19 +1,28 @@
 //! A copy in PostgreSQL. It needs no right but that to make tables in its schema, the first of the `search_path`.
+//!
+//! A pooler such as PgBouncer may give the server's connection to another client after each transaction. So every
+//! statement runs in a transaction, and settings and prepared statements end with it.
 
-use std::{error::Error as _, pin::pin, time::Duration};
+use std::{
+    pin::pin,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
+};
 
 use bytes::Bytes;
 use futures_util::SinkExt as _;
-use minidlt_client::follower::Task;
 use serde_json::json;
 use tokio::time::timeout;
-use tokio_postgres::{Client, Error, SimpleQueryMessage, error::SqlState, types::Type};
+use tokio_postgres::types::Type;
 
-use super::{Access, address::Address, literal};
+use super::{
+    Access,
+    address::{Address, Role, Server},
+    connection::{Connection, LOGIN_TIME, in_time},
+    literal,
+};
 use crate::{error::Fault, layout::Table, row::Row};
 
-/// Limit: the time for connecting and logging in.
-const LOGIN_TIME: Duration = Duration::from_secs(30);
 /// Limit: the time for one statement. Then the server counts as away.
 const STATEMENT_TIME: Duration = Duration::from_secs(1_800);
 /// So much of a `COPY` is sent at once.
@@ -23,43 +32,86 @@ const OLDEST: u32 = 15;
 const LOCK_CLASS: i32 = 0x6d64_6c74;
 const SCHEMA: &str = "(select oid from pg_namespace where nspname = current_schema())";
 
-/// Whatever the role's settings are. The server notices within a minute that a mirror's machine is gone, and frees its lock.
-/// All our queries go by an index, but fresh tables have no statistics that would tell the planner so.
+/// Whatever the role's settings are. All our queries go by an index, but fresh tables have no statistics that would tell
+/// the planner so. Servers before version 17 have no `transaction_timeout`.
+const SETTINGS: &str = "
+    set local standard_conforming_strings = on; set local timezone = 'UTC'; set local datestyle = iso;
+    set local client_min_messages = error; set local lock_timeout = '3s';
+    set local statement_timeout = 0; set local idle_in_transaction_session_timeout = 0;
+    set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off; set local jit = off;
+    select set_config('transaction_timeout', '0', true) where current_setting('transaction_timeout', true) <> '0'";
+/// Makes a statement fail if a policy could hide rows from it. Otherwise a purge would silently delete nothing.
+const FOR_WRITING: &str = "set local row_security = off";
+/// Only without a pooler. The server notices within a minute that a mirror's machine is gone, and frees its lock.
 const SESSION: &str = "
-    set standard_conforming_strings = on; set timezone = 'UTC'; set datestyle = iso; set client_min_messages = error;
-    set statement_timeout = 0; set idle_session_timeout = 0; set idle_in_transaction_session_timeout = 0;
-    set lock_timeout = '3s'; set tcp_keepalives_idle = 30; set tcp_keepalives_interval = 10; set tcp_keepalives_count = 3;
-    set enable_seqscan = off; set enable_hashjoin = off; set enable_mergejoin = off; set jit = off";
+    set idle_session_timeout = 0; set tcp_keepalives_idle = 30; set tcp_keepalives_interval = 10; set tcp_keepalives_count = 3";
 
 pub struct Postgres {
-    client: Client,
-    _connection: Task<()>,
-}
-
-pub async fn in_time<T>(call: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
-    timeout(STATEMENT_TIME, call).await.map_err(|_| late(STATEMENT_TIME))?
-}
-
-fn late(time: Duration) -> Fault {
-    Fault::Away(format!("no answer within {} s", time.as_secs()))
+    connection: Connection,
+    /// Behind a pooler, the writer's lock belongs to a transaction that stays open on this second connection. That
+    /// transaction has no id and keeps no snapshot, so it does not hold back `VACUUM`.
+    lock: Option<Connection>,
+    access: Access,
+    is_in_transaction: AtomicBool,
 }
 
 impl Postgres {
     pub async fn open(address: &Address, access: Access) -> Result<Self, Fault> {
-        let open = async {
-            let (client, connection) = address.config.connect(address.tls.clone()).await?;
-            // The next call tells of an error.
-            let server = Self { client, _connection: Task::spawn(async { drop(connection.await) }) };
-            server.check().await?;
-            server.execute(SESSION).await?;
-            if access == Access::Write {
-                // It waits a moment: the server may not have noticed yet that the last mirror was killed.
-                let locked = server.execute(&format!("select pg_advisory_lock({LOCK_CLASS}, {SCHEMA}::integer)")).await;
-                locked.map_err(|fault| if matches!(fault, Fault::Locked(_)) { Fault::Occupied } else { fault })?;
+        let (connection, server) = Connection::to_any(address).await?;
+        let mut database = Self { connection, lock: None, access, is_in_transaction: AtomicBool::new(false) };
+        in_time(LOGIN_TIME, database.set_up(server)).await?;
+        if database.lock.is_some() {
+            let said = "the pooler has no second connection free, and a mirror needs two; raise its pool_size";
+            timeout(LOGIN_TIME, database.execute("select 1")).await.map_err(|_| Fault::Other(said.into()))??;
+        }
+        Ok(database)
+    }
+
+    async fn set_up(&mut self, server: &Server) -> Result<(), Fault> {
+        self.check().await?;
+        let is_pooled = self.is_pooled(server).await?;
+        if !is_pooled {
+            self.execute(SESSION).await?;
+        }
+        // It waits a moment for the lock: the server may not have noticed yet that the last mirror was killed.
+        let key = format!("{LOCK_CLASS}, {SCHEMA}::integer");
+        let locked = match self.access {
+            Access::Read => Ok(()),
+            Access::Write if is_pooled => {
+                let script =
+                    format!("begin isolation level read committed; {SETTINGS}; select pg_advisory_xact_lock({key})");
+                self.lock.insert(Connection::to(server, Role::Any).await?).execute(&script).await
             }
-            Ok(server)
+            Access::Write => self.run(self.execute(&format!("select pg_advisory_lock({key})"))).await,
         };
-        timeout(LOGIN_TIME, open).await.map_err(|_| late(LOGIN_TIME))?
+        locked.map_err(|fault| if matches!(fault, Fault::Locked(_)) { Fault::Occupied } else { fault })
+    }
+
+    /// A pooler logs in by itself, so the session did not begin with our `application_name`.
+    async fn is_pooled(&self, server: &Server) -> Result<bool, Fault> {
+        let first = self.query("select reset_val from pg_settings where name = 'application_name'").await?;
+        Ok(first.first().and_then(|row| row[0].as_deref()) != server.config.get_application_name())
+    }
+
+    /// `begin` is the statement that begins it.
+    pub async fn begin(&self, begin: &str) -> Result<(), Fault> {
+        if let Some(lock) = &self.lock {
+            // Fails if the lock was lost with its connection.
+            in_time(STATEMENT_TIME, lock.execute("select 1")).await?;
+        }
+        self.is_in_transaction.store(true, Relaxed);
+        let more = if self.access == Access::Write { FOR_WRITING } else { "" };
+        in_time(STATEMENT_TIME, self.execute(&format!("{begin}; {SETTINGS}; {more}"))).await
+    }
+
+    /// Makes one of the calls below: in the open transaction, or else in one of its own.
+    pub async fn run<T>(&self, call: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
+        if self.is_in_transaction.load(Relaxed) {
+            return in_time(STATEMENT_TIME, call).await;
+        }
+        self.begin("begin").await?;
+        let result = in_time(STATEMENT_TIME, call).await?;
+        in_time(STATEMENT_TIME, self.execute("commit")).await.map(|()| result)
     }
 
     async fn check(&self) -> Result<(), Fault> {
@@ -79,24 +131,23 @@ impl Postgres {
     }
 
     pub async fn execute(&self, script: &str) -> Result<(), Fault> {
-        Ok(self.client.batch_execute(script).await?)
+        if matches!(script, "commit" | "rollback") {
+            self.is_in_transaction.store(false, Relaxed);
+        }
+        self.connection.execute(script).await
     }
 
     pub async fn query(&self, select: &str) -> Result<Vec<Row>, Fault> {
-        let rows = self.client.simple_query(select).await?.into_iter().filter_map(|message| match message {
-            SimpleQueryMessage::Row(row) => Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect()),
-            _ => None,
-        });
-        Ok(rows.collect())
+        self.connection.query(select).await
     }
 
     pub async fn delete(&self, statement: &str) -> Result<u64, Fault> {
-        Ok(self.client.execute(statement, &[]).await?)
+        Ok(self.connection.client.execute(statement, &[]).await?)
     }
 
     pub async fn insert(&self, table: Table, rows: &[Row]) -> Result<(), Fault> {
         let copy = format!("copy {} ({}) from stdin", table.name, table.columns);
-        let (mut sink, mut text) = (pin!(self.client.copy_in::<_, Bytes>(&copy).await?), Vec::new());
+        let (mut sink, mut text) = (pin!(self.connection.client.copy_in::<_, Bytes>(&copy).await?), Vec::new());
         for row in rows {
             put_line(&mut text, row);
             if text.len() >= PIECE_BYTES {
@@ -128,7 +179,8 @@ impl Postgres {
         if rows.is_empty() {
             return Ok(());
         }
-        let statement = self.client.prepare(&format!("select {} from {}", table.columns, table.name)).await?;
+        let statement =
+            self.connection.client.prepare(&format!("select {} from {}", table.columns, table.name)).await?;
         for (at, column) in statement.columns().iter().enumerate() {
             if [Type::JSONB, Type::TIMESTAMPTZ, Type::BOOL].contains(column.type_()) {
                 let cells = literal(&json!(Vec::from_iter(rows.iter().map(|row| &row[at]))).to_string());
@@ -156,30 +208,4 @@ fn put_line(text: &mut Vec<u8>, row: &Row) {
         }
     }
     text.push(b'\n');
-}
-
-impl From<Error> for Fault {
-    fn from(error: Error) -> Self {
-        let Some(refusal) = error.as_db_error() else {
-            let said = error.source().map_or_else(|| error.to_string(), |cause| format!("{error}: {cause}"));
-            return match said {
-                _ if said.contains("password") => Self::Login(said),
-                _ if said.contains("TLS") => Self::Other(format!("{said}; look at sslmode and sslrootcert")),
-                _ => Self::Away(said),
-            };
-        };
-        // Its details may show a row.
-        let said = refusal.message().to_owned();
-        match refusal.code().clone() {
-            SqlState::DISK_FULL => Self::Full(said),
-            SqlState::READ_ONLY_SQL_TRANSACTION => Self::ReadOnly(said),
-            SqlState::INSUFFICIENT_PRIVILEGE => Self::Rights(said),
-            SqlState::LOCK_NOT_AVAILABLE => Self::Locked(said),
-            SqlState::INVALID_PASSWORD | SqlState::INVALID_AUTHORIZATION_SPECIFICATION => Self::Login(said),
-            SqlState::INVALID_CATALOG_NAME => Self::Other(format!("{said}; make it with createdb")),
-            SqlState::UNIQUE_VIOLATION => Self::Edited(said),
-            SqlState::UNDEFINED_TABLE | SqlState::UNDEFINED_COLUMN => Self::lost(&said),
-            _ => Self::Other(said),
-        }
-    }
 }

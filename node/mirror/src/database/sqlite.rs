@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use rusqlite::{Connection, Error, ErrorCode, OpenFlags, params_from_iter, types::ValueRef};
+use rusqlite::{Connection, Error, ErrorCode, FileControl, MAIN_DB, OpenFlags, params_from_iter, types::ValueRef};
 
 use super::{Access, literal};
 use crate::{error::Fault, layout::Table, row::Row};
@@ -40,6 +40,8 @@ impl Sqlite {
         };
         let connection = Connection::open_with_flags(&path, flags)?;
         connection.busy_timeout(BUSY_TIME)?;
+        // A reader who cannot write to the directory needs the files `-wal` and `-shm`. The log is still emptied on closing.
+        connection.file_control(Some(MAIN_DB), FileControl::PersistWal(&mut 1))?;
         connection.execute_batch(if lock.is_some() { FOR_WRITING } else { "pragma temp_store = memory" })?;
         Ok(Self { connection, path, _lock: lock })
     }

@@ -79,7 +79,7 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     if steps.is_empty() {
         return Ok(());
     }
-    database.execute(&format!("begin; {} commit", database.dialect().of(&steps.concat()))).await
+    database.execute_atomically(&database.dialect().of(&steps.concat())).await
 }
 
 /// For those who only read.
@@ -131,7 +131,7 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
     if database.has(PRIVATE.name).await? {
         script += "delete from ledger_private;";
     }
-    database.execute(&format!("begin; {script} commit")).await
+    database.execute_atomically(&script).await
 }
 
 #[cfg(test)]

@@ -83,7 +83,9 @@ impl KeyFiles {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        fs::hard_link(&self.0, &former)?;
+        // Not every file system has hard links.
+        fs::hard_link(&self.0, &former)
+            .or_else(|_| fs::copy(&self.0, &former).and_then(|_| File::open(&former)?.sync_all()))?;
         fs::rename(self.next(), &self.0)?;
         sync_parent(&self.0)
     }

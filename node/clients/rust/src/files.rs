@@ -10,6 +10,7 @@ use std::{
 
 use minidlt_import::text::as_utf_8;
 use minidlt_protocol::contract::{self, MAX_MODULE_BYTES, ModuleBytes};
+use tempfile::NamedTempFile;
 
 use crate::error::ClientError;
 
@@ -100,11 +101,45 @@ fn write_synced(path: &Path, mode: Option<u32>, content: &[u8]) -> io::Result<()
     file.sync_all()
 }
 
+/// Gives a temporary file its name. Fails with `AlreadyExists` if another file has that name.
+pub(crate) fn persist_new(file: NamedTempFile, path: &Path) -> io::Result<()> {
+    // Closed first: a mount of an object store uploads a file only then.
+    file.into_temp_path().persist_noclobber(path).or_else(|failed| rename_if_free(&failed.path, path))
+}
+
+/// For file systems with neither hard links nor `RENAME_NOREPLACE`, such as mounts of rclone. They refuse those with
+/// various errors. This is not atomic: a file that appears between the check and the rename is replaced.
+pub(crate) fn rename_if_free(file: &Path, path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(_) => Err(io::ErrorKind::AlreadyExists.into()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => fs::rename(file, path),
+        Err(error) => Err(error),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::symlink;
 
     use super::*;
+
+    #[test]
+    fn new_file_replaces_no_other_with_or_without_hard_links() {
+        let ways: [fn(NamedTempFile, &Path) -> io::Result<()>; 2] =
+            [persist_new, |file, path| rename_if_free(file.path(), path)];
+        for persist in ways {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("file");
+            let results = ["first", "second"].map(|text| {
+                let file = NamedTempFile::new_in(&directory).unwrap();
+                fs::write(&file, text).unwrap();
+                persist(file, &path).map_err(|error| error.kind())
+            });
+            assert_eq!(results, [Ok(()), Err(io::ErrorKind::AlreadyExists)]);
+            assert_eq!(fs::read_to_string(&path).unwrap(), "first");
+            assert_eq!(fs::read_dir(&directory).unwrap().count(), 1);
+        }
+    }
 
     #[test]
     fn refused_module_is_named_with_the_reason() {

@@ -17,6 +17,7 @@ use tempfile::NamedTempFile;
 
 use crate::{
     error::ClientError,
+    files::persist_new,
     transport::{node::NodeClient, url::escaped},
 };
 
@@ -141,7 +142,7 @@ impl NodeClient {
         let mut part = NamedTempFile::new_in(directory).map_err(failed)?;
         self.write_attachment(record, attachment, part.as_file_mut()).await?;
         part.as_file().sync_all().map_err(failed)?;
-        part.persist_noclobber(&path).map_err(|error| failed(error.error))?;
+        persist_new(part, &path).map_err(failed)?;
         Ok(path)
     }
 

@@ -44,8 +44,8 @@ impl NewFile {
     /// It is on disk when this returns. A file that has the name already stays as it is.
     pub fn finish(self) -> io::Result<()> {
         self.file.as_file().sync_all()?;
-        match self.file.persist_noclobber(&self.path) {
-            Err(failed) if failed.error.kind() != ErrorKind::AlreadyExists => Err(failed.error),
+        match files::persist_new(self.file, &self.path) {
+            Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
             _ => sync_parent(&self.path),
         }
     }

@@ -31,7 +31,7 @@ use super::{
 };
 use crate::{
     error::ClientError,
-    files::{in_place, read, write_atomic},
+    files::{in_place, read, rename_if_free, write_atomic},
 };
 
 const VERSION: u32 = 1;
@@ -213,13 +213,7 @@ fn is_named(state: &State, out: &Path) -> bool {
 
 /// Gives a file a name that must not exist yet. The old name may remain.
 fn name(file: &Path, name: &Path) -> io::Result<()> {
-    match fs::hard_link(file, name) {
-        // Some file systems, such as those of USB sticks, have no hard links.
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists && name.symlink_metadata().is_err() => {
-            fs::rename(file, name)
-        }
-        linked => linked,
-    }
+    fs::hard_link(file, name).or_else(|_| rename_if_free(file, name))
 }
 
 /// Whether both paths are names of the same file.

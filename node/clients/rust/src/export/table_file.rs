@@ -20,7 +20,7 @@ use super::{
     table::{Row, Table, put_heading, put_rows},
     workbook,
 };
-use crate::error::ClientError;
+use crate::{error::ClientError, files::persist_new};
 
 /// What an error says could not be done with the file.
 const WRITTEN: &str = "be written";
@@ -86,12 +86,12 @@ impl TableFile {
             self.part = workbook;
         }
         self.part.as_file().sync_all().map_err(failed(&self.out, WRITTEN))?;
-        match self.part.persist_noclobber(&self.out) {
-            Ok(_) => {}
-            Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => {
+        match persist_new(self.part, &self.out) {
+            Ok(()) => {}
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 return Err(FileError::Came(self.out).into());
             }
-            Err(error) => return Err(failed(&self.out, WRITTEN)(error.error).into()),
+            Err(error) => return Err(failed(&self.out, WRITTEN)(error).into()),
         }
         sync_parent(&self.out).map_err(failed(&self.out, WRITTEN))?;
         Ok(self.count)

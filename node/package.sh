@@ -73,7 +73,7 @@ Architecture: $architecture
 Maintainer: minidlt maintainers
 Section: database
 Priority: optional
-Depends: adduser, $(libraries)
+Depends: adduser, ca-certificates, $(libraries)
 Installed-Size: $(du -sk "$stage/usr" | cut -f 1)
 Description: permissioned ledger between organisations
  Each organisation runs its own node. The nodes agree on one order of signed

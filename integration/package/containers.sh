@@ -35,6 +35,7 @@ mkdir "$work/package"
 cp "$package" "$work/package/"
 "$engine" build --build-arg BASE=minidlt-test-base --tag minidlt --file "$root/node/Containerfile" "$work/package" >&2
 [ "$("$engine" run --rm --entrypoint id minidlt --user)" -ne 0 ] || die "the container runs as root"
+"$engine" run --rm --entrypoint test minidlt -s /etc/ssl/certs/ca-certificates.crt || die "the container has no public CAs"
 
 cp --recursive "$root/node/compose" "$work/compose"
 export OWNER=1000

@@ -13,6 +13,7 @@ for debian in $(printf '%s\n' "$oldest" "$newest" | uniq); do
     unpack "$debian" "$place"
     SECONDS=0
     inside "$place" apt-get install -y -qq ./minidlt.deb >&2
+    [ -s "$place/etc/ssl/certs/ca-certificates.crt" ] || die "the package brings no public CAs on $debian"
     own_loopback
     # The nodes that it leaves running end with where they run.
     said="$(inside "$place" timeout "$PATIENCE_SECONDS" minidlt demo --detach)"

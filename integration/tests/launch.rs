@@ -7,6 +7,7 @@
 
 use std::{
     env, fs,
+    net::TcpListener,
     path::{Path, PathBuf},
     process::{Command, Output, Stdio},
     thread,
@@ -18,6 +19,7 @@ use tempfile::TempDir;
 
 /// Exit code after Ctrl-C, according to the script's help.
 const ENDED_BY_CTRL_C: i32 = 130;
+const COMMITTED: &str = "\n560 committed, 0 rejected, 0 dumped\n";
 /// Time limit for the whole run, including cargo's check that nothing has to be built.
 const LAUNCHED_WITHIN: Duration = Duration::from_secs(90);
 /// Environment variables that cargo sets for tests, and those that nodes read as settings. A user's shell has neither.
@@ -93,7 +95,8 @@ fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
         let line = format!("\nnode{node}  https://127.0.0.1:{port}  log {}\n", log.display());
         assert!(seen.contains(&line), "{line}: {seen}");
     }
-    assert!(seen.ends_with("\n560 committed, 0 rejected, 0 dumped\nrunning; Ctrl-C stops all nodes"), "{seen}");
+    assert!(seen.contains(COMMITTED), "{seen}");
+    link_signs_in(&seen, place.base_port + 3);
 
     assert_eq!(launched.interrupt(), Some(ENDED_BY_CTRL_C), "{:?}", launched.seen);
     assert_eq!(launched.seen.last().map(String::as_str), Some("stopped: 4 nodes"), "{:?}", launched.seen);
@@ -102,8 +105,24 @@ fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
     detached_nodes_run_on_until_they_are_stopped(&place);
 }
 
+fn link_signs_in(said: &str, port: u16) {
+    let url = format!("http://localhost:{port}");
+    let link = said.split_once(&format!("\nopen the console as trader@Org01:  {url}/#/link/"));
+    let (token, _key) = link.and_then(|(_, rest)| rest.split_once('/')).unwrap_or_else(|| panic!("no link: {said}"));
+    let (route, body) = (format!("{url}/v1/sign-in/link"), format!(r#"{{"token": "{token}"}}"#));
+    let answer =
+        run(Command::new("curl").args(["--silent", "--fail", "--include", "--noproxy", "*", "--json", &body, &route]));
+    assert!(answer.contains("set-cookie: "), "{answer}");
+}
+
 /// Runs the script again on the existing network, which keeps its ports.
 fn detached_nodes_run_on_until_they_are_stopped(place: &Place) {
+    let _as_an_archive = TcpListener::bind(("127.0.0.1", place.base_port + 3)).expect("the port is free");
+    let said = run(&mut launch_sh(&["4", "--data", "integration/data/trades.csv", "--detach"], &place.network));
+    assert!(said.contains(COMMITTED), "{said}");
+    link_signs_in(&said, place.base_port + 6);
+    assert!(place.finish(&["stop"]).status.success());
+
     let said = run(&mut launch_sh(&["4", "--detach"], &place.network));
     let stop = format!("left running; stop with: node/launch.sh stop --dir {}", place.network.display());
     assert_eq!(said.lines().last(), Some(&*stop), "{said}");

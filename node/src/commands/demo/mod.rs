@@ -106,7 +106,7 @@ pub struct Demo {
     /// Leave the nodes running; `minidlt demo stop` stops them
     #[arg(long)]
     detach: bool,
-    /// Name this script in messages, because the user stops the nodes with it, and print only what it always printed
+    /// Name this script in messages, because the user stops the nodes with it, and fetch no receipt
     #[arg(long, value_name = "SCRIPT", hide = true)]
     run_by: Option<String>,
 }
@@ -256,9 +256,7 @@ impl Demo {
             }
             None => None,
         };
-        if self.run_by.is_none() {
-            interrupts.unless_told(print_links(&users)).await?;
-        }
+        interrupts.unless_told(print_links(&users)).await?;
 
         if self.detach {
             cluster.leave();

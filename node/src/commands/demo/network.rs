@@ -104,12 +104,13 @@ impl Place {
         self.addresses().try_for_each(|address| check_free(&node, address))
     }
 
-    /// The port after its others, unless it has an address for signing in or that port is taken. It is not written to
-    /// the node's file, which earlier releases would then refuse.
+    /// A free port after its others, unless it has an address for signing in: by default 3404, or 3407 if an archive's
+    /// service has that. It is not written to the node's file, which earlier releases would then refuse.
     pub fn free_for_sign_in(&self, all: &[Self]) -> Option<SocketAddr> {
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.health.port().checked_add(1)?));
-        let is_of_a_node = all.iter().flat_map(Self::addresses).any(|one| one.port() == address.port());
-        (self.sign_in.is_none() && !is_of_a_node && listen(address).is_ok()).then_some(address)
+        let ports = [1, 4].into_iter().filter_map(|after| self.health.port().checked_add(after));
+        let ports = ports.filter(|port| all.iter().flat_map(Self::addresses).all(|one| one.port() != *port));
+        let mut addresses = ports.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        addresses.find(|address| self.sign_in.is_none() && listen(*address).is_ok())
     }
 
     fn addresses(&self) -> impl Iterator<Item = SocketAddr> {

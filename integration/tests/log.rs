@@ -39,6 +39,14 @@ fn json_log_has_named_fields_and_no_private_content() {
     logged(&cluster, 0, json!({"level": "debug", "height": 1, "transactions": 1}));
     logged(&cluster, 0, json!({"caller": "trader@Org01", "transaction": id}));
 
+    let put = |path: &str, body: &str| cluster.request(0, "admin", path, &["--request", "PUT", "--json", body]).0;
+    assert_eq!(put("/v1/admin/log-level", r#"{"level": "error"}"#), 200);
+    done(&cluster, "admin", &["private", "show", id]);
+    logged(&cluster, 0, json!({"caller": "admin@Org01", "transaction": id}));
+    assert_eq!(put("/v1/users/trader@Org01/display-name", r#"{"display_name": "confidential"}"#), 200);
+    logged(&cluster, 0, json!({"message": "admin@Org01 has changed the display name of trader@Org01"}));
+    assert_eq!(put("/v1/admin/log-level", r#"{"level": "info"}"#), 200);
+
     assert_eq!(cluster.request(0, "admin", "/v1/admin/stop", &["--request", "POST"]).0, 202);
     assert_eq!(cluster.exit_code(0), Some(0));
     logged(&cluster, 0, json!({"caller": "admin@Org01", "message": "admin@Org01 stops this node"}));

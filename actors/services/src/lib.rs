@@ -12,13 +12,14 @@
 //! | [`metrics`] | counts, for `/metrics` |
 //! | [`disk`] | measures the disk, and warns before it is full |
 //! | [`throttle`] | spreads large transfers over time |
-//! | [`log_limit`] | bounds what others can make a node log |
+//! | [`audit`], [`log_limit`] | log who did what, at every level; bound what others can make a node log |
 //! | [`clock`], [`clocks`] | read the clock, nowhere else; measure how far other nodes' clocks are off |
 //! | [`programs`] | tells which versions of the rules other nodes' programs know |
 //! | [`ledger_clock`] | tells the time by which transactions and blocks are judged |
 
 #![forbid(unsafe_code)]
 
+pub mod audit;
 pub mod blocking;
 pub mod clock;
 pub mod clocks;

@@ -12,7 +12,7 @@ use minidlt_wire::{DisplayNames, NamedUser, NewDisplayName, ProblemKind};
 use super::submit::is_up_to_date;
 use crate::{
     State,
-    server::{auth::By, body, parameters::part, problem::Problem},
+    server::{audit, auth::By, body, parameters::part, problem::Problem},
 };
 
 pub async fn list(state: web::Data<State>) -> HttpResponse {
@@ -58,7 +58,10 @@ pub async fn put(
     }
     let not_set =
         |error: &dyn std::error::Error| Problem::not_ready(format!("the display name is not changed: {error}"));
-    let set = state.api.display_names.set.send(SetDisplayName { user, name }).await;
+    let set = state.api.display_names.set.send(SetDisplayName { user: user.clone(), name }).await;
     set.map_err(|error| not_set(&error))?.map_err(|error| not_set(&error))?;
+    if *own != user {
+        audit::note(own, format_args!("has changed the display name of {user}"));
+    }
     Ok(HttpResponse::Ok().json(new))
 }

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use log::kv::Value;
 use minidlt_config::Readers;
 use minidlt_protocol::{
     contract::SharedReader,
@@ -17,7 +18,7 @@ use thiserror::Error;
 use tokio::time::timeout;
 
 use super::PrivateRecords;
-use crate::{ServiceError, blocking};
+use crate::{ServiceError, audit, blocking};
 
 /// How long an answer waits until the last blocks are searched. The search follows a new block within milliseconds.
 const SEARCH_WAIT: Duration = Duration::from_millis(200);
@@ -159,7 +160,8 @@ impl Access {
     pub fn log(&self, id: &Hash) {
         if self.records.reading.log_reads {
             let who = &self.who;
-            log::info!(caller:% = who, transaction:% = id; "{who} reads the private record of transaction {id}");
+            let fields = [("caller", Value::from_display(who)), ("transaction", Value::from_display(id))];
+            audit::log(module_path!(), &fields, format_args!("{who} reads the private record of transaction {id}"));
         }
     }
 }

@@ -88,11 +88,16 @@ fn manual_gives_a_node_an_address_for_signing_in() {
     let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1).to_string());
     let page = fs::read_to_string(root().join("node/docs/operate/sign-in.md")).expect("the page");
     let settings: String = page.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
-    cluster.configure(0, &settings.replace("0.0.0.0", "127.0.0.1").replace("3404", &port));
+    cluster.configure(0, &settings.replace("0.0.0.0", "127.0.0.1").replace("3407", &port));
     let files = "cd network/node0; umask 077; echo secret > provider.secret; n=ledger.example
         openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$n -addext subjectAltName=DNS:$n -keyout $n.key -out $n.crt";
-    type_in(&cluster, files);
+    type_in(&cluster, &format!("{files} -days 2"));
     cluster.start_all();
+    until("it warns", || cluster.log(0).contains("sign_in.certificate expires in "));
+    let expires = || cluster.metric(0, r#"minidlt_certificate_expires_seconds{certificate="sign_in"}"#);
+    let first = expires();
+    type_in(&cluster, files);
+    until("the renewed certificate is in use", || expires() > first);
 
     let link = type_in(&cluster, &marked("node/docs/operate/sign-in.md", SIGN_IN, &[]));
     let (url, rest) = link.trim().split_once("/#/link/").expect("a link");

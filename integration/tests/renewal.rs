@@ -13,7 +13,7 @@ use std::{
 };
 
 use minidlt_integration::{
-    Client, Cluster, Load, Mode, Plan, checker, counted,
+    Client, Clock, Cluster, Load, Mode, Plan, checker, counted, not_run,
     peer::{Credentials, try_tls},
     program, run, signal, until,
 };
@@ -134,4 +134,22 @@ fn certificate_that_expired_is_renewed_with_the_logged_command() {
     let known = load.known();
     until("the load goes on", || load.known() > known);
     checker::check(&mut cluster, &load.finish());
+}
+
+#[test]
+fn node_is_not_ready_while_its_certificate_is_expired() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let mut clock = match Clock::of(&cluster, 0) {
+        Ok(clock) => clock,
+        Err(why) => return not_run("a certificate that expires", &why),
+    };
+    Credentials::issue_until(&cluster, "node0", &organisation(0), 3_600).write(&cluster.node(0));
+    clock.start(&mut cluster, 0);
+    cluster.wait_ready(0);
+    clock.set("+7200");
+    until("it is not ready", || !cluster.is_ready(0));
+    let answer = run(Command::new("curl").args(["--silent", &format!("{}/readyz", cluster.health(0))]));
+    assert!(answer.contains("certificate has expired") && answer.contains(r#""started":true"#), "{answer}");
+    run(&mut renew(&cluster, 0));
+    cluster.wait_ready(0);
 }

@@ -62,6 +62,7 @@ macro_rules! metrics {
             pub fn new() -> Self {
                 let mut metrics = Self { registry: Registry::with_prefix("minidlt"), $($name: Default::default(),)+ };
                 metrics.panics = PANICS.clone();
+                metrics.show_alerting_reasons();
                 $(
                     // The registry adds a full stop.
                     let help = concat!($($help),+).trim().trim_end_matches('.');
@@ -111,7 +112,8 @@ metrics! {
         /// What the data directory takes of the disk, with the backups in it.
         pub data_bytes: Gauge,
         /// When a certificate ends, in seconds since 1970: `own`, `ca` (of this organisation), `former_ca` (while it is
-        /// trusted), or `peer` (the first to end of those that the connected peers showed when they connected).
+        /// trusted), `sign_in` (of the setting `sign_in.certificate`), or `peer` (the first to end of those that the
+        /// connected peers showed when they connected).
         pub certificate_expires_seconds: Family<Certificate, Gauge>,
         /// Committed transactions, also those in blocks from other nodes.
         pub transactions_committed: Counter,
@@ -151,6 +153,20 @@ metrics! {
         pub endorsements_refused: ByReason,
         /// Refused requests to the API, by the kind of problem. One whose head does not come is not counted.
         pub requests_refused: ByReason,
+    }
+}
+
+impl Metrics {
+    /// The reasons that the alert rules name begin at 0, because `increase()` misses the first value of a new series.
+    fn show_alerting_reasons(&self) {
+        for (family, reason) in [
+            (&self.connections_refused, "time-window"),
+            (&self.messages_refused, "equivocation"),
+            (&self.submissions_refused, "mempool-full"),
+            (&self.submissions_refused, "user-share-full"),
+        ] {
+            family.get_or_create(&Reason { reason: reason.into() }).inc_by(0);
+        }
     }
 }
 

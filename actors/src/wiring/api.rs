@@ -68,7 +68,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         private,
         index,
         members: node.members.clone(),
-        tls,
+        tls: tls.clone(),
         genesis: node.genesis.clone(),
         me: node.me.clone(),
         mempool: MempoolRecipients {
@@ -99,6 +99,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
     let readiness = Readiness {
         members: node.members.clone(),
         me: node.me.clone(),
+        tls,
         peers: network.listener.clone().recipient(),
         sync: blocks.sync.clone().recipient(),
         consensus: blocks.consensus.clone().recipient(),

@@ -21,7 +21,8 @@ pub fn page(code: &Code) -> String {
     let rows: Vec<_> = metrics.expect("the metrics").fields.iter().map(|field| metric(source, field)).collect();
     let mut page = format!(
         "# Metrics\n\nWhat `/metrics` shows on a node's [health port](../operate/monitoring.md#health-port). Counters begin \
-         at 0 when the node starts.\n\n{}\n## Reasons\n\nA reason appears only after it has happened once, so `increase()` \
+         at 0 when the node starts.\n\n{}\n## Reasons\n\nThose that the alert rules name are there from the start. \
+         Any other appears only after it has happened once, so `increase()` \
          misses the first time. If once is too often, compare with `> 0`. Where there is no advice, do nothing unless the \
          counter grows without end. The kinds of problems have [a page of their own](problems.md).\n",
         table(["metric", "type", "meaning"], &rows)

@@ -21,6 +21,8 @@ tests:
       - {series: 'minidlt_certificate_expires_seconds{instance="bad", certificate="own"}', values: 2592599x10}
       - {series: 'minidlt_certificate_expires_seconds{instance="good", certificate="own"}', values: 2592601x10}
       - {series: 'minidlt_certificate_expires_seconds{instance="good", certificate="peer"}', values: 0x10}
+      - {series: 'minidlt_certificate_expires_seconds{instance="bad", certificate="sign_in"}', values: 605399x10}
+      - {series: 'minidlt_certificate_expires_seconds{instance="good", certificate="sign_in"}', values: 605401x10}
 
       - {series: 'minidlt_panics_total{instance="bad"}', values: 0 1x9}
       - {series: 'minidlt_panics_total{instance="good"}', values: 0x10}
@@ -67,6 +69,7 @@ tests:
           - {labels: '{alertname="MinidltPeerMissing", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltClocksDiffer", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltCertificateEnds", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltSignInCertificateEnds", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltPanic", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltNoBlocks", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltNodeBehind", instance="bad"}', value: 1}

@@ -4,7 +4,9 @@ mod prometheus;
 
 use std::{fs, process::Command};
 
-use minidlt_integration::{Author, CBOR, Cluster, Foreground, Mode, free_base_port, program, root, run, until};
+use minidlt_integration::{
+    Author, CBOR, Cluster, Foreground, Mode, counted, free_base_port, program, root, run, until,
+};
 use serde_json::{Value, json};
 
 use self::prometheus::Prometheus;
@@ -86,7 +88,7 @@ fn every_panel_has_data(prometheus: &Prometheus) {
     }
 }
 
-/// A reason appears only after it has happened, so those are looked for in the reference, which is made from the source.
+/// Each reason must be there before it has happened. It must also be in the reference, which is made from the source.
 fn every_rule_names_what_exists(prometheus: &Prometheus) {
     let reference = read("node/docs/reference/metrics.md") + &read("node/docs/reference/problems.md");
     let loaded = prometheus.get("rules", &[]);
@@ -95,12 +97,13 @@ fn every_rule_names_what_exists(prometheus: &Prometheus) {
         let query = text(&rule["query"]);
         let words = query.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
         for name in words.filter(|word| word.starts_with("minidlt")) {
-            let has_reasons = reference.contains(&format!("| `{name}{{reason}}` |"));
-            assert!(name == "minidlt" || has_reasons || prometheus.has_data(name), "there is no {name}");
+            assert!(name == "minidlt" || prometheus.has_data(name), "there is no {name}");
         }
         let reasons = query.split("reason=").skip(1).filter_map(|rest| rest.split('"').nth(1));
         for reason in reasons.flat_map(|any| any.split('|')) {
             assert!(reference.contains(&format!("| `{reason}` |")), "there is no reason {reason}");
+            let counter = query.split(['(', '{']).find(|word| word.starts_with("minidlt")).expect("a counter");
+            assert!(prometheus.has_data(&counted(counter, reason)), "{reason} does not begin at 0");
         }
     }
 }

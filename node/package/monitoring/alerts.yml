@@ -27,11 +27,19 @@ groups:
           description: Its log names that node. Set both clocks by NTP.
 
       - alert: MinidltCertificateEnds
-        expr: (minidlt_certificate_expires_seconds{certificate!="peer"} - time()) / 86400 < 30
+        expr: (minidlt_certificate_expires_seconds{certificate!~"peer|sign_in"} - time()) / 86400 < 30
         labels: {severity: warning}
         annotations:
           summary: 'The certificate `{{ $labels.certificate }}` of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
           description: Nobody can connect after its end. Renew it as node/docs/operate/certificates.md says.
+
+      # Later than for the others: public certificates are short-lived, and usually renewed within their last 30 days.
+      - alert: MinidltSignInCertificateEnds
+        expr: (minidlt_certificate_expires_seconds{certificate="sign_in"} - time()) / 86400 < 7
+        labels: {severity: warning}
+        annotations:
+          summary: 'The sign-in certificate of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
+          description: Nobody can sign in after its end. Replace the files that `sign_in.certificate` and `sign_in.key` name.
 
       - alert: MinidltPrivateRecordsLacking
         expr: minidlt_private_lacking > 0
@@ -97,7 +105,7 @@ groups:
           summary: "{{ $labels.instance }} has seen two certified blocks of one height, and has stopped voting"
           description: Show `fork.json` in its data directory to all members, and see node/docs/operate/recovery.md#a-fork.
 
-      # A reason appears only when it has happened, so `increase` would miss the first time.
+      # Without `increase`, so that the alert does not end by itself.
       - alert: MinidltConflictingVotes
         expr: minidlt_messages_refused_total{reason="equivocation"} > 0
         labels: {severity: critical}

@@ -12,6 +12,7 @@ use minidlt_services::{
         network::{GetPeers, Peer, PeerChanged, PeerState},
         sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
+    tls::Live,
 };
 use thiserror::Error;
 use tokio::{
@@ -43,6 +44,8 @@ pub enum Unready {
     NotVoting { state: VotingState, reason: String },
     #[error("height {height} was not decided within {} s{missing}", UNDECIDED.as_secs())]
     Undecided { height: Height, missing: String },
+    #[error("this node's certificate is not valid: {reason}")]
+    Certificate { reason: String, has_started: bool },
 }
 
 impl Unready {
@@ -52,6 +55,7 @@ impl Unready {
     pub fn has_started(&self) -> bool {
         match self {
             Self::Silent | Self::NoQuorum { .. } => false,
+            Self::Certificate { has_started, .. } => *has_started,
             Self::Behind { .. } | Self::NotCompared | Self::NotVoting { .. } | Self::Undecided { .. } => true,
         }
     }
@@ -62,16 +66,31 @@ impl Unready {
 pub struct Readiness {
     pub members: Members,
     pub me: Identity,
+    pub tls: Arc<Live>,
     pub peers: Recipient<GetPeers>,
     pub sync: Recipient<GetSyncStatus>,
     pub consensus: Recipient<GetConsensusStatus>,
 }
 
 impl Readiness {
+    /// Checks that the node takes part in the network, and that new connections can trust its certificate.
+    pub async fn check(&self) -> Result<(), Unready> {
+        let takes_part = self.takes_part().await;
+        let has_expired = || self.tls.certificates().own.is_some_and(|own| own.is_over());
+        match self.tls.now().refusal() {
+            // A node that lacks blocks may not know its CA yet.
+            Some(refusal) if takes_part.is_ok() || has_expired() => {
+                let has_started = takes_part.err().is_none_or(|unready| unready.has_started());
+                Err(Unready::Certificate { reason: refusal.to_string(), has_started })
+            }
+            _ => takes_part,
+        }
+    }
+
     /// Checks four things. Enough validators are connected to decide a block, including this node; in the mode
     /// `full-consent`, these are all of them. This node has their blocks. It votes, if it is a validator. And blocks are
     /// being decided. The store needs no check: the node opens it before anybody can ask.
-    pub async fn check(&self) -> Result<(), Unready> {
+    async fn takes_part(&self) -> Result<(), Unready> {
         let (peers, sync, consensus) =
             timeout(ANSWER, self.ask()).await.ok().and_then(Result::ok).ok_or(Unready::Silent)?;
         self.has_quorum(&peers)?;

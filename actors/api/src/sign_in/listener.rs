@@ -31,7 +31,8 @@ use crate::{
 };
 
 pub fn serve(state: web::Data<State>, sign_in: Arc<SignIn>, listener: TcpListener) -> io::Result<Server> {
-    let (limits, acceptor) = (state.api.limits, sign_in.settings.certificate.clone().map(certificate::acceptor));
+    let (limits, files) = (state.api.limits, sign_in.settings.certificate.clone());
+    let acceptor = files.map(|files| certificate::acceptor(files, state.api.metrics.clone()));
     actix_web::rt::spawn(expiry::follow(state.clone(), sign_in.clone()));
     let (connected, sources) = (state.clone(), Quotas::new(quota_of(SIGN_IN_CONNECTIONS)));
     let server = HttpServer::new(move || {

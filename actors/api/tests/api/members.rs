@@ -181,6 +181,12 @@ async fn health_is_told_on_the_loopback_alone() {
         assert_eq!((answer.status.as_u16(), &answer.json()["ready"]), (503, &json!(false)));
         (answer.json()["reasons"][0].as_str().unwrap().to_owned(), answer.json()["started"] == true)
     };
+    let mut organisations = node.network.genesis.organisations.clone();
+    organisations[0].ca =
+        String::from_utf8(Paper::issue("Org01 CA", "Org01", None).certificate.to_pem().unwrap()).unwrap();
+    node.tls.set_authority(&organisations).unwrap();
+    let (reason, started) = unready(|_| {}).await;
+    assert!(started && reason.starts_with("this node's certificate is not valid: the CA of Org01"), "{reason}");
     let (reason, started) = unready(|fake| {
         fake.began = Some(clock::now().minus_millis(20_000));
     })

@@ -292,6 +292,7 @@ impl Node {
         let readiness = Readiness {
             members: self.members.clone(),
             me: identity(ME),
+            tls: self.tls.clone(),
             peers: self.fake.clone().recipient(),
             sync: self.fake.clone().recipient(),
             consensus: self.fake.clone().recipient(),

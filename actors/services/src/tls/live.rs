@@ -12,8 +12,8 @@ use std::sync::{
 };
 
 use minidlt_config::{
-    authority::{BadCa, Which},
-    tls::Validity,
+    authority::{BadCa, Refusal, Which},
+    tls::{NODE, Validity},
 };
 use minidlt_protocol::{registry::Organisation, types::Identity};
 use openssl::{
@@ -44,6 +44,12 @@ impl Current {
     /// This node's certificate.
     pub fn certificate(&self) -> Option<&X509Ref> {
         self.credentials.chain.first().map(|certificate| &**certificate)
+    }
+
+    /// Why that certificate is invalid now, by this node's own ledger and clock.
+    pub fn refusal(&self) -> Option<Refusal> {
+        let own = self.certificate()?;
+        NODE.iter().find_map(|purpose| self.authority.check(own, *purpose).err())
     }
 }
 

@@ -16,7 +16,7 @@ use minidlt_config::{
 };
 use tokio::{sync::Notify, time::timeout};
 
-use super::{Certificates, Credentials, Current, Live, issuer};
+use super::{Certificates, Credentials, Live, issuer};
 
 /// Limit: how often the node looks at the files of its certificate, besides on SIGHUP.
 ///
@@ -108,7 +108,7 @@ impl Renewal {
             // may trust a new CA that is not on this node's ledger yet. This node can learn of that CA only if it
             // connects with the new certificate.
             Err(TlsFault { problem: Problem::Certificate { .. }, .. })
-                if is_refused(&current) || self.live.is_turned_away() => {}
+                if current.refusal().is_some() || self.live.is_turned_away() => {}
             Err(TlsFault { problem: Problem::Expired { path, when, .. }, .. }) => {
                 let renewal = issuer::renewal(&self.files, &current.authority);
                 return Err(format!("{} expired on {when}; renew it: {renewal}", path.display()));
@@ -205,12 +205,6 @@ impl Renewal {
         );
         Some(("issuer", Lapse::Over(text)))
     }
-}
-
-/// Whether the certificate in use is invalid, by this node's own ledger.
-fn is_refused(current: &Current) -> bool {
-    let refused = |own| NODE.iter().any(|purpose| current.authority.check(own, *purpose).is_err());
-    current.certificate().is_some_and(refused)
 }
 
 fn same(own: &openssl::x509::X509Ref, found: &Tls) -> bool {

@@ -124,3 +124,13 @@ test("references and allOf are followed as far as that asks for the same", () =>
   const vast = { $ref: "#/$defs/0", $defs: { ...Array.from({ length: 30 }, (_, at) => twice(at)), 30: lot } };
   assert.ok(fieldsOf(inlined(vast)).length < 2000);
 });
+
+test("many references to one large part do not multiply it without bound", () => {
+  const names = Array.from({ length: 1000 }, (_, at) => `f${at}`);
+  const properties = Object.fromEntries(names.map((name) => [name, { $ref: "#a" }]));
+  const whole = inlined({ properties, $defs: { a: { $anchor: "a", required: names } } });
+  assert.ok(fieldsOf(whole).length < 25_000);
+  assert.deepEqual([whole.properties.f0.required, whole.properties.f999], [names, { $ref: "#a" }]);
+  const long = { allOf: names.map((name) => ({ required: [name] })) };
+  assert.deepEqual(inlined(long), long);
+});

@@ -6,7 +6,11 @@ mod parts;
 mod paths;
 mod shape;
 
-use std::sync::Arc;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    slice,
+    sync::Arc,
+};
 
 use serde_json::Value;
 
@@ -16,7 +20,8 @@ pub use self::{
 };
 use self::{
     order::{ORDER, sorted},
-    parts::{described, parts, required},
+    parts::{Document, required},
+    shape::Shapes,
 };
 
 /// A member of an object.
@@ -39,9 +44,11 @@ pub struct Fields {
 
 impl Fields {
     pub fn of(schema: &Value) -> Self {
-        let mut list = members(schema, &described(schema, [schema]));
+        let document = Document::new(schema);
+        let mut list = members(&document, &document.described([schema]));
         let order = schema[ORDER].as_array().map(Vec::as_slice).unwrap_or_default();
-        list.sort_by_cached_key(|field| order.iter().position(|name| *name == field.name).unwrap_or(usize::MAX));
+        let order: BTreeMap<_, _> = order.iter().enumerate().rev().map(|(at, name)| (name.as_str(), at)).collect();
+        list.sort_by_cached_key(|field| order.get(&Some(field.name.as_str())).copied().unwrap_or(usize::MAX));
         Self { schema: Arc::new(schema.clone()), list }
     }
 
@@ -68,27 +75,32 @@ impl Fields {
         if path.is_empty() {
             return self.list.clone();
         }
-        let root = &*self.schema;
-        let object = path.iter().fold(described(root, [root]), |object, name| described(root, property(&object, name)));
-        members(root, &object)
+        let document = Document::new(&self.schema);
+        let object = path
+            .iter()
+            .fold(document.described([document.root]), |object, name| document.described(property(&object, name)));
+        members(&document, &object)
     }
 }
 
 /// The members that the parts of an object's schema name. No table can have a column without a name.
-fn members(root: &Value, object: &[&Value]) -> Vec<Field> {
-    let required: Vec<&str> = required(object).collect();
-    let member = |name: &str| {
+fn members<'a>(document: &Document<'a>, object: &[&'a Value]) -> Vec<Field> {
+    let required: BTreeSet<&str> = required(object).collect();
+    let mut shapes = Shapes::new(document);
+    let mut member = |name: &str| {
         let own: Vec<&Value> = property(object, name).collect();
-        let described = described(root, own.iter().copied());
+        let described = document.described(own.iter().copied());
         // After `prefixItems`, `items` is only for the rest.
         let is_tuple = described.iter().any(|part| part.get("prefixItems").is_some());
         let items = described.iter().filter(|_| !is_tuple).filter_map(|part| part.get("items"));
+        let title = document.parts(own.iter().copied()).into_iter().rev().find_map(|part| part.get("title"));
+        let title = title.filter(|title| document.may_copy(slice::from_ref(title)));
         Field {
             name: name.into(),
-            title: parts(root, own.iter().copied()).iter().rev().find_map(|part| Some(part["title"].as_str()?.into())),
+            title: title.and_then(Value::as_str).map(Into::into),
             is_required: required.contains(&name),
-            shape: Shape::of(root, &own),
-            item: Shape::of(root, &items.collect::<Vec<_>>()),
+            shape: shapes.of(&own),
+            item: shapes.of(&items.collect::<Vec<_>>()),
         }
     };
     order::names(object, sorted).iter().filter(|name| !name.trim().is_empty()).map(|name| member(name)).collect()

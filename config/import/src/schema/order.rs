@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, fmt, ptr};
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
-use super::parts::{described, required};
+use super::parts::{Document, required};
 
 /// The annotation at the root of a schema: a list of the names of its fields.
 pub const ORDER: &str = "x-order";
@@ -20,7 +20,7 @@ pub fn with_order<'de, D: Deserializer<'de>>(mut schema: Value, source: D) -> Re
         let found = objects.iter().find(|(object, _)| ptr::eq(*object, properties));
         found.map(|(_, names)| names.clone()).unwrap_or_default()
     };
-    let object = described(&schema, [&schema]);
+    let object = Document::new(&schema).described([&schema]);
     let written = names(&object, as_written);
     if written != names(&object, sorted)
         && let Some(members) = schema.as_object_mut()

@@ -1,28 +1,71 @@
 //! The parts of a schema that apply to one value: through `$ref` and `allOf`.
 
-use std::ptr;
+use std::{
+    cell::{Cell, RefCell},
+    collections::{HashMap, HashSet},
+    ptr,
+};
 
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 /// Limit: most parts of a schema that are followed to find the type of one field.
 const MAX_PARTS: usize = 256;
+/// Limit: bytes of titles and listed values that the fields of an object get. Many fields can refer to one long list.
+const MAX_COPIED_BYTES: usize = 1 << 20;
 
-/// These schemas, each after those that it includes.
-pub fn parts<'a>(root: &'a Value, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
-    let (mut seen, mut parts) = (Vec::new(), Vec::new());
-    schemas.into_iter().for_each(|schema| follow(root, schema, &mut seen, &mut parts));
-    parts
+/// A whole schema. Its parts can be reached in billions of ways, so each reference is looked up once.
+pub struct Document<'a> {
+    pub root: &'a Value,
+    targets: RefCell<HashMap<*const Value, Option<&'a Value>>>,
+    copied_bytes: Cell<usize>,
 }
 
-/// The same, and the one alternative to `null`: generators write an optional value as `anyOf` of its schema and `null`.
-pub fn described<'a>(root: &'a Value, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
-    let own = parts(root, schemas);
-    let sole = own.iter().flat_map(|part| alternatives(part)).filter_map(|alternatives| {
-        let mut others = alternatives.iter().filter(|schema| schema["type"] != "null");
-        others.next().filter(|_| others.next().is_none())
-    });
-    parts(root, sole.chain(own.iter().copied()))
+impl<'a> Document<'a> {
+    pub fn new(root: &'a Value) -> Self {
+        Self { root, targets: RefCell::default(), copied_bytes: Cell::new(0) }
+    }
+
+    /// These schemas, each after those that it includes.
+    pub fn parts(&self, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
+        let (mut seen, mut parts) = (HashSet::new(), Vec::new());
+        schemas.into_iter().for_each(|schema| self.follow(schema, &mut seen, &mut parts));
+        parts
+    }
+
+    /// The same, and the one alternative to `null`: generators write an optional value as `anyOf` of its schema and `null`.
+    pub fn described(&self, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
+        let own = self.parts(schemas);
+        let sole = own.iter().flat_map(|part| alternatives(part)).filter_map(|alternatives| {
+            let mut others = alternatives.iter().filter(|schema| schema["type"] != "null");
+            others.next().filter(|_| others.next().is_none())
+        });
+        self.parts(sole.chain(own.iter().copied()))
+    }
+
+    /// The schemas that one includes directly.
+    pub fn included(&self, schema: &'a Value) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let referred = schema["$ref"].as_str().and_then(|reference| {
+            *self.targets.borrow_mut().entry(ptr::from_ref(schema)).or_insert_with(|| resolve(self.root, reference))
+        });
+        referred.into_iter().chain(schema["allOf"].as_array().into_iter().flatten())
+    }
+
+    /// Whether there is room for a copy of these values. If so, they are counted.
+    pub fn may_copy(&self, values: &[Value]) -> bool {
+        let has_room = self.copied_bytes.get() < MAX_COPIED_BYTES;
+        if has_room {
+            self.copied_bytes.update(|bytes| values.iter().fold(bytes, |sum, value| sum + value.to_string().len() + 1));
+        }
+        has_room
+    }
+
+    fn follow(&self, schema: &'a Value, seen: &mut HashSet<*const Value>, parts: &mut Vec<&'a Value>) {
+        if seen.len() < MAX_PARTS && seen.insert(ptr::from_ref(schema)) {
+            self.included(schema).take(MAX_PARTS).for_each(|included| self.follow(included, seen, parts));
+            parts.push(schema);
+        }
+    }
 }
 
 /// The lists of `anyOf` and `oneOf`.
@@ -32,18 +75,6 @@ pub fn alternatives(schema: &Value) -> impl Iterator<Item = &Vec<Value>> {
 
 pub fn required<'a>(object: &[&'a Value]) -> impl Iterator<Item = &'a str> {
     object.iter().filter_map(|part| part["required"].as_array()).flatten().filter_map(Value::as_str)
-}
-
-fn follow<'a>(root: &'a Value, schema: &'a Value, seen: &mut Vec<&'a Value>, parts: &mut Vec<&'a Value>) {
-    if seen.len() == MAX_PARTS || seen.iter().any(|other| ptr::eq(*other, schema)) {
-        return;
-    }
-    seen.push(schema);
-    let referred = schema["$ref"].as_str().and_then(|reference| resolve(root, reference));
-    for included in referred.into_iter().chain(schema["allOf"].as_array().into_iter().flatten()) {
-        follow(root, included, seen, parts);
-    }
-    parts.push(schema);
 }
 
 /// The schema that a reference names by `$id`, by a pointer or by an anchor.
@@ -59,7 +90,8 @@ fn resolve<'a>(root: &'a Value, reference: &str) -> Option<&'a Value> {
         return resource.pointer(&fragment);
     }
     // Draft 7 writes an anchor as an `$id`.
-    find(resource, &|schema| schema["$anchor"] == *fragment || schema["$id"] == format!("#{fragment}"))
+    let id = format!("#{fragment}");
+    find(resource, &|schema| schema["$anchor"] == *fragment || schema["$id"] == id)
 }
 
 fn find<'a>(value: &'a Value, is_it: &impl Fn(&Value) -> bool) -> Option<&'a Value> {

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{
     Fields,
-    parts::{alternatives, parts, required},
+    parts::{Document, alternatives, required},
 };
 
 /// Most names of fields that a refusal offers.
@@ -15,8 +15,8 @@ const OFFERED: usize = 30;
 impl Fields {
     /// Refuses a field, named as in queries, that the schema does not know. Where it names no fields, any may be.
     pub fn check_path(&self, field: &str) -> Result<(), String> {
-        let root = &*self.schema;
-        let mut object = possible(root, vec![root]);
+        let document = Document::new(&self.schema);
+        let mut object = possible(&document, vec![document.root]);
         if members(&object).contains(field) {
             return Ok(());
         }
@@ -30,7 +30,7 @@ impl Fields {
                 let offered = known.into_iter().take(OFFERED).collect::<Vec<_>>().join(", ");
                 return Err(format!("the schema has no field {field:?}; {whose} has {offered}"));
             }
-            object = possible(root, object.iter().filter_map(|part| part["properties"].get(name)).collect());
+            object = possible(&document, object.iter().filter_map(|part| part["properties"].get(name)).collect());
             whose = format!("{name:?}");
         }
         Ok(())
@@ -43,16 +43,15 @@ fn members<'a>(object: &[&'a Value]) -> BTreeSet<&'a str> {
 }
 
 /// All parts that may apply to a value of these schemas, or to its items.
-fn possible<'a>(root: &'a Value, mut open: Vec<&'a Value>) -> Vec<&'a Value> {
-    let mut all: Vec<&Value> = Vec::new();
-    while let Some(schema) = open.pop() {
-        for part in parts(root, [schema]) {
-            if !all.iter().any(|seen| ptr::eq(*seen, part)) {
-                all.push(part);
-                open.extend(alternatives(part).flatten().chain(part["prefixItems"].as_array().into_iter().flatten()));
-                open.extend(["then", "else", "items"].into_iter().filter_map(|keyword| part.get(keyword)));
-                open.extend(part["dependentSchemas"].as_object().into_iter().flat_map(|schemas| schemas.values()));
-            }
+fn possible<'a>(document: &Document<'a>, mut open: Vec<&'a Value>) -> Vec<&'a Value> {
+    let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+    while let Some(part) = open.pop() {
+        if seen.insert(ptr::from_ref(part)) {
+            all.push(part);
+            open.extend(document.included(part));
+            open.extend(alternatives(part).flatten().chain(part["prefixItems"].as_array().into_iter().flatten()));
+            open.extend(["then", "else", "items"].into_iter().filter_map(|keyword| part.get(keyword)));
+            open.extend(part["dependentSchemas"].as_object().into_iter().flat_map(|schemas| schemas.values()));
         }
     }
     all

@@ -1,8 +1,10 @@
 //! The values that a schema takes.
 
+use std::{collections::HashMap, ptr};
+
 use serde_json::Value;
 
-use super::parts::{alternatives, described, parts};
+use super::parts::{Document, alternatives};
 
 /// A type of JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +19,10 @@ pub enum Type {
 
 impl Type {
     const ALL: [Self; 6] = [Self::Null, Self::Boolean, Self::Number, Self::Text, Self::List, Self::Object];
+
+    fn bit(self) -> Allowed {
+        1 << self as u8
+    }
 
     fn of(value: &Value) -> Self {
         match value {
@@ -73,37 +79,67 @@ pub struct Shape {
 
 impl Default for Shape {
     fn default() -> Self {
-        Self::of(&Value::Null, &[])
+        Shapes::new(&Document::new(&Value::Null)).of(&[])
     }
 }
 
-impl Shape {
-    /// What all these schemas allow.
-    pub(super) fn of(root: &Value, schemas: &[&Value]) -> Self {
-        let own = parts(root, schemas.iter().copied());
-        let choices: Vec<Vec<Vec<&Value>>> = (own.iter().flat_map(|part| alternatives(part)))
-            .map(|schemas| schemas.iter().map(|schema| parts(root, [schema])).collect())
-            .collect();
-        let allows = |fits: &dyn Fn(&Value) -> bool| {
-            let all_fit = |parts: &Vec<&Value>| parts.iter().all(|part| fits(part));
-            all_fit(&own) && choices.iter().all(|alternatives| alternatives.iter().any(all_fit))
+/// A set with a bit for each [`Type`], and [`EMPTY_TEXT`].
+type Allowed = u8;
+const EMPTY_TEXT: Allowed = 1 << Type::ALL.len();
+
+/// Finds shapes in a schema, and remembers what each of its parts allows.
+pub(super) struct Shapes<'a, 'b> {
+    document: &'b Document<'a>,
+    by_keywords: HashMap<*const Value, Allowed>,
+    by_alternatives: HashMap<*const Value, Allowed>,
+}
+
+impl<'a, 'b> Shapes<'a, 'b> {
+    pub fn new(document: &'b Document<'a>) -> Self {
+        Self { document, by_keywords: HashMap::new(), by_alternatives: HashMap::new() }
+    }
+
+    /// What the keywords of all these parts allow, and their alternatives.
+    fn allowed(&mut self, parts: &[&'a Value]) -> Allowed {
+        let mut by_keywords = |parts: &[&Value]| {
+            parts.iter().fold(Allowed::MAX, |all, part| {
+                all & *self.by_keywords.entry(ptr::from_ref(*part)).or_insert_with(|| allowed_by(part))
+            })
         };
-        let takes = |one: &Type| allows(&|part| one.fits(part));
-        let described = described(root, schemas.iter().copied());
+        parts.iter().fold(by_keywords(parts), |all, part| {
+            all & *self.by_alternatives.entry(ptr::from_ref(*part)).or_insert_with(|| {
+                alternatives(part).fold(Allowed::MAX, |all, list| {
+                    all & list.iter().fold(0, |any, schema| any | by_keywords(&self.document.parts([schema])))
+                })
+            })
+        })
+    }
+
+    /// What all these schemas allow.
+    pub fn of(&mut self, schemas: &[&'a Value]) -> Shape {
+        let allowed = self.allowed(&self.document.parts(schemas.iter().copied()));
+        let takes = |one: &Type| allowed & one.bit() != 0;
+        let described = self.document.described(schemas.iter().copied());
+        let choices = described.iter().rev().find_map(|part| listed(part));
         let moment = described.iter().find_map(|part| match part["format"].as_str()? {
             "date" => Some(Moment::Date),
             "date-time" => Some(Moment::DateTime),
             "time" => Some(Moment::Time),
             _ => None,
         });
-        Self {
+        Shape {
             types: Type::ALL.into_iter().filter(|one| *one != Type::Null && takes(one)).collect(),
             takes_null: takes(&Type::Null),
-            takes_empty_text: allows(&takes_empty_text),
+            takes_empty_text: allowed & EMPTY_TEXT != 0,
             moment,
-            choices: described.iter().rev().find_map(|part| listed(part)).unwrap_or_default().to_vec(),
+            choices: choices.filter(|values| self.document.may_copy(values)).unwrap_or_default().to_vec(),
         }
     }
+}
+
+fn allowed_by(part: &Value) -> Allowed {
+    let types: Allowed = Type::ALL.into_iter().filter(|one| one.fits(part)).map(Type::bit).sum();
+    if takes_empty_text(part) { types | EMPTY_TEXT } else { types }
 }
 
 /// The values of `enum` or `const`.

@@ -43,3 +43,29 @@ fn shapes_follow_references_and_alternatives() {
         assert_eq!(shape(field.clone()).takes_empty_text, takes, "{field}");
     }
 }
+
+fn with_fields(count: usize, definitions: &Value) -> Fields {
+    let properties: Value = (0..count).map(|at| (format!("f{at:03}"), json!({"$ref": "#a"}))).collect();
+    Fields::of(&json!({"properties": properties, "$defs": definitions}))
+}
+
+/// Following each of its eight million paths would take hours.
+#[test]
+fn nested_references_are_not_multiplied() {
+    let definitions = json!({
+        "a": {"$anchor": "a", "anyOf": vec![json!({"$ref": "#b"}); 200]},
+        "b": {"$anchor": "b", "allOf": vec![json!({"$ref": "#c"}); 200]},
+        "c": {"$anchor": "c", "type": "string", "pattern": "^\\p{L}+$", "required": ["x"]},
+    });
+    let fields = with_fields(200, &definitions);
+    let shape = fields.get("f199").shape;
+    assert_eq!((shape.types, shape.takes_empty_text), (vec![Type::Text], false));
+    assert!(fields.check_path("f199.x").is_ok() && fields.check_path("f199.y").is_err());
+}
+
+#[test]
+fn long_list_of_values_is_not_copied_for_every_field() {
+    let fields = with_fields(1_000, &json!({"a": {"$anchor": "a", "enum": Vec::from_iter(0..5_000)}}));
+    let [first, last] = ["f000", "f999"].map(|name| fields.get(name).shape);
+    assert_eq!((first.choices.len(), last.choices.len(), last.types), (5_000, 0, vec![Type::Number]));
+}

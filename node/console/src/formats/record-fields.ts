@@ -33,7 +33,8 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
   const { key = [], references = {} } = keyed ?? {};
   const within = (object: Keywords, first: readonly unknown[], above: string): readonly RecordField[] => {
     const properties = new Map(Object.entries(isObject(object.properties) ? object.properties : {}));
-    const named = new Set([...(above ? [] : key), ...listOf(object.required), ...properties.keys()]);
+    const required = new Set(listOf(object.required));
+    const named = new Set([...(above ? [] : key), ...required, ...properties.keys()]);
     const names = [...new Set([...first.filter((name) => named.has(name)), ...named])] as string[];
     const titles = titlesOf(names, properties);
     return names.map((name) => {
@@ -50,7 +51,7 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
         isList,
         isKey: key.includes(path),
         choices: listOf(each.enum).filter((choice) => choice !== null),
-        isRequired: key.includes(path) || listOf(object.required).includes(name),
+        isRequired: key.includes(path) || required.has(name),
         keywords: whole,
         fields: within(each, [], `${path}.`),
         ...(reference !== undefined && { reference }),

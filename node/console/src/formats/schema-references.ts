@@ -12,6 +12,10 @@ export type Schema = Keywords | boolean;
 const MAX_PARTS = 2000;
 /** Limit: nor below so many other references. */
 const MAX_DEPTH = 32;
+/** Limit: nor after references have added so many characters. A single part can list thousands of fields or values. */
+const MAX_CHARACTERS = 128 << 10;
+/** Limit: a longer `allOf` stays as it is written, because each of its parts copies all the fields before it. */
+const MAX_JOINED = 32;
 
 /** Of two parts that have one of these, the first is told. */
 const ANNOTATIONS = ["title", "description", "$comment", "default", "examples"];
@@ -32,13 +36,16 @@ export function inlined(root: Schema): Schema {
   if (typeof root === "boolean") return root;
   const isDraft7 = typeof root.$schema === "string" && root.$schema.includes("draft-07");
   const targetOf = targetsIn(root);
-  let parts = 0;
+  let [parts, characters] = [0, 0];
   const inline = (schema: Schema, above: readonly Schema[]): Schema => {
     parts++;
     if (typeof schema === "boolean") return schema;
     const { $ref, allOf = [], ...own } = isDraft7 ? ofDraft7(schema) : schema;
-    const target = typeof $ref === "string" ? targetOf($ref) : undefined;
-    const isFollowed = target !== undefined && !above.includes(target) && parts < MAX_PARTS && above.length < MAX_DEPTH;
+    const hasRoom = parts < MAX_PARTS && characters < MAX_CHARACTERS && above.length < MAX_DEPTH;
+    const target = hasRoom && typeof $ref === "string" ? targetOf($ref) : undefined;
+    const isFollowed = target !== undefined && !above.includes(target);
+    if (isFollowed) characters += writeJson(target).length;
+    const isJoined = (allOf as readonly Schema[]).length <= MAX_JOINED;
     const { properties, items } = own;
     const fields = isObject(properties) && Object.entries(properties);
     const first = {
@@ -48,8 +55,9 @@ export function inlined(root: Schema): Schema {
       }),
       ...(items !== undefined && { items: inline(items as Schema, above) }),
       ...($ref !== undefined && !isFollowed && { $ref }),
+      ...(!isJoined && { allOf }),
     };
-    const others = (allOf as readonly Schema[]).map((part) => inline(part, above));
+    const others = isJoined ? (allOf as readonly Schema[]).map((part) => inline(part, above)) : [];
     return [...(isFollowed ? [inline(target, [...above, target])] : []), ...others].reduce<Schema>(joined, first);
   };
   const whole = inline(root, [root]);
@@ -78,11 +86,12 @@ function targetsIn(root: Keywords): (reference: string) => Schema | undefined {
   const parts = objectsIn(root);
   // Below another `$id`, a reference means something else.
   if (parts.slice(1).some(({ $id }) => typeof $id === "string" && !$id.startsWith("#"))) return () => undefined;
+  const anchored = parts.filter((part) => "$anchor" in part || "$id" in part);
   return (reference) => {
     const [base, fragment = ""] = reference.split("#");
     if (base !== "" && base !== root.$id) return undefined;
     if (/^[^/]/.test(fragment)) {
-      const named = parts.filter(({ $anchor, $id }) => $anchor === fragment || $id === `#${fragment}`);
+      const named = anchored.filter(({ $anchor, $id }) => $anchor === fragment || $id === `#${fragment}`);
       return named.length === 1 ? named[0] : undefined;
     }
     let found: unknown = root;

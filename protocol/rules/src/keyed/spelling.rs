@@ -1,6 +1,6 @@
 //! Keys that no record of a type can have. That `2026/01` is absent would be taken for a word about `2026/1`.
 
-use std::ptr;
+use std::{collections::BTreeSet, ptr};
 
 use serde_json::Value;
 use thiserror::Error;
@@ -63,9 +63,9 @@ fn of_field<'a>(root: &'a Value, field: &str) -> Vec<&'a Value> {
 
 /// These schemas, and those in their `allOf` and `$ref`.
 fn with_parts<'a>(root: &'a Value, mut open: Vec<&'a Value>) -> Vec<&'a Value> {
-    let mut all: Vec<&Value> = Vec::new();
+    let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
     while let Some(schema) = open.pop() {
-        if !all.iter().any(|seen| ptr::eq(*seen, schema)) {
+        if seen.insert(ptr::from_ref(schema)) {
             all.push(schema);
             open.extend(schema["allOf"].as_array().into_iter().flatten());
             open.extend(schema["$ref"].as_str().and_then(|to| root.pointer(to.strip_prefix('#')?)));

@@ -7,15 +7,23 @@ use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 use serde_json::Value;
 
 use crate::{
-    Format, MAX_VALUE_BYTES, Place, Record, RecordError, Records,
+    Format, MAX_VALUE_BYTES, Place, Record, RecordError, Records, envelope,
     exact::{self, ExactError},
 };
 
 pub fn records(text: impl Read + Send + 'static, file: &str, format: Format) -> Records {
+    let open = |record: Result<Record, _>| {
+        record.map(|Record { place, value }| Record { place, value: envelope::opened(value) })
+    };
     match format {
-        Format::JsonLines => Box::new(Lines::new(text, file.into())),
-        _ => Box::new(Values::new(text, file.into())),
+        Format::JsonLines => Box::new(Lines::new(text, file.into()).map(open)),
+        _ => Box::new(Values::new(text, file.into()).map(open)),
     }
+}
+
+/// The first value of a file as it is written, if that can be read.
+pub fn first(text: impl Read) -> Option<Value> {
+    Some(Values::new(text, String::new()).next()?.ok()?.value)
 }
 
 /// Reads one value from each line, and ignores empty lines. If the first line is only a part of a value, or an array of

@@ -4,6 +4,7 @@
 //! with notes about each decision, or refused with the line and what to do. The crate does no I/O of its own, and
 //! builds for WebAssembly.
 
+mod envelope;
 pub mod exact;
 mod json;
 pub mod names;
@@ -143,6 +144,10 @@ pub enum Note {
     },
     /// The table is an export of the chain.
     Export,
+    /// The JSON is an export of records.
+    Envelope,
+    /// The file is an export from which the records cannot be taken.
+    WholeExport,
     HiddenRows {
         line: u64,
         more: usize,
@@ -211,6 +216,11 @@ impl fmt::Display for Note {
                 )
             }
             Self::Export => write!(f, "it is an export, so the columns from {} to {CONTENT} are left out", PLACE[0]),
+Self::Envelope => write!(f, "it is an export, so the records are taken from {CONTENT:?}"),
+            Self::WholeExport => f.write_str(
+                "it is an export, but each row is read whole, with its place on the ledger; to load the records themselves, \
+                 use a file from: minidlt export records --format jsonl",
+            ),
             Self::HiddenRows { line, more: 0 } => {
                 write!(f, "line {line} is hidden, but is read like all others; delete it if it is not to be submitted")
             }
@@ -345,7 +355,9 @@ pub fn look(
         Format::Workbook(book) => table::look_at_sheet(source, book, file, options)?,
         Format::Json | Format::JsonLines => {
             let found = text::look_through(source, options.encoding).map_err(|reason| RecordError::io(file, reason))?;
-            (Plan::Json { format, encoding: found.encoding }, found.note().into_iter().collect())
+            let export = json::first(Utf8Reader::new(&mut *source, found.encoding)).as_ref().and_then(envelope::note);
+            source.rewind().map_err(|reason| RecordError::io(file, reason))?;
+            (Plan::Json { format, encoding: found.encoding }, found.note().into_iter().chain(export).collect())
         }
     };
     Ok((Layout { file: file.into(), plan }, notes))
@@ -395,6 +407,7 @@ impl Layout {
     /// A row, with what the `current` record has and the table has no column for, and with its empty texts.
     pub fn merge(&self, current: &Value, mut row: Value) -> Value {
         if let Plan::Table(plan) = &self.plan {
+            plan.keep_empty_texts(current, &mut row);
             let columns = plan.columns();
             complete(&mut row, current, &columns.iter().map(|column| column.path.as_slice()).collect::<Vec<_>>());
         }

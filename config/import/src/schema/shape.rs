@@ -83,6 +83,13 @@ impl Default for Shape {
     }
 }
 
+impl Shape {
+    /// Whether the schema chose to allow `null`, unlike one that allows anything.
+    pub fn is_nullable(&self) -> bool {
+        self.takes_null && self.types.len() < Type::ALL.len() - 1
+    }
+}
+
 /// A set with a bit for each [`Type`], and [`EMPTY_TEXT`].
 type Allowed = u8;
 const EMPTY_TEXT: Allowed = 1 << Type::ALL.len();

@@ -6,8 +6,8 @@ use super::{Cell, Column, Decimal, Kind, conversion::items, date::Dates, matchin
 use crate::schema::{Field, Fields, Moment, Type};
 
 impl Fields {
-    /// Gives a field of a record the value that a text means for it. The empty text removes the field. A field within an
-    /// object is named with dots.
+    /// Gives a field of a record the value that a text means for it. The empty text removes the field, or makes a
+    /// required one `null` if it can be. A field within an object is named with dots.
     pub fn assign(&self, record: &mut Value, name: &str, text: &str) -> Result<(), String> {
         let is_there = record.get(name).is_some();
         if !is_there {
@@ -17,11 +17,12 @@ impl Fields {
         let (within, last) = name.rsplit_once('.').filter(|_| !is_whole).unwrap_or(("", name));
         let within: Vec<String> = within.split_terminator('.').map(Into::into).collect();
         let field = self.within(&within).into_iter().find(|field| field.name == last).unwrap_or_default();
-        let value = if text.is_empty() { None } else { read(name, field, text)? };
+        let empty = (field.is_required && field.shape.is_nullable()).then_some(Value::Null);
+        let value = if text.is_empty() { empty } else { read(name, field, text)? };
         let no_object = || format!("{name:?} is not within an object; give the whole value as JSON");
         let mut object = record.as_object_mut().ok_or_else(no_object)?;
         for step in within {
-            if value.is_none() && !object.contains_key(&step) {
+            if text.is_empty() && !object.contains_key(&step) {
                 return Ok(());
             }
             let inner = object.entry(step).or_insert_with(|| Value::Object(Default::default()));

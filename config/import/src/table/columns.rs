@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use super::{
     Cell,
     conversion::Kind,
+    currency::{self, Currencies},
     number::{self, Decimal, Digits},
     pattern::pattern,
 };
@@ -64,6 +65,12 @@ pub struct Evidence {
     listed: Option<Example>,
     /// Whether a cell is the name of the column. Then the heading may be a record.
     pub repeats_its_name: bool,
+    pub currencies: Currencies,
+    /// Whether it has a date such as `28.01.2026`.
+    has_dotted_date: bool,
+    /// Whether it has a number such as `980`, and one such as `1.250`.
+    has_hundreds: bool,
+    has_padded_fraction: bool,
 }
 
 /// How many of the first cells of a column are of each sort.
@@ -100,9 +107,15 @@ impl Evidence {
             return;
         }
         self.filled += 1;
+        if let Cell::Spelled(text) | Cell::Text(text) = cell {
+            text.matches(currency::SIGNS).for_each(|sign| self.currencies.see(sign, line));
+        }
         self.repeats_its_name |= matches!(cell, Cell::Spelled(text) if text.trim() == name);
         if self.filled <= COMPARED_WITH_HEADING {
             let text = cell.text();
+            let parts: Vec<_> = text.trim().split(['.', ' ']).map(str::len).take(3).collect();
+            self.has_dotted_date |=
+                pattern(&text).take(5).eq("9.9.9".chars()) && matches!(parts[..], [1 | 2, 1 | 2, 4] | [2, 2, 2]);
             self.first.dates += u64::from(cell.is_date());
             self.first.amounts += u64::from(Digits::of(text.trim()).is_some() || number::seems(text.trim()));
             self.first.patterned +=
@@ -136,6 +149,9 @@ impl Evidence {
             self.comma.add_amount(trimmed, Decimal::Comma, seems);
             return self.see_other(text, line);
         };
+        self.has_hundreds |= digits.places() == 0 && trimmed.trim_start_matches('-').len() == 3;
+        self.has_padded_fraction |=
+            digits.decimal() == Some(Decimal::Point) && digits.may_be_grouped() && trimmed.ends_with('0');
         let mut value = None;
         for (decimal, reading) in [(Decimal::Point, &mut self.point), (Decimal::Comma, &mut self.comma)] {
             let Some(number) = number::plain(trimmed, decimal) else {
@@ -175,6 +191,12 @@ impl Evidence {
             // With the other sign, the column has no numbers, or other ones.
             self.reading(decimal.other()).sign.is_none() && value.is_some_and(|value| value != 0.0 && is_near(value))
         })
+    }
+
+    /// Whether it suggests that points separate thousands. Countries with points in dates mostly write so, and a program
+    /// that writes 1.25 as `1.250` would write 980 as `980.000`.
+    pub fn suggests_grouping(&self) -> bool {
+        self.has_dotted_date || (self.has_hundreds && self.has_padded_fraction)
     }
 
     pub fn has_only_numbers(&self) -> bool {

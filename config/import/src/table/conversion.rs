@@ -19,6 +19,11 @@ use crate::{
 /// What spreadsheet programs write for booleans, in common languages.
 const TRUE: &str = "TRUE WAHR VRAI VERDADERO VERDADEIRO VERO WAAR SANT SAND SANN TOSI PRAWDA PRAVDA IGAZ DOĞRU ИСТИНА";
 const FALSE: &str = "FALSE FALSCH FAUX FALSO ONWAAR FALSKT FALSK USANN EPÄTOSI FAŁSZ NEPRAVDA HAMIS YANLIŞ ЛОЖЬ";
+/// What people and databases write for them.
+const YES: &str = "YES Y T 1 ON JA J OUI SI SÍ SÌ SIM TAK ANO IGEN KYLLÄ EVET ДА";
+const NO: &str = "NO N F 0 OFF NEIN NON NEE NEJ NEI NÃO NIE NE NEM EI HAYIR НЕТ";
+/// Spreadsheets keep 15 digits of a number, and turn the others into zeros.
+const FIRST_ROUNDED: f64 = 1e15;
 
 /// The type of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +77,7 @@ impl Column {
         let (field, text) = (self.target.field.as_ref(), cell.text());
         let is_text = self.kind == Kind::Text && field.is_none_or(|field| field.shape.moment.is_none());
         if text.is_empty() || (cell.is_blank() && !is_text) {
-            return Ok((is_text && self.has_empty_texts()).then(|| text.into()));
+            return Ok((is_text && self.has_empty_texts() && !self.has_empty_nulls()).then(|| text.into()));
         }
         // Without its own columns an export is not recognised, but `""` still means no more than it did.
         let may_be_quoted = self.is_exported || (field.is_some() && text == "\"\"");
@@ -94,6 +99,13 @@ impl Column {
         }
     }
 
+    /// Whether an empty cell is `null`. In an export, it stands for the empty text where there can be one.
+    pub fn has_empty_nulls(&self) -> bool {
+        self.target.field.as_ref().is_some_and(|Field { is_required, shape, .. }| {
+            *is_required && shape.is_nullable() && !(self.is_exported && shape.takes_empty_text)
+        })
+    }
+
     /// Whether an empty cell is the empty text.
     fn has_empty_texts(&self) -> bool {
         let is_wanted = |field: &Field| field.shape.takes_empty_text && (field.is_required || !self.is_exported);
@@ -105,6 +117,11 @@ impl Column {
         let text = cell.text();
         let value = match (kind, cell, shape.and_then(|shape| shape.moment)) {
             (Kind::Text, _, Some(moment)) => self.calendar.read(text.trim(), moment).map(Value::from),
+            (Kind::Text, Cell::Number(number), _) if number.as_f64().is_some_and(|number| number >= FIRST_ROUNDED) => {
+                Err(
+                    "reliable: a spreadsheet keeps only 15 digits of a number; format the column as text, and enter it again",
+                )
+            }
             (Kind::Text, ..) => return Ok(text.into()),
             (Kind::Number, Cell::Number(number), _) => Ok(number.clone().into()),
             (Kind::Number, ..) => self.number(&text),
@@ -158,7 +175,9 @@ impl Column {
 fn truth(text: &str) -> Option<bool> {
     let text = text.trim().to_uppercase();
     let is_among = |words: &str| words.split(' ').any(|word| word == text);
-    is_among(TRUE).then_some(true).or_else(|| is_among(FALSE).then_some(false))
+    [(TRUE, true), (YES, true), (FALSE, false), (NO, false)]
+        .into_iter()
+        .find_map(|(words, is)| is_among(words).then_some(is))
 }
 
 fn is_number(text: &str) -> bool {

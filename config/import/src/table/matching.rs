@@ -53,10 +53,15 @@ impl Matching {
     pub fn new(headings: &[String], map: &[(String, String)], fields: Option<&Fields>) -> Result<Self, String> {
         let is_of_chain = fields.is_some() && is_of_chain(headings);
         let mut names: Vec<&str> = headings.iter().map(String::as_str).collect();
-        if is_of_chain {
-            let (own, others) = names.split_at_mut(PLACE.len() + 1);
+        if fields.is_some() && has_exported_fields(headings) {
+            let (own, others) = names.split_at_mut(PLACE.len());
             own.fill("");
-            others.iter_mut().for_each(|name| *name = without_prefix(name));
+            // With `--columns`, it can be a field.
+            let is_whole =
+                is_of_chain || fields.is_some_and(|fields| !fields.names().iter().any(|name| name == CONTENT));
+            for name in others {
+                *name = if *name == CONTENT && is_whole { "" } else { without_prefix(name) };
+            }
         }
         for (at, field) in mapped(headings, map)? {
             names[at] = field;
@@ -72,7 +77,9 @@ impl Matching {
 
     /// What people would not expect from the headings and their own flags.
     pub fn notes(&self, headings: &[String], map: &[(String, String)], fields: Option<&Fields>) -> Vec<Note> {
-        let Some(fields) = fields else { return Vec::new() };
+        let export = if fields.is_some() && has_exported_fields(headings) { Note::Export } else { Note::WholeExport };
+        let export = has_place(headings).then_some(export);
+        let Some(fields) = fields else { return Vec::from_iter(export) };
         let is_mapped = |heading: &str| map.iter().any(|(mapped, _)| folded(mapped) == folded(heading));
         let columns = || headings.iter().zip(&self.targets).filter(|(_, target)| !target.path.is_empty());
         let matched: Vec<_> = columns()
@@ -85,7 +92,7 @@ impl Matching {
             .collect();
         let is_unknown = !unknown.is_empty() && !fields.names().is_empty();
         let notes = [
-            is_of_chain(headings).then_some(Note::Export),
+            export,
             (!matched.is_empty()).then_some(Note::Matched { columns: matched }),
             is_unknown.then_some(Note::Unknown { columns: unknown }),
         ];
@@ -95,7 +102,16 @@ impl Matching {
 
 /// Whether these are the headings of an export of one type from the chain.
 fn is_of_chain(headings: &[String]) -> bool {
-    headings.len() > PLACE.len() + 1 && headings.iter().zip(PLACE.iter().chain([&CONTENT])).all(|(one, own)| one == own)
+    has_exported_fields(headings) && headings[PLACE.len()] == CONTENT
+}
+
+/// Whether they are those of any export of records that has columns for fields, such as the console's.
+fn has_exported_fields(headings: &[String]) -> bool {
+    has_place(headings) && headings[PLACE.len()..].iter().any(|heading| heading != CONTENT)
+}
+
+fn has_place(headings: &[String]) -> bool {
+    headings.iter().take(PLACE.len()).eq(PLACE)
 }
 
 fn without_prefix(heading: &str) -> &str {

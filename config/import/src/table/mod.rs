@@ -12,6 +12,7 @@
 mod assignment;
 mod columns;
 mod conversion;
+mod currency;
 mod date;
 mod heading;
 mod matching;
@@ -121,6 +122,8 @@ pub struct Row {
     /// The line number from 1, as in editors and spreadsheets.
     pub line: u64,
     pub cells: Vec<Cell>,
+    /// The currencies that a workbook shows beside numbers, each after the index of its cell.
+    pub currencies: Vec<(usize, String)>,
 }
 
 impl Row {
@@ -195,6 +198,17 @@ impl Plan {
             .collect()
     }
 
+    /// An empty cell that was read as `null` is no change to an empty text.
+    pub fn keep_empty_texts(&self, current: &Value, row: &mut Value) {
+        for Column { target, .. } in self.layout.columns.iter().filter(|column| column.has_empty_nulls()) {
+            if let Some(value @ Value::Null) = member(row, &target.path)
+                && target.path.iter().fold(current, |object, name| &object[name]) == ""
+            {
+                *value = "".into();
+            }
+        }
+    }
+
     pub fn sifted(&self, source: impl Read + Send + 'static, file: &str) -> SiftedRecords {
         match &self.rows {
             Source::Text(dialect) => self.of_rows(Rows::new(source, *dialect, file.into()), file),
@@ -228,21 +242,31 @@ impl Layout {
                 "it has lost cells since the file was looked through",
             )));
         }
-        let (mut members, mut refused) = (Value::Object(Map::new()), Vec::new());
+        let (mut members, mut refused, mut nulls) = (Value::Object(Map::new()), Vec::new(), Vec::new());
         for (column, cell) in self.columns.iter().zip(row.cells).filter(|(column, _)| column.is_read()) {
             match column.value(&cell) {
                 Ok(Some(value)) => {
                     *column.target.path.iter().fold(&mut members, |object, name| &mut object[name]) = value
                 }
-                Ok(None) => {}
+                Ok(None) => nulls.extend(column.target.path.split_last().filter(|_| column.has_empty_nulls())),
                 Err(reason) => {
                     refused.push(RefusedCell { column: column.target.name(), text: cell.text(), reason });
                 }
             }
         }
+        // An empty cell makes no object.
+        for (name, within) in nulls {
+            if let Some(object) = member(&mut members, within) {
+                object[name] = Value::Null;
+            }
+        }
         let record = Record { place: Place::Line(row.line), value: members };
         Some(Ok(PartialRecord { record, refused }))
     }
+}
+
+fn member<'a>(record: &'a mut Value, path: &[String]) -> Option<&'a mut Value> {
+    path.iter().try_fold(record, |object, name| object.get_mut(name))
 }
 
 /// The line and message of an error about quotation marks.

@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use serde_json::Number;
 
+use super::currency::SIGNS;
 use crate::exact;
 
 /// The decimal sign.
@@ -142,7 +143,7 @@ fn amount(text: &str) -> &str {
 
 /// Whether a sign can stand beside an amount of money.
 fn is_beside(sign: char) -> bool {
-    "$€£¥₹".contains(sign) || sign.is_whitespace()
+    SIGNS.contains(&sign) || sign.is_whitespace()
 }
 
 /// Whether a text looks like a number to people, but is not plainly one: `1,234.50`, `4.120E+01`, `$5`, `3 %`.

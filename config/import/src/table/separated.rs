@@ -119,7 +119,7 @@ impl<R: Read> Rows<R> {
         match self.reader.read_record(&mut self.row) {
             Ok(true) => {
                 let line = self.row.position().map_or(line, csv::Position::line);
-                Ok(Some(Row { line, cells: self.row.iter().map(cell).collect() }))
+                Ok(Some(Row { line, cells: self.row.iter().map(cell).collect(), currencies: Vec::new() }))
             }
             Ok(false) => Ok(None),
             Err(error) => Err(self.failure(error, line)),

@@ -6,6 +6,7 @@ use super::{
     Cell, Layout, Options, Row,
     columns::{Evidence, Example, Spellings},
     conversion::{Column, Kind, items},
+    currency,
     date::Dates,
     heading::{check_first_record, check_heading, is_name, is_number, is_second_heading, proposed_names},
     matching::Matching,
@@ -15,7 +16,7 @@ use super::{
 use crate::{
     Faults, Note, Place, RecordError,
     names::typed,
-    schema::{Field, Moment, Shape},
+    schema::{Field, Moment, Shape, Type},
 };
 
 /// Most rows above the heading that can be titles, and most rows at the end that can be totals or notes.
@@ -273,6 +274,11 @@ impl<'a> Survey<'a> {
                 self.nameless.get_or_insert_with(|| Example { line: row.line, text: cell.text() });
             }
         }
+        for (at, currency) in &row.currencies {
+            if let Some(evidence) = self.evidence.get_mut(*at) {
+                evidence.currencies.see(currency, row.line);
+            }
+        }
         for ((dates, target), cell) in self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells) {
             let is_dated = |shape: &Shape| matches!(shape.moment, Some(Moment::Date | Moment::DateTime));
             match &target.field {
@@ -312,7 +318,7 @@ impl<'a> Survey<'a> {
             return Err(self.unclear(format!("it has no column {name:?}, for which a type was given{hint}")));
         }
         let decimal = self.decimal()?;
-        if may_have_commas(self.separator) && self.options.decimal.is_none() && decimal == Some(Decimal::Point) {
+        if self.may_have_commas() && self.options.decimal.is_none() && decimal == Some(Decimal::Point) {
             self.notes.extend(self.doubtful_fractions());
         }
         self.notes.extend(self.matching.notes(&self.names, &self.options.map, self.options.schema.as_ref()));
@@ -331,7 +337,20 @@ impl<'a> Survey<'a> {
         let calendar = calendar
             .map_err(|(line, cell, what)| self.at_line(line, format!("{cell:?} in column {heading:?} {what}")))?;
         let (kind, is_said) = (said.unwrap_or(found), said.is_some());
+        if kind == Kind::Number || target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number]) {
+            self.check_currencies(at)?;
+        }
         Ok(Column { heading, target, kind, is_said, is_exported, decimal, calendar })
+    }
+
+    /// Refuses amounts in several currencies, unless another column keeps these.
+    fn check_currencies(&self, at: usize) -> Result<(), RecordError> {
+        let Some((line, what)) = self.evidence[at].currencies.conflict(&self.names[at]) else { return Ok(()) };
+        let is_kept = self.matching.targets.iter().zip(&self.evidence).any(|(target, column)| {
+            let has_texts = !column.has_only_numbers() && !column.has_only_amounts() && !column.has_mostly_dates();
+            currency::is_heading(&target.name()) && has_texts && column.filled >= self.evidence[at].filled
+        });
+        if is_kept { Ok(()) } else { Err(self.at_line(line, what)) }
     }
 
     /// The type that the user or the schema gives to a column. One that is left out has no say about others.
@@ -358,7 +377,7 @@ impl<'a> Survey<'a> {
             (Some(Fraction { is_clear: true, .. }), None | Some(Fraction { is_clear: false, .. })) => Decimal::Point,
             (None | Some(Fraction { is_clear: false, .. }), Some(Fraction { is_clear: true, .. })) => Decimal::Comma,
             (None, None) => return Ok(None),
-            (Some(_), None) if !may_have_commas(self.separator) => Decimal::Point,
+            (Some(_), None) if !self.may_have_commas() => Decimal::Point,
             (Some(found), _) | (None, Some(found)) => return Err(self.two_ways(&found)),
         };
         // If one column has numbers such as `1.027,18`, another one may mean 1234 by `1.234`.
@@ -367,6 +386,12 @@ impl<'a> Survey<'a> {
             Some(found) => Err(self.two_ways(&found)),
             None => Ok(Some(decimal)),
         }
+    }
+
+    /// Whether the table may come from a program that writes decimal commas. These rarely separate cells by commas.
+    fn may_have_commas(&self) -> bool {
+        self.separator.is_some_and(|separator| separator != b',')
+            || (self.matching.mark.is_none() && self.evidence.iter().any(Evidence::suggests_grouping))
     }
 
     /// Notes on fractions that could be whole numbers. Where fractions may have a comma, a column of item numbers such as
@@ -409,9 +434,4 @@ impl<'a> Survey<'a> {
         );
         self.at_line(*line, what)
     }
-}
-
-/// Whether programs that write decimal commas separate cells in this way. They do not use commas or bars.
-fn may_have_commas(separator: Option<u8>) -> bool {
-    matches!(separator, Some(b';' | b'\t'))
 }

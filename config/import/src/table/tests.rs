@@ -181,9 +181,17 @@ fn decimal_comma_is_used_only_if_unambiguous() {
     assert!(said.contains("line 4: \"1.500\" in column \"q\"") && said.contains("--decimal"), "{said}");
     let said = quantities("t,q\nA,1.55 %\n").unwrap_err();
     assert!(said.contains("\"1.55 %\"") && !said.contains("--decimal"), "{said}");
-    // Programs that write decimal commas separate cells by semicolons or tabs.
-    assert_eq!(read("t|p\nA|1.250\n")[0]["p"], json!(1.25));
-    assert!(refused("t\tp\nA\t1.250\nB\t2.500\n").contains("\"1.250\" in column \"p\" can be read in two ways"));
+}
+
+#[test]
+fn point_that_may_separate_thousands_is_refused_with_any_separator() {
+    for text in ["t\tp\nA\t1.250\n", "t|p\nA|1.250\n", "t,p\n28.01.2026,1.250\n", "t,p\nA,1.250\nB,980\n"] {
+        assert!(refused(text).contains("\"1.250\" in column \"p\" can be read in two ways"), "{text}");
+    }
+    for text in ["t,p\n2026-01-28,1.250\n", "t,p\nA,1.250\nB,2\n", "t|p\nA|1.250\nB|0.980\n", "t,p\n28.01.2026,1.25\n"]
+    {
+        assert_eq!(read(text)[0]["p"], json!(1.25), "{text}");
+    }
 }
 
 #[test]

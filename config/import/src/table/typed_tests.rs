@@ -94,6 +94,8 @@ fn dates_are_read_if_their_column_allows_one_reading() {
 fn booleans_are_read_as_spreadsheets_write_them() {
     let truths = |cells| column(json!({"type": "boolean"}), cells, Options::default());
     assert_eq!(truths(&["WAHR", "Falsch", "true", "ложь"]), Ok(json!([true, false, true, false])));
+    assert_eq!(truths(&["Yes", "no", "Ja", "non"]), Ok(json!([true, false, true, false])));
+    assert_eq!(truths(&["1", "0", "t", "N"]), Ok(json!([true, false, true, false])));
     assert!(truths(&["WAHR", "WAR"]).unwrap_err().ends_with("is not true or false"));
 }
 
@@ -172,4 +174,46 @@ fn exported_rows_have_their_revision_and_are_no_totals() {
     assert_eq!(read(&format!("{text}C,7,z,,\n"), &options).unwrap()[3], json!({"who": "C", "kg": 7, "note": "z"}));
     assert!(read(&format!("{text}Sum,6,,,\n"), &options).unwrap_err().contains("line 5: looks like a total"));
     assert!(read(&format!("{text}C,7,z,1.5,\n"), &options).unwrap_err().contains("not the number of a revision"));
+}
+
+#[test]
+fn amounts_in_several_currencies_need_a_column_for_these() {
+    let options = of_type(json!({"sum": {"type": "number"}, "fees": {"type": "array", "items": {"type": "number"}}}));
+    for text in ["no,sum\nA,$120.00\nB,80 €\n", "no,fees\nA,$1\nB,$2; €3\n", "currency,sum\n,$1\n,€2\n"] {
+        let said = read(text, &options).unwrap_err();
+        assert!(said.contains("line 3") && said.contains(r#"in "€", but one in "$" in line 2"#), "{said}");
+    }
+    for text in ["note,sum\n$ or £,€1\nx,€2\ny,7\n", "Currency,sum\nUSD,$1\nEUR,€2\n"] {
+        assert_eq!(read(text, &options).unwrap()[1]["sum"], 2);
+    }
+}
+
+#[test]
+fn empty_cell_is_null_where_a_field_is_required_and_nullable() {
+    let (number, text) =
+        (json!({"type": ["number", "null"]}), json!({"anyOf": [{"type": "string"}, {"type": "null"}]}));
+    let to = json!({"properties": {"floor": number, "zip": number}, "required": ["floor"]});
+    let properties = json!({"kg": number, "note": text, "optional": number, "to": to});
+    let fields = Fields::of(&json!({"properties": properties, "required": ["kg", "note", "any"]}));
+    let options = Options { schema: Some(fields.clone()), ..Options::default() };
+    let table = "no,kg,note,optional,any,to.floor,to.zip\nA,,,,,,\nB,1,x,,2,,3\n";
+    let mut rows = read(table, &options).unwrap();
+    assert_eq!(rows[0], json!({"no": "A", "kg": null, "note": null}));
+    assert_eq!(rows[1]["to"], json!({"floor": null, "zip": 3}));
+    let (layout, _) = crate::look(&mut Cursor::new(table), "f", Format::Table, &options).unwrap();
+    assert_eq!(layout.merge(&json!({"note": ""}), rows[0].clone())["note"], "");
+    assert_eq!(read("kg,note,_revision\n,,1\n", &options), Ok(json!([{"kg": null, "note": "", "_revision": 1}])));
+    fields.assign(&mut rows[1], "kg", "").unwrap();
+    assert_eq!(rows[1].get("kg"), Some(&Value::Null));
+}
+
+#[test]
+fn export_with_chosen_columns_is_read_without_its_own() {
+    let table = |names, cells| format!("{},{names}\n7,0,0,5,aa,x@O,lot,ok,{cells}\n", PLACE.join(","));
+    let options = of_type(json!({"id": {}, "kg": {}}));
+    for text in [table("kg,content.id", "4,A"), table("kg,content.id,content", "4,A,{}")] {
+        assert_eq!(read(&text, &options), Ok(json!([{"id": "A", "kg": 4}])));
+    }
+    let (_, notes) = read_with_notes(table("content", "{}"), &Options::default()).unwrap();
+    assert_eq!(notes, [Note::WholeExport.to_string()]);
 }

@@ -1,17 +1,20 @@
 //! The zip archive that a workbook is, and the XML of its parts.
 
-use std::io::{self, BufReader, Cursor};
+use std::io::{self, BufReader, Cursor, Write as _};
 
 use quick_xml::{
     XmlVersion,
     events::{BytesStart, Event},
 };
-use zip::{ZipArchive, ZipWriter};
+use zip::{CompressionMethod, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 use super::Refusal;
 
 /// How a compound file begins: the format of .xls, and of workbooks with a password.
 const COMPOUND_FILE: [u8; 4] = [0xd0, 0xcf, 0x11, 0xe0];
+/// Entries of OpenDocument that some programs leave out, and that calamine asks for.
+const ODS_ENTRIES: [(&str, &str); 2] =
+    [("mimetype", "application/vnd.oasis.opendocument.spreadsheet"), ("META-INF/manifest.xml", "<manifest/>")];
 
 /// The archive as calamine takes it, if no part is damaged.
 pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
@@ -26,13 +29,19 @@ pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
             io::copy(&mut zip.by_index(index)?, &mut io::sink())?;
         }
     }
-    if zip.validate_header_consistency().is_ok() {
+    let has = |name| zip.index_for_name(name).is_some();
+    let missing: Vec<_> = ODS_ENTRIES.into_iter().filter(|(name, _)| has("content.xml") && !has(name)).collect();
+    if missing.is_empty() && zip.validate_header_consistency().is_ok() {
         return Ok(bytes);
     }
     // An entry has two headers. Spreadsheet programs go by the one in the directory; calamine wants both to agree.
     let mut copy = ZipWriter::new(Cursor::new(Vec::new()));
     for index in 0..zip.len() {
         copy.raw_copy_file(zip.by_index_raw(index)?)?;
+    }
+    for (name, content) in missing {
+        copy.start_file(name, SimpleFileOptions::default().compression_method(CompressionMethod::Stored))?;
+        copy.write_all(content.as_bytes())?;
     }
     Ok(copy.finish()?.into_inner())
 }

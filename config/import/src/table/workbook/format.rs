@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use calamine::{NumberFormat, Style, StyleRange};
 
 use super::{Position, time::Epoch};
+use crate::table::currency;
 
 /// The format by which exports tell `27.0` from `27`.
 pub const FLOAT_FORMAT: &str = "0.0################";
@@ -46,6 +47,10 @@ impl Formats {
         self.of(at).map_or(FormatKind::Number, |format| format.shown(number))
     }
 
+    pub fn currency(&self, at: Position) -> Option<&str> {
+        self.of(at)?.currency.as_deref()
+    }
+
     pub fn is_float(&self, at: Position) -> bool {
         self.of(at).is_some_and(|format| format.code == FLOAT_FORMAT)
     }
@@ -68,6 +73,7 @@ fn code(format: &NumberFormat) -> &str {
 
 struct Format {
     code: String,
+    currency: Option<String>,
     sections: Vec<Section>,
 }
 
@@ -99,7 +105,11 @@ impl Format {
                     let shown = if is_elapsed { Some(FormatKind::Duration) } else { shown_by(&codes) };
                     sections.push(Section { condition: condition.take(), shown });
                     if end.is_none() {
-                        return Self { code: code.into(), sections };
+                        return Self {
+                            code: code.into(),
+                            currency: currency::of_format(code).map(Into::into),
+                            sections,
+                        };
                     }
                     (codes, is_elapsed) = (String::new(), false);
                 }

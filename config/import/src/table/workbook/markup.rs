@@ -1,9 +1,9 @@
 //! What the XML of a workbook says about a sheet, and calamine does not tell.
 
-use std::ops::Range;
+use std::{collections::BTreeMap, ops::Range};
 
 use super::{
-    Refusal,
+    Position, Refusal,
     archive::{Archive, Element},
 };
 
@@ -15,9 +15,17 @@ pub struct Markup {
     /// Whether the program that wrote it leaves the formulas to be computed by the one that opens it.
     pub is_uncomputed: bool,
     pub is_by_libreoffice: bool,
+    /// Of OpenDocument: where a run of equal amounts begins, the column after it, and its currency.
+    currencies: BTreeMap<Position, (u32, String)>,
 }
 
 impl Markup {
+    /// Of rows that are repeated, only the first has any.
+    pub fn currency(&self, (row, column): Position) -> Option<&str> {
+        let (_, (end, currency)) = self.currencies.range((row, 0)..=(row, column)).next_back()?;
+        (column < *end).then_some(currency)
+    }
+
     /// Office Open XML is ISO/IEC 29500.
     pub fn of_xlsx(archive: &mut Archive<'_>, sheet: &str) -> Result<Self, Refusal> {
         let is_workbook =
@@ -52,6 +60,7 @@ impl Markup {
     /// OpenDocument is ISO/IEC 26300.
     pub fn of_ods(archive: &mut Archive<'_>, sheet: &str) -> Result<Self, Refusal> {
         let (mut markup, mut is_within, mut rows, mut columns) = (Self::default(), false, 0, 0);
+        let mut cell: Position = (0, 0);
         archive.visit("content.xml", |element| {
             let pass = |count: &mut u32, repeated, hidden: &mut Vec<Range<u32>>| {
                 let first = *count;
@@ -61,9 +70,14 @@ impl Markup {
             if element.is("table") {
                 is_within = element.text("name").as_deref() == Some(sheet);
             } else if is_within && element.is("table-row") {
+                cell = (rows, 0);
                 pass(&mut rows, "number-rows-repeated", &mut markup.hidden_rows);
             } else if is_within && element.is("table-column") {
                 pass(&mut columns, "number-columns-repeated", &mut markup.hidden_columns);
+            } else if is_within && (element.is("table-cell") || element.is("covered-table-cell")) {
+                let end = cell.1.saturating_add(element.number("number-columns-repeated").unwrap_or(1));
+                markup.currencies.extend(element.text("currency").map(|currency| (cell, (end, currency))));
+                cell.1 = end;
             }
         })?;
         Ok(markup)

@@ -70,7 +70,7 @@ impl Sheet {
         sheet.rows.clone().filter(move |row| lines.contains(&line(*row))).map(move |row| {
             let cells = sheet.columns.clone().map(|column| sheet.cell((row, column))).collect::<Result<_, _>>();
             let cells = cells.map_err(|what| RecordError::at_line(&sheet.file, line(row), what))?;
-            Ok(Row { line: line(row), cells })
+            Ok(Row { line: line(row), cells, currencies: sheet.currencies(row) })
         })
     }
 
@@ -93,6 +93,14 @@ impl Sheet {
         };
         let formula = formulas.find(is_doubtful).map(|(row, _)| Note::Formula { line: line(*row) });
         rows.into_iter().chain(columns).chain(formula)
+    }
+
+    fn currencies(&self, row: u32) -> Vec<(usize, String)> {
+        let cells = self.columns.clone().map(|column| (row, column)).enumerate();
+        let numbers =
+            cells.filter(|(_, at)| matches!(self.data(*at), Data::Int(_) | Data::Float(_) | Data::DateTime(_)));
+        let currency = |at| self.formats.currency(at).or_else(|| self.markup.currency(at));
+        numbers.filter_map(|(index, at)| Some((index, currency(at)?.into()))).collect()
     }
 
     fn data(&self, at: Position) -> &Data {

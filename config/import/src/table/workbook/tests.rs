@@ -219,3 +219,49 @@ fn workbook_cells_are_read_as_displayed() {
         assert!(notes[0].to_string().contains("as a title: \"Trades of March\""), "{notes:?}");
     }
 }
+
+/// A column of amounts in these currencies. The archive has no other entry than its content.
+fn bare_ods(currencies: [&str; 2]) -> Vec<u8> {
+    let row = |cell: &str| {
+        format!(
+            r#"<table:table-row><table:table-cell table:number-columns-repeated="2"/><table:table-cell {cell}/></table:table-row>"#
+        )
+    };
+    let heading = row(r#"office:value-type="string" office:string-value="a""#);
+    let rows = currencies.map(|one| row(&format!(r#"office:value="5" office:currency="{one}""#))).concat();
+    zipped(&[("content.xml", &format!(r#"<table:table table:name="S">{heading}{rows}</table:table>"#))])
+}
+
+#[test]
+fn ods_needs_no_mimetype_or_manifest() {
+    assert_eq!(read(&bare_ods(["EUR"; 2]), Book::Ods, None).unwrap().0, json!([{"a": 5}, {"a": 5}]));
+}
+
+#[test]
+fn currencies_in_formats_may_not_be_mixed() {
+    let said = read(&bare_ods(["EUR", "CHF"]), Book::Ods, None).unwrap_err();
+    assert!(said.contains(r#"line 3: column "a" has an amount in "CHF", but one in "EUR""#), "{said}");
+    let options = Options { kinds: [("a".into(), crate::Kind::Number)].into(), ..Options::default() };
+    for (format, is_mixed) in [
+        ("[$€-407]0.00", false),
+        ("0.00 \"EUR\"", false),
+        ("[$-409]0;[$-409]-0", false),
+        ("\"$\"0.00", true),
+        ("[$$-409]0", true),
+        ("0 [$CHF]", true),
+    ] {
+        let book = xlsx("", format, r#"<row><c s="1"><v>5</v></c></row><row><c t="str"><v>€7</v></c></row>"#);
+        let error = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).err();
+        assert_eq!(error.map(|error| error.to_string().contains("currency")), is_mixed.then_some(true), "{format}");
+    }
+}
+
+#[test]
+fn long_code_that_was_stored_as_a_number_is_refused() {
+    let book = xlsx("", "0", "<row><c><v>4012345678901</v></c></row><row><c><v>3.40123456789012E+17</v></c></row>");
+    let options = Options { kinds: [("a".into(), crate::Kind::Text)].into(), ..Options::default() };
+    let (layout, _) = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
+    let mut records = layout.records(std::io::empty());
+    assert_eq!(records.next().unwrap().unwrap().value, json!({"a": "4012345678901"}));
+    assert!(records.next().unwrap().unwrap_err().to_string().contains("only 15 digits"));
+}

@@ -121,7 +121,10 @@ impl Reader {
         for sifted in records.take(count) {
             answer.push(match sifted {
                 Ok(PartialRecord { mut record, refused }) => {
-                    let mut members = record.value.as_object_mut().filter(|_| self.is_typed);
+                    let is_exported = self.wanted.schema.is_some()
+                        && record.value[REVISION].is_u64()
+                        && record.value[OWNER].is_string();
+                    let mut members = record.value.as_object_mut().filter(|_| self.is_typed || is_exported);
                     let own = [REVISION, OWNER].map(|name| Some((name, members.as_mut()?.remove(name)?)));
                     let mut checked = self.wanted.checked(record.value, refused);
                     own.into_iter().flatten().for_each(|(name, value)| checked[name] = value);

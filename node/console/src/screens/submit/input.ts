@@ -27,8 +27,8 @@ export function typed(kind: Kind, text: string): Input {
     return NUMBER.test(value) ? { json: value } : { wrong: `“${text}” is not a number. Write it like 1234.5` };
   }
   if (kind === "boolean") {
-    const is = value.toLowerCase();
-    return is === "true" || is === "false" ? { json: is } : { wrong: `“${text}” is neither true nor false` };
+    if (/^(true|yes)$/i.test(value)) return { json: "true" };
+    return /^(false|no)$/i.test(value) ? { json: "false" } : { wrong: `“${text}” is neither true nor false` };
   }
   return { json: value };
 }

@@ -84,6 +84,7 @@ fn keyed_records_are_loaded_amended_and_refused_by_commands() {
     large_amendments_take_several_transactions(&chain);
     loser_of_a_race_leaves_the_winner_alone(&chain);
     two_at_once_load_each_row_once(&chain);
+    suspicious_keys_are_created_only_on_purpose(&chain);
 }
 
 #[test]
@@ -308,4 +309,14 @@ fn two_at_once_load_each_row_once(chain: &Chain) {
         chain.run("miller", "record list lot --where product:eq:wheat", 0, &[]).matches("M-").count(),
         2 * 1_100
     );
+}
+
+fn suspicious_keys_are_created_only_on_purpose(chain: &Chain) {
+    let odd = format!("{LOTS}Cafe\u{301},rye,1,2026-08-03\n4.01235E+12,rye,1,2026-08-03\n");
+    chain.load(&odd, "", 2, &["NFC", "a spreadsheet has rounded", "2 records with a suspicious key"]);
+    chain.load(&odd, "--insist", 0, &["2 new"]);
+    chain.load(&odd.replace(",1,", ",2,"), "--amend", 0, &["2 amended"]);
+    let lot = json!({"number": "Café", "product": "rye", "kg": 1, "made": "2026-08-03"});
+    chain.write("twin.json", json!([{"type": "lot", "create": lot}]));
+    chain.run("farmer", "record apply ./twin.json", 2, &[r#""Caf\u{e9}" looks like "Cafe\u{301}""#]);
 }

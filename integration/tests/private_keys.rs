@@ -38,6 +38,7 @@ impl Market {
             "deal": {"schema": {"required": ["price"]}, "keyed": {
                 "key": ["number"], "common": true, "amend": of("/buyer", "peer"), "fixed": ["buyer"], "states": states,
             }},
+            "invoice": {"schema": true, "keyed": {"key": ["number"]}},
             "memo": {"schema": true, "policy": of("/to", "admin")},
         });
         cluster.change_genesis(|genesis| {
@@ -123,8 +124,18 @@ fn private_records_have_keys_that_only_their_holders_know() {
 
     purge_destroys_all_revisions(&market);
     others_know_nothing(&market);
+    second_record_is_not_made_by_mistake(&market);
     holder_does_not_take_the_gateways_word(&mut market);
     market.0.stop_and_verify(3);
+}
+
+fn second_record_is_not_made_by_mistake(market: &Market) {
+    let load = "submit ./invoice.json --type invoice";
+    market.write("invoice.json", json!({"number": "0017"}));
+    market.private(SELLER, load, 0, "1 new");
+    market.run(BUYER.0, load, 2, "invoice 0017: it is private to Org01, Org03");
+    market.write("invoice.json", json!({"number": 17}));
+    market.private(SELLER, load, 2, r#""17" looks like "0017""#);
 }
 
 fn two_holders_load_one_sheet_at_once(market: &Market) {

@@ -173,6 +173,8 @@ kinds! {
     EarlierRevision("earlier-revision", 409, REFUSED) => "Use a newer sheet, or insist.",
     /// A row would be public, and its organisation holds a private record with its key.
     HeldPrivately("held-privately", 409, REFUSED) => "Name the holders. To publish it for ever, insist.",
+    /// A row's new key looks like another key, or like one that a spreadsheet has damaged.
+    SuspiciousKey("suspicious-key", 409, REFUSED) => "Correct the key. If it is meant, insist.",
     /// An amendment changes a field that the type fixes.
     FixedField("fixed-field", 422, REFUSED) => "Leave it as it is, or cancel the record and make a new one.",
     /// The type's states do not allow this value, or this step.
@@ -344,8 +346,12 @@ mod tests {
 
     #[test]
     fn problem_kinds_are_those_of_the_protocols_refusals() {
-        // Only a node's vault can tell these.
-        let of_nodes = [minidlt_protocol::private::PrivateRefused::ATTACHMENTS, ProblemKind::HeldPrivately.name()];
+        // Nodes tell these, and no rule.
+        let of_nodes = [
+            minidlt_protocol::private::PrivateRefused::ATTACHMENTS,
+            ProblemKind::HeldPrivately.name(),
+            ProblemKind::SuspiciousKey.name(),
+        ];
         let mut names = BTreeSet::from(of_nodes.map(str::to_owned));
         names_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/rules/src")), &mut names);
         let kinds = ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());

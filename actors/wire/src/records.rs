@@ -197,8 +197,8 @@ pub struct Rows {
     /// empty texts. If left out, a row is the whole content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fields: Option<Vec<String>>,
-    /// Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private
-    /// record with its key.
+    /// Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's
+    /// organisation holds a private record with its key.
     #[serde(default)]
     pub insist: bool,
     /// The rows name records that are to be cancelled. Those that can be are `changed`.

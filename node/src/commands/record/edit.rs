@@ -8,7 +8,7 @@ use minidlt_client::{
     api::record_types::{existing_type, fields},
     block_on,
     files::read_text,
-    keyed::{Holders, Keys, Request, held_privately},
+    keyed::{Holders, Keys, Request, first_refused, held_privately},
 };
 use minidlt_import::exact;
 use minidlt_protocol::{
@@ -16,7 +16,7 @@ use minidlt_protocol::{
     keyed::{Edit, FieldChange, changes},
     limits::MAX_BULK_TRANSACTION_BYTES,
 };
-use minidlt_wire::{OneRecordQuery, Record};
+use minidlt_wire::{OneRecordQuery, ProblemKind, Record};
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -88,7 +88,7 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Publish a record although your organisation holds a private one with its key
+    /// Publish a record although your organisation holds a private one with its key; accept suspicious keys
     #[arg(long)]
     insist: bool,
 }
@@ -170,6 +170,11 @@ impl Apply {
             {
                 let advice = "to keep that: submit or record set, with --private-to; to publish for ever: --insist";
                 return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
+            }
+            if !self.insist
+                && let Some((record, why)) = first_refused(&edits, ProblemKind::SuspiciousKey, node).await?
+            {
+                return Err(invalid(format!("{record}: {why} (--insist); nothing was signed")));
             }
             Ok(edits)
         })

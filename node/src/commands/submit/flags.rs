@@ -54,8 +54,8 @@ pub struct Submit {
     /// Amend the records that differ from their rows, if the type has a key
     #[arg(long, requires = "record_type")]
     pub amend: bool,
-    /// Take rows with a key also where they bring an earlier revision back, or publish a private record; propose rows
-    /// again that were declined or committed
+    /// Take rows with a key also where they bring an earlier revision back, have a suspicious key, or publish a
+    /// private record; propose rows again that were declined or committed
     #[arg(long, requires = "record_type")]
     pub insist: bool,
     /// Wait until all records are committed; exit with 0 only if they were

@@ -222,7 +222,7 @@ impl Submit {
 
 /// Lists the rows for whose sake nothing is submitted, and says what to do.
 fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), ClientError> {
-    let &Objections { ref listed, differing, earlier, private, count } = objections;
+    let &Objections { ref listed, differing, earlier, private, suspicious, count } = objections;
     if count == 0 {
         return Ok(());
     }
@@ -234,7 +234,8 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to bring that back: --amend --insist)"),
         (private, "held privately (to keep that: --private-to; to publish for ever: --insist)"),
-        (count - differing - earlier - private, "refused"),
+        (suspicious, "with a suspicious key (if it is meant: --insist)"),
+        (count - differing - earlier - private - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);
     let kinds: Vec<String> = kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();

@@ -9,7 +9,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_import::exact;
 use minidlt_protocol::{
     contract::SharedReader,
-    keyed::{Comparison, Demand, RecordId, RecordTable, Row, Sheet, Verdict},
+    keyed::{Comparison, Demand, RecordId, RecordTable, Revisions as _, Row, Sheet, Verdict},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
     record_type,
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
@@ -26,7 +26,9 @@ use minidlt_wire::{
 
 use super::{
     holders::{Holders, listed, scope},
-    moment, type_named,
+    moment,
+    new_keys::NewKeys,
+    type_named,
 };
 use crate::{
     State, blocking,
@@ -84,16 +86,21 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     let (record_type, rules) = type_named(name, registry)?;
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
+    let mut new_keys = (!insist).then(|| NewKeys::new(rules));
     let Some(holders) = holders else {
         let table = RecordTable::at(&*reader, moment);
         let sheet = Sheet { table, registry, record_type, author, fields, insist, cancel };
         // Others must not learn which keys are held.
         let access = state.private.access(caller).ok().filter(|_| !insist && !cancel);
         let private = access.as_ref().map(|access| access.all_holdings(&reader, name)).transpose()?.unwrap_or_default();
+        let tags: usize = private.iter().map(|holdings| if rules.common { 1 } else { holdings.holders().len() }).sum();
+        // Cancelling a record is how a wrong key is corrected.
+        let exists = |id: &RecordId| Ok(sheet.table.standing(id)?.is_some_and(|(_, cancelled)| !cancelled));
         let rows = each(rows, |row| {
             let comparison = sheet.compare(row).map_err(ReadError::from)?;
-            let (read, held) = (comparison.read + private.len() * TAG_BYTES, held_privately(&comparison, &private)?);
-            Ok((read, shown(comparison, |demands| held.clone().map_or_else(|| judge.public(demands), Err))))
+            let (read, held) = (comparison.read + tags * TAG_BYTES, held_privately(&comparison, &private)?);
+            let objection = held.or(suspicious(&comparison, new_keys.as_mut(), exists)?);
+            Ok((read, shown(comparison, |demands| objection.clone().map_or_else(|| judge.public(demands), Err))))
         });
         return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
     };
@@ -112,7 +119,9 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
             Some(replaces) if cancel => PrivateEdit::Cancel { tag, replaces },
             Some(replaces) => PrivateEdit::Amend { tag, replaces },
         });
+        let objection = suspicious(&comparison, new_keys.as_mut(), |id| Ok(sheet.table.has(id)?))?;
         let signing = |demands: &[Demand]| {
+            objection.clone().map_or(Ok(()), Err)?;
             let policies = demands.iter().map(|demand| demand.policy.clone());
             let signers = judge.private(policies, &holders.scope, keyed)?;
             Ok(Signers { private: signers.private.filter(|_| keyed.is_some()), ..signers })
@@ -122,11 +131,25 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     Ok(ComparedRows { height, rows: rows?, secret_missing: !sheet.table.has_secret() })
 }
 
-/// Objects to a row whose record is a private one, too. Most likely its holders were forgotten.
-fn held_privately(row: &Comparison, private: &[Holdings<'_, SharedReader>]) -> Result<Option<Objection>, ReadError> {
+/// Objects to a new row whose key is probably not meant.
+fn suspicious(
+    row: &Comparison,
+    keys: Option<&mut NewKeys>,
+    exists: impl Fn(&RecordId) -> Result<bool, ReadError>,
+) -> Result<Option<Objection>, ReadError> {
+    let (Some(id), Verdict::New(_), Some(keys)) = (&row.id, &row.verdict, keys) else { return Ok(None) };
+    let detail = keys.suspicion(id, exists)?.map(|why| format!("{why}, or insist to make a new record"));
+    Ok(detail.map(|detail| objection(ProblemKind::SuspiciousKey.name(), &detail)))
+}
+
+/// Objects to a row whose key a private record has, whichever holder owns that. Most likely its holders were forgotten.
+fn held_privately(
+    row: &Comparison,
+    private: &[Holdings<'_, SharedReader>],
+) -> Result<Option<Objection>, HoldingsError> {
     let (Some(id), Verdict::New(_) | Verdict::Changed(_)) = (&row.id, &row.verdict) else { return Ok(None) };
     for holdings in private {
-        if holdings.has(id)? {
+        if holdings.has(id)? || !holdings.other_owners(id)?.is_empty() {
             let holders = listed(holdings.holders());
             let detail = format!("it is private to {holders}; name these holders, or insist to publish it for ever");
             return Ok(Some(objection(ProblemKind::HeldPrivately.name(), &detail)));
@@ -138,7 +161,7 @@ fn held_privately(row: &Comparison, private: &[Holdings<'_, SharedReader>]) -> R
 /// Compares rows until enough was read for one answer. `compare` also returns how much it has read.
 fn each(
     rows: Vec<SheetRow>,
-    compare: impl Fn(&Row) -> Result<(usize, ComparedRow), Problem>,
+    mut compare: impl FnMut(&Row) -> Result<(usize, ComparedRow), Problem>,
 ) -> Result<Vec<ComparedRow>, Problem> {
     let (mut compared, mut bytes) = (Vec::new(), 0);
     for SheetRow { content, revision, owner } in rows {

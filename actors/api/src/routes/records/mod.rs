@@ -5,6 +5,7 @@ mod cursor;
 pub mod history;
 mod holders;
 pub mod lists;
+mod new_keys;
 mod references;
 
 use actix_web::{HttpResponse, http::header, web};

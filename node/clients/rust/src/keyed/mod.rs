@@ -21,7 +21,7 @@ pub use self::{
     holders::Holders,
     links::walk,
     load::{Load, LoadError, WaitingRows},
-    request::{Request, held_privately},
+    request::{Request, first_refused, held_privately},
     sheet::{RowEdit, Sheet},
     survey::{Counts, Objections, Survey},
     words::{Keys, differences, listed},

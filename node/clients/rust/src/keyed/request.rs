@@ -98,6 +98,15 @@ impl Request {
 /// Names a record that these edits would publish although it is a private one, too. Only a node at which the user may
 /// read it can tell.
 pub async fn held_privately(edits: &[Edit], node: &NodeClient) -> Result<Option<String>, ClientError> {
+    Ok(first_refused(edits, ProblemKind::HeldPrivately, node).await?.map(|(record, _)| record))
+}
+
+/// The first record of these edits that a sheet could not have for this kind of reason, and the reason.
+pub async fn first_refused(
+    edits: &[Edit],
+    kind: ProblemKind,
+    node: &NodeClient,
+) -> Result<Option<(String, String)>, ClientError> {
     let mut types: BTreeMap<&Name, Vec<SheetRow>> = BTreeMap::new();
     for edit in edits {
         let row = edit.content.clone().map(|content| SheetRow { content, revision: None, owner: edit.owner.clone() });
@@ -105,8 +114,8 @@ pub async fn held_privately(edits: &[Edit], node: &NodeClient) -> Result<Option<
     }
     for (record_type, rows) in types {
         for verdict in node.compare_all(record_type, Rows { rows, ..Rows::default() }).await? {
-            if verdict.refusal.is_some_and(|why| why.kind == ProblemKind::HeldPrivately.name()) {
-                return Ok(Some(format!("{record_type} {}", verdict.name.unwrap_or_default())));
+            if let Some(why) = verdict.refusal.filter(|why| why.kind == kind.name()) {
+                return Ok(Some((format!("{record_type} {}", verdict.name.unwrap_or_default()), why.detail)));
             }
         }
     }

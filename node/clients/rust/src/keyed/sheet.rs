@@ -28,7 +28,7 @@ pub struct Sheet<'a> {
     pub record_type: &'a Name,
     /// Whether a row may amend its record.
     pub amend: bool,
-    /// Whether a row may bring an earlier revision back, or publish a private record.
+    /// Whether a row may bring an earlier revision back, have a suspicious key, or publish a private record.
     pub insist: bool,
     /// `None` if its records are public.
     pub holders: Option<&'a Holders<'a>>,

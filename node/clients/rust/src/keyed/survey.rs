@@ -65,6 +65,8 @@ pub struct Objections {
     pub earlier: u64,
     /// Those that would be public, and whose records are private.
     pub private: u64,
+    /// Those whose keys look damaged, or like other keys.
+    pub suspicious: u64,
     /// All, with these.
     pub count: u64,
 }
@@ -149,6 +151,7 @@ impl Sheet<'_> {
             let is = |kind: ProblemKind| verdict.refusal.as_ref().is_some_and(|why| why.kind == kind.name());
             survey.objections.earlier += u64::from(is(ProblemKind::EarlierRevision));
             survey.objections.private += u64::from(is(ProblemKind::HeldPrivately));
+            survey.objections.suspicious += u64::from(is(ProblemKind::SuspiciousKey));
             survey.objections.differing += u64::from(verdict.status == RowStatus::Changed);
             return survey.objections.add(place, what);
         }

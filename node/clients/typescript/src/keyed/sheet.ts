@@ -19,7 +19,7 @@ export type Per = "parties" | "row";
 export interface CompareOptions {
   /** A table's columns: a record keeps the fields that are neither these nor in its row. Default: rows are whole. */
   readonly fields?: readonly string[];
-  /** Allow a row to bring an earlier revision back, or to publish a private record. */
+  /** Allow a row to bring an earlier revision back, to have a suspicious key, or to publish a private record. */
   readonly insist?: boolean;
 }
 

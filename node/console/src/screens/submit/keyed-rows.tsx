@@ -85,10 +85,10 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
               Amend {counted(changed.length, "record")}
             </label>
           )}
-          {(insist || isAny("earlier-revision") || isAny("held-privately")) && (
+          {(insist || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
             <label class="check">
               <input type="checkbox" checked={insist} onChange={() => setInsist(!insist)} />
-              Rows may bring earlier revisions back{!privateTo && ", or publish private records"}
+              Rows may bring earlier revisions back{!privateTo && ", publish private records,"} or have suspicious keys
             </label>
           )}
           {!isBusy && problem && <span class="quiet small">{problem}</span>}

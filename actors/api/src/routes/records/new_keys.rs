@@ -1,0 +1,163 @@
+//! Finds new keys that are probably old ones in another form. This is advice, and no rule of blocks: the ledger compares
+//! keys byte for byte, and records that exist are not looked at.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minidlt_protocol::{keyed::RecordId, registry::KeyRules};
+use unicode_normalization::{UnicodeNormalization as _, is_nfc};
+
+/// The longest usual code with leading zeros: that of a shipping container (SSCC).
+const MAX_PADDED_DIGITS: usize = 18;
+/// Dashes, quotation marks, and Cyrillic and Greek letters, each above the ASCII character that it looks like.
+const HOMOGLYPHS: [&str; 2] =
+    ["‐‒–—−‘’ʼ“”АВЕКМНОРСТХаеорсухΑΒΕΖΗΙΚΜΝΟΡΤΥΧο", "-----'''\"\"ABEKMHOPCTXaeopcyxABEZHIKMNOPTYXo"];
+const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
+/// The new keys of one request.
+pub struct NewKeys {
+    fields: usize,
+    /// By their plain form.
+    seen: BTreeMap<Vec<String>, String>,
+}
+
+impl NewKeys {
+    pub fn new(rules: &KeyRules) -> Self {
+        Self { fields: rules.key.len(), seen: BTreeMap::new() }
+    }
+
+    /// Why this key is probably not meant. Private keys cannot be listed, so `exists` is asked for its likely forms.
+    pub fn suspicion<E>(
+        &mut self,
+        id: &RecordId,
+        exists: impl Fn(&RecordId) -> Result<bool, E>,
+    ) -> Result<Option<String>, E> {
+        let parts: Vec<&str> = id.key.splitn(self.fields, '/').collect();
+        let plain_parts: Vec<String> = parts.iter().copied().map(plain).collect();
+        let mut others = BTreeSet::from([plain_parts.join("/"), id.key.nfd().collect()]);
+        for (at, (part, plain)) in parts.iter().zip(&plain_parts).enumerate() {
+            others.extend(forms(part, plain).map(|form| [&parts[..at], &[&form], &parts[at + 1..]].concat().join("/")));
+        }
+        others.remove(&id.key);
+        let like = |other: &str, whose: &str| {
+            let [own, other] = [&id.key, other].map(str::escape_default);
+            format!("its key \"{own}\" looks like \"{other}\", which {whose} has; write them alike")
+        };
+        for key in others {
+            let other = RecordId { key, ..id.clone() };
+            if exists(&other)? {
+                return Ok(Some(like(&other.key, "a record")));
+            }
+        }
+        let first = self.seen.entry(plain_parts).or_insert_with(|| id.key.clone());
+        let damaged =
+            parts.into_iter().find_map(damage).map(|what| format!("its key \"{}\" {what}", id.key.escape_default()));
+        Ok(damaged.or_else(|| (*first != id.key).then(|| like(first, "an earlier row"))))
+    }
+}
+
+/// What is wrong with a field of a key, whatever other keys there are, and what to do.
+fn damage(part: &str) -> Option<&'static str> {
+    let is_rounded = part.split_once(['E', 'e']).is_some_and(|(digits, power)| {
+        is_digits(&digits.replacen(['.', ','], "", 1))
+            && power.len() == 3
+            && power.strip_prefix('+').is_some_and(is_digits)
+    });
+    let is_day =
+        part.split_once('-').is_some_and(|(day, month)| day.len() <= 2 && is_digits(day) && MONTHS.contains(&month));
+    let is_error = part.starts_with('#')
+        && (part.ends_with(['!', '?']) || part.starts_with("###") || ["#N/A", "#N%2FA", "#NV"].contains(&part));
+    // UTF-8 that was read as Latin-1, as in `CafÃ©`.
+    let is_misread = part.split(['Ã', 'Â']).skip(1).any(|rest| matches!(rest.chars().next(), Some('\u{a0}'..='¿')));
+    [
+        (is_rounded, "is a number that a spreadsheet has rounded; restore it in a column formatted as text"),
+        (is_day, "may be a code that a spreadsheet took for a date; restore it in a column formatted as text"),
+        (is_error, "is a spreadsheet's error value; correct the cell"),
+        (is_misread || part.contains('\u{fffd}'), "was read in a wrong encoding; restore it from the original file"),
+        (part.contains(is_invisible) || part.trim() != part, "has an invisible character; remove that"),
+        (!is_nfc(part), "would not be found by typing it; write its letters in their composed form (Unicode NFC)"),
+    ]
+    .into_iter()
+    .find_map(|(applies, what)| applies.then_some(what))
+}
+
+/// The form that a field of a key shares with those that look like it.
+fn plain(part: &str) -> String {
+    let [odd, usual] = HOMOGLYPHS;
+    let latin = |letter: char| match letter.is_ascii() {
+        true => letter,
+        false => odd.chars().zip(usual.chars()).find(|(odd, _)| *odd == letter).map_or(letter, |(_, usual)| usual),
+    };
+    // Joiners and variation selectors are invisible, too, but some scripts need them.
+    let shown = part.chars().filter(|letter| {
+        !is_invisible(*letter) && !matches!(letter, '\u{200c}' | '\u{200d}' | '\u{fe00}'..='\u{fe0f}')
+    });
+    let text = shown.nfkc().map(latin).collect::<String>().split_whitespace().collect::<Vec<_>>().join(" ");
+    // A spreadsheet marks text with an apostrophe, and a data frame turns 17 into 17.0.
+    let number = text.strip_suffix(".0").unwrap_or(&text).trim_start_matches('\'');
+    if is_digits(number) { format!("{:0>1}", number.trim_start_matches('0')) } else { text }
+}
+
+/// The forms in which a field may have been stored.
+fn forms(part: &str, plain: &str) -> impl Iterator<Item = String> {
+    let widths = (plain.len() + 1..=MAX_PADDED_DIGITS).filter(|_| is_digits(plain));
+    let typeset = [(' ', "\u{a0}"), (' ', "  "), ('-', "–"), ('\'', "’")].map(|(usual, odd)| part.replace(usual, odd));
+    let pasted = [format!("{part}\u{a0}"), format!("{part}\u{200b}"), format!("\u{feff}{part}")];
+    widths
+        .map(move |width| format!("{plain:0>width$}"))
+        .chain([plain.into(), part.nfkc().collect()])
+        .chain(typeset)
+        .chain(pasted)
+}
+
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn is_invisible(letter: char) -> bool {
+    matches!(letter, '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What is said of the last of these new keys.
+    fn suspicion(stored: &str, new: &[&str]) -> Option<String> {
+        let mut keys = NewKeys { fields: stored.split('/').count(), seen: BTreeMap::new() };
+        new.iter().fold(None, |_, key| {
+            let id = RecordId { record_type: "lot".parse().unwrap(), key: (*key).into(), owner: None };
+            keys.suspicion(&id, |other| Ok::<_, ()>(other.key == stored)).unwrap()
+        })
+    }
+
+    #[test]
+    fn keys_that_look_alike_are_suspicious() {
+        assert_eq!(HOMOGLYPHS[0].chars().count(), HOMOGLYPHS[1].len());
+        let either_way = [
+            ["Café", "Cafe\u{301}"],
+            ["A B", "A\u{a0}B"],
+            ["L-1", "L–1"],
+            ["O'Neil", "O’Neil"],
+            ["A", "A\u{200b}"],
+            ["007", "7"],
+            ["01/0042", "01/42"],
+        ];
+        let one_way = [["CA-1", "\u{421}A-1"], ["A1", "Ａ１"], ["17", "17.0"], ["017", "'017"]];
+        for [old, new] in either_way.into_iter().flat_map(|[one, other]| [[one, other], [other, one]]).chain(one_way) {
+            assert!(suspicion(old, &[new]).is_some_and(|said| said.contains("which a record has")), "{new:?}");
+            assert!(suspicion("x/y", &[old, new]).is_some(), "{new:?}");
+        }
+    }
+
+    #[test]
+    fn damaged_keys_are_suspicious_and_ordinary_ones_are_not() {
+        for key in ["4.01235E+12", "4,01235E+12", "1e+21", "2-Sep", "#N/A", "#REF!", "#####", "CafÃ©", "Caf\u{fffd}"]
+        {
+            assert!(suspicion("x", &[key]).is_some(), "{key}");
+        }
+        for key in ["92343E102", "4120e7", "Jan-26", "#17", "SÃO", "Café", "cafe", "Москва", "山田　太郎", "007", "a/b"]
+        {
+            assert_eq!(suspicion("Cafe", &[key, key]), None);
+        }
+    }
+}

@@ -54,6 +54,13 @@ class Keyed(unittest.TestCase):
         self.assertEqual([f"{fault.row} {fault.kind}" for fault in error.faults], kinds)
         return str(error)
 
+    def test_rows_load_in_any_order_but_not_with_a_damaged_key(self) -> None:
+        # Four fit into a transaction. The first and the last name each other.
+        parents = enumerate([5, 4, 0, 0, 3, 0])
+        report = self.shipments.load({"number": f"T-{at}", "parent": f"T-{to}", "x": "x" * 60_000} for at, to in parents)
+        self.assertEqual((report.new, len(report.transactions)), (6, 2))
+        self.refusal(self.lots, [{"number": "4.01235E+12"}], ["0 suspicious-key"])
+
     def test_loaded_once_and_amended_only_if_that_is_meant(self) -> None:
         lots, rows = self.lots, [{"number": f"A-{at}", "kg": at, "farm": "Hill"} for at in range(1100)]
 

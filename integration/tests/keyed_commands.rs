@@ -85,6 +85,7 @@ fn keyed_records_are_loaded_amended_and_refused_by_commands() {
     loser_of_a_race_leaves_the_winner_alone(&chain);
     two_at_once_load_each_row_once(&chain);
     suspicious_keys_are_created_only_on_purpose(&chain);
+    rows_load_in_any_order(&chain);
 }
 
 #[test]
@@ -108,7 +109,13 @@ fn founders_come_to_one_genesis_with_the_types_of_their_network_file() {
 
 fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
     let first = format!("{LOTS}L-1,wheat,480,2026-08-03\nL-2,rye,300,2026-08-03\n");
-    chain.load(&first, "--check", 0, &["2 new, 0 unchanged, if it is submitted"]);
+    let read = r#"{"kg":480,"made":"2026-08-03","number":"L-1","product":"wheat"}"#;
+    chain.load(
+        &first.replace("2026-08-03", "3 Aug 2026"),
+        "--check",
+        0,
+        &[read, "2 new, 0 unchanged, if it is submitted"],
+    );
     let said = chain.load(&first, "--receipts ./receipts", 0, &["2 new, 0 unchanged", "1 receipts in"]);
     let id = &said.split_once("transaction ").expect("an id").1[..64];
     let bad = format!(
@@ -319,4 +326,18 @@ fn suspicious_keys_are_created_only_on_purpose(chain: &Chain) {
     let lot = json!({"number": "Café", "product": "rye", "kg": 1, "made": "2026-08-03"});
     chain.write("twin.json", json!([{"type": "lot", "create": lot}]));
     chain.run("farmer", "record apply ./twin.json", 2, &[r#""Caf\u{e9}" looks like "Cafe\u{301}""#]);
+}
+
+/// In the order of the file, each transaction would wait for the other. T-1 and T-2 name each other.
+fn rows_load_in_any_order(chain: &Chain) {
+    let rows = [(3, 2), (1, 2), (4, 3), (2, 1)].map(|(lot, from)| format!("T-{lot},rye,1,2026-08-03,T-{from}\n"));
+    chain.load(
+        &format!("number,product,kg,made,made_from\n{}", rows.concat()),
+        "--records-per-transaction 2",
+        0,
+        &["4 new"],
+    );
+    chain.run("farmer", "export records --type lot --out ./lots.jsonl", 0, &[]);
+    chain.write("last.jsonl", chain.read("lots.jsonl").lines().last().expect("a record"));
+    chain.run("farmer", "submit ./last.jsonl --type lot", 0, &["it is an export", "0 new, 1 unchanged"]);
 }

@@ -46,7 +46,7 @@ describe("records with a key", () => {
     // `user` is also a member of other operations.
     const keyed = {
       key: ["number"],
-      references: { lots: LOT, user: LOT },
+      references: { lots: LOT, user: LOT, parent: SHIPMENT },
       amend: { organisation: "Org03", role: "admin" },
     };
     await admin.records(SHIPMENT).define({ schema, keyed }, { endorsers });
@@ -72,6 +72,14 @@ describe("records with a key", () => {
     await lots.load([{ number: "A-1", note: "wet" }], { amend: true, fields: ["number", "kg", "note"] });
     assert.deepEqual((await lots.get("A-1")).content, { number: "A-1", farm: "Hill", note: "wet" });
     assert.equal((await all(lots.list({ where: [["farm", "eq", "Hill"]] }))).length, 1100);
+  });
+
+  test("load in any order, but not with a damaged key", async () => {
+    // Four fit into a transaction. The first and the last name each other.
+    const rows = [5, 4, 0, 0, 3, 0].map((parent, at) => ({ number: `T-${at}`, parent: `T-${parent}`, note: "x".repeat(60_000) }));
+    const report = await shipments.load(rows);
+    assert.deepEqual([report.new, report.transactions.length], [6, 2]);
+    assert.deepEqual((await refusalOf(lots.load([{ number: "4.01235E+12" }]))).kinds, ["0 suspicious-key"]);
   });
 
   test("are not amended by a loader that has lost a race", async () => {

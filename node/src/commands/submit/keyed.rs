@@ -112,6 +112,7 @@ impl Submit {
         }
         let people = survey.waits_for.clone().map(NeedsPeople);
         if self.check {
+            survey.first.iter().try_for_each(|record| writeln!(say::out(), "{record}"))?;
             people.iter().for_each(say::note);
             return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
         }

@@ -114,11 +114,16 @@ def overtaken(compared: list[Comparison], seen: dict[int, int]) -> list[RowFault
     return faults
 
 
+def signers_of(verdict: api.ComparedRow) -> str:
+    """Return a text that is the same for rows that need the same signatures."""
+    return str([verdict.get("needs"), verdict.get("waits_for")])
+
+
 def by_parties(compared: Iterable[Comparison]) -> list[list[Comparison]]:
     """Group rows that need the same signatures."""
     groups: dict[str, list[Comparison]] = {}
     for row, verdict in compared:
-        groups.setdefault(str([verdict.get("needs"), verdict.get("waits_for")]), []).append((row, verdict))
+        groups.setdefault(signers_of(verdict), []).append((row, verdict))
     return list(groups.values())
 
 

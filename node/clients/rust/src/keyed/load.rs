@@ -2,7 +2,6 @@
 
 use std::{
     cell::{Cell, RefCell},
-    collections::BTreeMap,
     time::Duration,
 };
 
@@ -14,13 +13,14 @@ use minidlt_protocol::{
     state::ExecutionResult,
     types::Hash,
 };
-use minidlt_wire::{ComparedRow, NeededSigner, ProblemKind, RowStatus};
+use minidlt_wire::{ComparedRow, ProblemKind, RowStatus};
 use thiserror::Error;
 use tokio::time::sleep;
 
 use super::{
     holders::Holders,
-    sheet::{Row, RowEdit, Sheet, pages},
+    order::batches,
+    sheet::{Row, RowEdit, Sheet, Slot, pages},
     survey::{Counts, Survey, revision},
 };
 use crate::{
@@ -78,6 +78,7 @@ pub struct Load<'a> {
     sheet: &'a Sheet<'a>,
     /// For each row that is still to be done, the revision of its record in the survey.
     open: Vec<Option<u64>>,
+    order: Option<Vec<Slot>>,
     /// The rows that are done, or needed nothing.
     pub counts: Counts,
     /// The transactions that took effect.
@@ -125,7 +126,13 @@ struct Sender<'a> {
 
 impl<'a> Load<'a> {
     pub fn new(sheet: &'a Sheet<'a>, survey: Survey) -> Self {
-        Self { sheet, open: survey.open, counts: Counts { new: 0, amended: 0, ..survey.counts }, ids: Vec::new() }
+        Self {
+            sheet,
+            open: survey.open,
+            order: survey.order,
+            counts: Counts { new: 0, amended: 0, ..survey.counts },
+            ids: Vec::new(),
+        }
     }
 
     /// How many rows are still to be done.
@@ -139,7 +146,11 @@ impl<'a> Load<'a> {
             row.surveyed = (*open.get(row.number)?)?;
             Some(row)
         };
-        Ok(pages(self.sheet.rows()?.filter_map(move |row| row.map(&if_open).transpose()), most))
+        let rows: Box<dyn Iterator<Item = _>> = match self.order.clone() {
+            Some(order) => Box::new(self.sheet.reordered(order)),
+            None => Box::new(self.sheet.rows()?),
+        };
+        Ok(pages(rows.filter_map(move |row| row.map(&if_open).transpose()), most))
     }
 
     /// The edits, for others to sign. `None` if they are more than one transaction holds.
@@ -228,23 +239,24 @@ impl Sender<'_> {
     async fn send(&self, page: Result<Vec<Row>, RecordError>, outcome: &mut PageOutcome) -> Result<(), LoadError> {
         let mut rows = page?;
         let verdicts = self.sheet.compare(&mut rows).await?;
-        // Rows that wait for one organisation's node do not hold up the others.
-        let mut by_signers: BTreeMap<Vec<NeededSigner>, Vec<(usize, RowEdit)>> = BTreeMap::new();
+        let mut edits = Vec::new();
         for (at, (row, verdict)) in rows.iter().zip(&verdicts).enumerate() {
             match edit_of(self.sheet, row, verdict)? {
-                Some(edit) => by_signers.entry(edit.needs.clone()).or_default().push((at, edit)),
+                Some(edit) => edits.push((at, edit)),
                 None => outcome.done.push((row.number, verdict.status)),
             }
         }
+        let mut batches = batches(&edits.iter().map(|(at, _)| &verdicts[*at]).collect::<Vec<_>>());
         if let Some(holders) = self.sheet.holders {
-            let edits = by_signers.into_values().flatten();
+            let edits = batches.into_iter().flatten().flatten().map(|nth| edits[nth].clone());
             return self.send_private(holders, edits, (&rows, &verdicts), outcome).await;
         }
-        let mut batches: Vec<_> = by_signers.into_values().rev().collect();
+        batches.reverse();
         while let Some(mut batch) = batches.pop() {
-            match self.commit(batch.iter().map(|(_, one)| one.edit.clone()).collect()).await? {
+            let members = || batch.iter().flatten().map(|nth| &edits[*nth]);
+            match self.commit(members().map(|(_, one)| one.edit.clone()).collect(), batch.len() > 1).await? {
                 Some(fate) => {
-                    let of_batch: Vec<_> = batch.iter().map(|(at, _)| (&rows[*at], &verdicts[*at])).collect();
+                    let of_batch: Vec<_> = members().map(|(at, _)| (&rows[*at], &verdicts[*at])).collect();
                     self.note(fate, &of_batch, outcome);
                 }
                 None => {
@@ -301,8 +313,7 @@ impl Sender<'_> {
     }
 
     /// `None` if they are too many for one transaction.
-    async fn commit(&self, edits: Vec<Edit>) -> Result<Option<Fate>, ClientError> {
-        let can_be_halved = edits.len() > 1;
+    async fn commit(&self, edits: Vec<Edit>, can_be_halved: bool) -> Result<Option<Fate>, ClientError> {
         if can_be_halved && bytes(&edits) > CONTENT_BYTES {
             return Ok(None);
         }

@@ -11,6 +11,7 @@
 mod holders;
 mod links;
 mod load;
+mod order;
 mod request;
 mod sheet;
 mod survey;

@@ -1,6 +1,6 @@
 //! Reads the rows of a file, and has a node compare them with the ledger.
 
-use std::iter;
+use std::{collections::BTreeMap, iter};
 
 use minidlt_import::{Layout, OWNER, Place, REVISION, Record, RecordError};
 use minidlt_protocol::{
@@ -19,6 +19,8 @@ use crate::{
 
 /// Limit: the JSON of the rows that are compared at once, in bytes. One more row may pass it.
 const PAGE_BYTES: usize = 1 << 20;
+/// Limit: the JSON of the rows that are in memory to be reordered, in bytes. A longer file is read several times.
+const REORDERED_BYTES: usize = 16 << 20;
 
 /// A file with records of a type that has a key.
 pub struct Sheet<'a> {
@@ -43,10 +45,12 @@ pub(super) struct Row {
     pub place: Place,
     /// The revision of its record when the sheet was surveyed; 0 if there was none.
     pub surveyed: u64,
-    value: Value,
+    pub value: Value,
     revision: Option<u64>,
     owner: Option<Name>,
-    bytes: usize,
+    pub bytes: usize,
+    /// Whether it must share a transaction with the next row.
+    is_tied: bool,
 }
 
 /// What a row does to the ledger.
@@ -62,7 +66,43 @@ pub struct RowEdit {
     pub private: PrivateFields,
 }
 
+/// A row in the order of loading.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Slot {
+    pub number: usize,
+    pub bytes: usize,
+    pub is_tied: bool,
+}
+
 impl Sheet<'_> {
+    /// These rows, in this order.
+    pub(super) fn reordered(&self, order: Vec<Slot>) -> impl Iterator<Item = Result<Row, RecordError>> {
+        let mut order = order.into_iter();
+        let parts = iter::from_fn(move || {
+            let (mut part, mut bytes) = (Vec::new(), 0);
+            while bytes < REORDERED_BYTES
+                && let Some(slot) = order.next()
+            {
+                bytes += slot.bytes;
+                part.push(slot);
+            }
+            (!part.is_empty()).then_some(part)
+        });
+        parts.flat_map(|part| match self.pick(&part) {
+            Ok(rows) => rows.into_iter().map(Ok).collect(),
+            Err(error) => vec![Err(error)],
+        })
+    }
+
+    fn pick(&self, slots: &[Slot]) -> Result<Vec<Row>, RecordError> {
+        let mut rows: BTreeMap<_, _> = slots.iter().map(|slot| (slot.number, None)).collect();
+        for row in self.rows()? {
+            let row = row?;
+            rows.entry(row.number).and_modify(|wanted| *wanted = Some(row));
+        }
+        Ok(slots.iter().filter_map(|slot| Some(Row { is_tied: slot.is_tied, ..rows.remove(&slot.number)?? })).collect())
+    }
+
     /// All rows, from the first.
     pub(super) fn rows(&self) -> Result<impl Iterator<Item = Result<Row, RecordError>>, RecordError> {
         let records = self.file.records(self.layout)?.enumerate();
@@ -132,6 +172,7 @@ impl Row {
         let bytes = value.to_string().len();
         Ok(Self {
             surveyed: 0,
+            is_tied: false,
             number,
             place,
             value,
@@ -161,14 +202,16 @@ fn complete(layout: &Layout, row: &Value, changes: &[FieldChange]) -> Option<Val
     (whole != *row).then_some(whole)
 }
 
-/// Rows in pages of at most `most`, each of which a node compares at once.
+/// Rows in pages of at most `most`, each of which a node compares at once. A page is longer rather than split a cycle.
 pub(super) fn pages<E>(
     mut rows: impl Iterator<Item = Result<Row, E>>,
     most: usize,
 ) -> impl Iterator<Item = Result<Vec<Row>, E>> {
     iter::from_fn(move || {
         let (mut page, mut bytes) = (Vec::new(), 0);
-        while page.len() < most.min(COMPARED_ROWS) && bytes < PAGE_BYTES {
+        while (page.len() < most.min(COMPARED_ROWS) && bytes < PAGE_BYTES)
+            || page.last().is_some_and(|row: &Row| row.is_tied)
+        {
             match rows.next() {
                 Some(Ok(row)) => {
                     bytes += row.bytes;

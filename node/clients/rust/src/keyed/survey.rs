@@ -1,22 +1,21 @@
 //! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
 
-use std::{
-    collections::{BTreeMap, btree_map::Entry},
-    fmt,
-};
+use std::{collections::BTreeMap, fmt};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_import::{Faults, Place, RecordError};
-use minidlt_wire::{ComparedRow, ProblemKind, RowStatus};
+use minidlt_wire::{ComparedRow, ProblemKind, RowStatus, limits::COMPARED_ROWS};
 use openssl::sha::sha256;
+use serde_json::Value;
 
 use super::{
-    sheet::{Row, Sheet, pages},
+    order::groups,
+    sheet::{Row, Sheet, Slot, pages},
     words::differences,
 };
-use crate::{error::ClientError, notices::Progress};
+use crate::{error::ClientError, notices::Progress, submission::SHOWN};
 
-/// Limit: most rows of a file with records that have a key. Each takes some 70 bytes of memory, to find repeated keys.
+/// Limit: most rows of a file with records that have a key. Each takes some 100 bytes of memory, to find repeated keys.
 const MAX_ROWS: usize = 10_000_000;
 /// Limit: most rows that are listed as refused, or as different.
 const LISTED_ROWS: usize = 1_000;
@@ -87,10 +86,14 @@ pub struct Survey {
     pub objections: Objections,
     /// The first rows that would amend their records, each with the record and what differs.
     pub amendments: Vec<(Place, String)>,
+    /// The first new records, as they would be on the ledger.
+    pub first: Vec<Value>,
     /// The people who must sign the first row that needs any, in words.
     pub waits_for: Option<String>,
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
     pub(super) open: Vec<Option<u64>>,
+    /// The order of loading, if a row names one further down.
+    pub(super) order: Option<Vec<Slot>>,
 }
 
 impl Sheet<'_> {
@@ -98,6 +101,7 @@ impl Sheet<'_> {
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
         let total = self.count()?;
         let (mut survey, mut names, mut awaited) = (Survey::default(), BTreeMap::new(), Vec::new());
+        let mut sizes: Vec<(Place, usize)> = Vec::new();
         let compare = async |page: Result<Vec<Row>, RecordError>| {
             let mut rows = page?;
             let verdicts = self.compare(&mut rows).await?;
@@ -107,15 +111,19 @@ impl Sheet<'_> {
         let mut compared = stream::iter(pages(self.rows()?, usize::MAX)).map(compare).buffered(2);
         while let Some(page) = compared.next().await {
             let (rows, verdicts) = page?;
-            for (Row { place, .. }, verdict) in rows.into_iter().zip(verdicts) {
+            for (Row { number, place, value, bytes, .. }, verdict) in rows.into_iter().zip(verdicts) {
                 survey
                     .open
                     .push(matches!(verdict.status, RowStatus::New | RowStatus::Changed).then(|| revision(&verdict)));
-                let unknown = verdict.awaits.iter().filter(|name| !names.contains_key(&digest(name)));
-                awaited.extend(unknown.map(|name| (place, name.clone())));
-                match verdict.name.as_deref().and_then(|name| first_place(&mut names, name, place)) {
+                sizes.push((place, bytes));
+                if verdict.status == RowStatus::New && survey.first.len() < SHOWN {
+                    survey.first.push(value);
+                }
+                awaited.extend(verdict.awaits.iter().map(|name| (number, name.clone())));
+                let first = verdict.name.as_deref().map(|name| *names.entry(digest(name)).or_insert(number));
+                match first.filter(|first| *first != number) {
                     Some(first) => {
-                        let what = format!("{}: {first} has the same key", self.record(&verdict));
+                        let what = format!("{}: {} has the same key", self.record(&verdict), sizes[first].0);
                         survey.objections.add(place, what);
                     }
                     None => self.note(&mut survey, place, verdict),
@@ -123,11 +131,42 @@ impl Sheet<'_> {
             }
             progress.update(survey.open.len() as u64, total, "compared");
         }
-        for (place, name) in awaited.into_iter().filter(|(_, name)| !names.contains_key(&digest(name))) {
+        let mut links = Vec::new();
+        for (number, name) in awaited {
+            if let Some(target) = names.get(&digest(&name)) {
+                links.push((number, *target));
+                continue;
+            }
             let what = format!("it names {} {name}, which is neither on the ledger nor in this file", self.record_type);
-            survey.objections.add(place, what);
+            survey.objections.add(sizes[number].0, what);
+        }
+        if links.iter().any(|(row, target)| row < target) {
+            survey.order = Some(self.order(links, &sizes, &mut survey.objections));
         }
         Ok(survey)
+    }
+
+    /// Puts each row after those that it names, and objects to cycles that one transaction cannot hold.
+    fn order(&self, links: Vec<(usize, usize)>, sizes: &[(Place, usize)], objections: &mut Objections) -> Vec<Slot> {
+        let (mut named, mut order) = (vec![Vec::new(); sizes.len()], Vec::new());
+        links.into_iter().for_each(|(row, target)| named[row].push(target));
+        let most = if self.holders.is_some() { 1 } else { COMPARED_ROWS };
+        for group in groups(&named) {
+            if group.len() > most {
+                let what = format!(
+                    "it is one of {} rows that name each other in a cycle, and a transaction holds {most}; load them \
+                     without these references first, then amend them",
+                    group.len()
+                );
+                objections.add(sizes[group[0]].0, what);
+            }
+            order.extend(group.iter().map(|&number| Slot {
+                number,
+                bytes: sizes[number].1,
+                is_tied: group.last() != Some(&number),
+            }));
+        }
+        order
     }
 
     /// Reads the whole file once, so that its own faults are found before a node is troubled.
@@ -195,15 +234,4 @@ pub(super) fn revision(verdict: &ComparedRow) -> u64 {
 /// Stands for a name, to keep the memory small.
 fn digest(name: &str) -> [u8; 16] {
     sha256(name.as_bytes()).first_chunk().copied().unwrap_or_default()
-}
-
-/// Notes where a name stands. Returns the place of an earlier row that has it.
-fn first_place(names: &mut BTreeMap<[u8; 16], Place>, name: &str, place: Place) -> Option<Place> {
-    match names.entry(digest(name)) {
-        Entry::Occupied(first) => Some(*first.get()),
-        Entry::Vacant(free) => {
-            free.insert(place);
-            None
-        }
-    }
 }

@@ -25,6 +25,7 @@ mod tally;
 mod tests;
 mod validation;
 
+pub(crate) use self::validation::SHOWN;
 pub use self::{
     checkpoint::{Checkpoint, Submission, check_old_networks, warn_if_submitted},
     hiding::{Hider, Openings},

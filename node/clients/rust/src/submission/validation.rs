@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::journal::digest;
 
 /// How many records are kept to be shown.
-const SHOWN: usize = 3;
+pub const SHOWN: usize = 3;
 
 /// What all records must satisfy.
 #[derive(Default)]

@@ -13,13 +13,13 @@ import { BadRows, LedgerError } from "../errors.js";
 import type { Attachable } from "../platform.js";
 import { type ProposeOptions, checkReplacement } from "../proposals/proposals.js";
 import type { Submission } from "../submissions/submission.js";
+import { batchesOf } from "./order.js";
 import {
   type Change,
   type CompareOptions,
   type Comparison,
   type Per,
   type Row,
-  byParties,
   changeOf,
   cutOf,
   faultsOf,
@@ -123,9 +123,10 @@ export class Load {
       if (status === "new" || status === "changed") changes.push(changeOf(this.table.type, one, this.options.fields));
       else if (status !== "refused") this.#report[status]++;
     }
-    const parts = byParties(changes).flatMap((group) => {
-      const per = this.table.holders ? "row" : this.#isProposed(group) ? this.options.per : "parties";
-      return cutOf(group, per, ({ edit }) => edit);
+    const parts = batchesOf(changes).flatMap((batch) => {
+      if (this.table.holders) return batch.flat().map((change) => [change]);
+      const per = this.#isProposed(batch.flat()) ? this.options.per : "parties";
+      return cutOf(batch, per, (group) => group.map(({ edit }) => edit)).map((part) => part.flat());
     });
     checkReplacement(this.#replacement, parts.filter((part) => this.#isProposed(part)).length);
     return parts;
@@ -141,7 +142,6 @@ export class Load {
       this.#again = parts.flat();
       return this.table.makeSecret(holders);
     }
-    // One part may name records of a later one, so a conflict does not end the round.
     for (const part of parts) await this.#send(part);
     await this.#settle();
   }

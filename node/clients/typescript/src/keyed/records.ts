@@ -97,7 +97,7 @@ export class KeyedRecords<Content extends object = Fields> {
    * Creates the records that are not there, and waits until they are committed. It is always safe to repeat.
    *
    * All rows are compared before any is signed. Throws `BadRows` if one is refused, has the key of another, or differs from
-   * its record without `amend`. Many rows take several transactions: put those first that others of them name.
+   * its record without `amend`. Many rows take several transactions. Rows may name each other in any order.
    *
    * A row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
    */

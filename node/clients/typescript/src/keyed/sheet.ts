@@ -83,11 +83,16 @@ export function faultsOf(compared: readonly Comparison[], may: { amend: boolean;
   return faults;
 }
 
+/** Returns a text that is the same for rows that need the same signatures. */
+export function signersOf(one: Comparison): string {
+  return JSON.stringify([one.verdict.needs ?? [], waitsFor([one])]);
+}
+
 /** Groups rows that need the same signatures. */
 export function byParties<One extends Comparison>(rows: readonly One[]): One[][] {
   const groups = new Map<string, One[]>();
   for (const one of rows) {
-    const signers = JSON.stringify([one.verdict.needs ?? [], waitsFor([one])]);
+    const signers = signersOf(one);
     const group = groups.get(signers) ?? [];
     groups.set(signers, group);
     group.push(one);

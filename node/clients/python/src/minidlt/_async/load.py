@@ -12,8 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ..errors import BadRows, LedgerError
+from ..order import batches_of
 from ..refusals import OversizedTransaction, PayloadTooLarge
-from ..sheet import Change, Comparison, LoadReport, Per, Row, by_parties, change_of, cut_of, faults_of, overtaken
+from ..sheet import Change, Comparison, LoadReport, Per, Row, change_of, cut_of, faults_of, overtaken
 from ..user import User
 from .proposals import check_replacement
 from .submission import AsyncSubmission
@@ -77,14 +78,17 @@ class AsyncLoad:
         loaded = []
         for row, verdict in compared:
             if (status := verdict["status"]) in {"new", "changed"}:
-                loaded.append((row, verdict))
+                loaded.append(change_of(self.table.record_type, row, verdict, self.fields))
             else:
                 setattr(self._report, status, getattr(self._report, status) + 1)
         parts: list[Part] = []
-        for group in by_parties(loaded):
-            changes = [change_of(self.table.record_type, row, verdict, self.fields) for row, verdict in group]
-            per: Per = "row" if self.table.holders else self.per if self._is_proposed(changes) else "parties"
-            parts += cut_of(changes, per, lambda change: change.edit)
+        for batch in batches_of(loaded):
+            if self.table.holders:
+                parts += [[change] for group in batch for change in group]
+                continue
+            per: Per = self.per if self._is_proposed(batch[0]) else "parties"
+            cut = cut_of(batch, per, lambda group: [change.edit for change in group])
+            parts += [[change for group in part for change in group] for part in cut]
         check_replacement(self.replaces, self.reason, sum(map(self._is_proposed, parts)))
         return parts
 
@@ -96,7 +100,6 @@ class AsyncLoad:
             self._again = [change.row for [change] in parts]
             await self.table.make_secret()
             return
-        # One part may name records of a later one, so a conflict does not end the round.
         for part in parts:
             await self._send(part)
         await self._settle()

@@ -69,9 +69,9 @@ class AsyncKeyedRecords:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or would bring an earlier revision back or publish a private record without
-        `insist`. Many rows take several transactions: put those first that others of them name. `on_progress` gets the
-        report after each.
+        from its record without `amend`, or without `insist` has a suspicious key, would bring an earlier revision back
+        or would publish a private record. Rows may name each other in any order. Many rows take several transactions,
+        and `on_progress` gets the report after each.
 
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.

@@ -54,13 +54,6 @@ class Keyed(unittest.TestCase):
         self.assertEqual([f"{fault.row} {fault.kind}" for fault in error.faults], kinds)
         return str(error)
 
-    def test_rows_load_in_any_order_but_not_with_a_damaged_key(self) -> None:
-        # Four fit into a transaction. The first and the last name each other.
-        parents = enumerate([5, 4, 0, 0, 3, 0])
-        report = self.shipments.load({"number": f"T-{at}", "parent": f"T-{to}", "x": "x" * 60_000} for at, to in parents)
-        self.assertEqual((report.new, len(report.transactions)), (6, 2))
-        self.refusal(self.lots, [{"number": "4.01235E+12"}], ["0 suspicious-key"])
-
     def test_loaded_once_and_amended_only_if_that_is_meant(self) -> None:
         lots, rows = self.lots, [{"number": f"A-{at}", "kg": at, "farm": "Hill"} for at in range(1100)]
 
@@ -75,6 +68,7 @@ class Keyed(unittest.TestCase):
         said = self.refusal(lots, [*sheet, rows[2], {"number": "A-bad", "kg": -1}, {}], kinds)
         self.assertRegex(said, r'^4 rows cannot be loaded:\n  rows\[0\], A-1@Org01: .* \("kg": 1 → 7\)\n')
         self.assertRaises(refusals.NotFound, lots.get, "A-new")
+        self.refusal(lots, [{"number": "4.01235E+12"}], ["0 suspicious-key"])
         self.assertEqual(counts(lots.load(sheet, amend=True)), {"new": 1, "changed": 1, "unchanged": 1})
 
         self.refusal(lots, [rows[1]], ["0 earlier-revision"], amend=True)
@@ -86,8 +80,9 @@ class Keyed(unittest.TestCase):
         self.assertEqual(len(list(lots.list(("farm", "eq", "Hill")))), 1100)
 
     def test_rows_may_name_those_of_a_later_transaction(self) -> None:
-        rows = [{"number": f"F-{at}", "after": f"F-{at + 1}", "note": "x" * 60_000} for at in range(6)]
-        del rows[5]["after"]
+        # Four fit into a transaction. The first and the last name each other.
+        named = enumerate([5, 4, 0, 0, 3, 0])
+        rows = [{"number": f"F-{at}", "after": f"F-{other}", "note": "x" * 60_000} for at, other in named]
         report = self.shipments.load(rows)
         self.assertEqual((report.new, len(report.transactions)), (6, 2))
         self.refusal(self.shipments, [{"number": "F-6", "after": "F-7"}], ["0 bad-reference"])

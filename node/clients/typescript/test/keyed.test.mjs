@@ -76,7 +76,11 @@ describe("records with a key", () => {
 
   test("load in any order, but not with a damaged key", async () => {
     // Four fit into a transaction. The first and the last name each other.
-    const rows = [5, 4, 0, 0, 3, 0].map((parent, at) => ({ number: `T-${at}`, parent: `T-${parent}`, note: "x".repeat(60_000) }));
+    const rows = [5, 4, 0, 0, 3, 0].map((parent, at) => ({
+      number: `T-${at}`,
+      parent: `T-${parent}`,
+      note: "x".repeat(60_000),
+    }));
     const report = await shipments.load(rows);
     assert.deepEqual([report.new, report.transactions.length], [6, 2]);
     assert.deepEqual((await refusalOf(lots.load([{ number: "4.01235E+12" }]))).kinds, ["0 suspicious-key"]);

@@ -4,7 +4,7 @@
 //! under the name of its sender. Only the proposer in the header, and the validator that proposes the block now, may
 //! offer it. A Byzantine node therefore spoils only its own offer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
     block::{CompactBlock, SharedTransaction},
@@ -35,6 +35,8 @@ pub struct Bodies {
     offered: BTreeMap<Hash, BTreeMap<Identity, CompactBlock>>,
     complete: BTreeMap<Hash, Body>,
     wanted: BTreeMap<Hash, ProposalOrigin>,
+    /// Wanted blocks that are old, or of another round.
+    without_polka: BTreeSet<Hash>,
     proposed: Option<Hash>,
 }
 
@@ -91,6 +93,17 @@ impl Bodies {
         let offers = self.offered.get(hash)?;
         let now = self.wanted.get(hash).and_then(|wanted| offers.get_key_value(&wanted.proposer));
         now.or_else(|| offers.first_key_value())
+    }
+
+    /// Sets a block aside until a quorum is known to have prevoted for it.
+    pub fn await_polka(&mut self, hash: Hash) {
+        self.without_polka.retain(|hash| self.offered.contains_key(hash));
+        self.without_polka.insert(hash);
+    }
+
+    /// Takes the blocks that were set aside, and have their polka now.
+    pub fn take_with_polka(&mut self, has_polka: impl FnMut(&Hash) -> bool) -> Vec<Hash> {
+        self.without_polka.extract_if(.., has_polka).collect()
     }
 
     /// Takes a block that was checked, or that this node has built.

@@ -298,6 +298,7 @@ impl Consensus {
         let Some(core) = &mut self.core else { return };
         let outputs = core.step(input, &mut self.signer);
         self.carry_out(outputs, ctx);
+        self.resume_after_polka(ctx);
     }
 
     fn carry_out(&mut self, outputs: Vec<Output>, ctx: &mut Context<Self>) {

@@ -56,7 +56,7 @@ impl Consensus {
     /// quorum has accepted the block, others may depend on it, and no other block may be decided any more.
     pub(super) fn unready_for(&self, block: &Hash, header: &Header) -> Option<Identity> {
         let is_first = header.rules > self.registry.rules;
-        if !is_first || self.core.as_ref().is_some_and(|core| core.has_polka(block)) {
+        if !is_first || self.has_polka(block) {
             return None;
         }
         self.links.members.validators_without(header.rules, &self.me).pop_first()

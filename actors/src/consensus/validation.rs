@@ -30,7 +30,16 @@ impl Consensus {
             return self.reject(hash, reason.to_string(), ctx);
         }
         let LedgerClock { now, latest } = self.links.members.ledger_clock();
-        if let Err(reason) = block.header.check_clock(&self.head, wanted.round, now, latest) {
+        if let Err(reason) = block.header.check_fresh(wanted.round, now)
+            && !self.has_polka(&hash)
+        {
+            warn!(
+                height = self.height().get(), round = wanted.round.get(), block:% = hash, error:% = reason;
+                "height {}: block {} must wait for a quorum's prevotes: {reason}", self.height(), hash.short()
+            );
+            return self.bodies.await_polka(hash);
+        }
+        if let Err(reason) = block.header.check_clock(&self.head, now, latest) {
             // This is no verdict on the block: it may be valid in a later round, or a moment later.
             return warn!(
                 height = self.height().get(), round = wanted.round.get(), block:% = hash, error:% = reason;
@@ -69,6 +78,18 @@ impl Consensus {
             }
         });
         ctx.spawn(assembled);
+    }
+
+    /// A polka may arrive after the proposal that relies on it.
+    pub(super) fn resume_after_polka(&mut self, ctx: &mut Context<Self>) {
+        let Some(core) = &self.core else { return };
+        for hash in self.bodies.take_with_polka(|hash| core.has_polka(hash)) {
+            self.find_body(hash, ctx);
+        }
+    }
+
+    pub(super) fn has_polka(&self, block: &Hash) -> bool {
+        self.core.as_ref().is_some_and(|core| core.has_polka(block))
     }
 
     fn check(&self, block: &CompactBlock, transactions: &[SharedTransaction]) -> Result<(), String> {

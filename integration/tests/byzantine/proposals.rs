@@ -160,6 +160,9 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     tell("a time to come", Report::Logged("must wait"), sound(), &|o| {
         o.block.header.created = o.block.header.created.plus_millis(2 * CLOCK_WINDOW_MILLIS);
     });
+    tell("an old time under another of its rounds", Report::Logged("its round is 4"), sound(), &|o| {
+        (o.block.header.round, o.block.header.created) = (Round::new(4), turn.head.block.header.created);
+    });
     tell("a transaction twice", refused("invalid-block"), sound(), &|o| o.list([o.block.leaves[0]; 2].into()));
     tell("another tree", refused("bad-content"), sound(), &|o| o.block.header.transactions_root = elsewhere);
     tell("more transactions than allowed", refused("bad-content"), sound(), &|o| {

@@ -187,15 +187,20 @@ impl Header {
         }
     }
 
-    /// Checks that the time of a block proposed in `round` is near `now`, and not after `latest`. Only for votes: a
-    /// fetched block may be old.
+    /// Checks that a block that no quorum has prevoted for was made now, for the `round` in which it is proposed. Only for
+    /// votes. A block with such a polka may be old: an honest validator has made this check.
+    pub fn check_fresh(&self, round: Round, now: Timestamp) -> Result<(), BlockError> {
+        same("round", &self.round, &round)?;
+        let behind = self.created.plus_millis(CLOCK_WINDOW_MILLIS) < now;
+        if behind { Err(BlockError::ClockWindow { created: self.created, now }) } else { Ok(()) }
+    }
+
+    /// Checks that the time of a proposed block is not after `latest`. Only for votes.
     ///
-    /// A block that is proposed again in a later round may be old, too, so only the upper limit applies to it. The time
-    /// of `head` is never too late: if all clocks were set back, blocks repeat that time until the clocks reach it.
-    pub fn check_clock(&self, head: &Head, round: Round, now: Timestamp, latest: Timestamp) -> Result<(), BlockError> {
+    /// The time of `head` is never too late: if all clocks were set back, blocks repeat that time until the clocks reach it.
+    pub fn check_clock(&self, head: &Head, now: Timestamp, latest: Timestamp) -> Result<(), BlockError> {
         let ahead = self.created > latest.max(head.created);
-        let behind = self.created.plus_millis(CLOCK_WINDOW_MILLIS) < now && self.round == round;
-        if ahead || behind { Err(BlockError::ClockWindow { created: self.created, now }) } else { Ok(()) }
+        if ahead { Err(BlockError::ClockWindow { created: self.created, now }) } else { Ok(()) }
     }
 
     /// Checks the rules and the transactions of a block with this header. `registry` is the one after the previous

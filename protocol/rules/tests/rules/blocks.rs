@@ -65,25 +65,24 @@ fn header_must_follow_the_head() {
 #[test]
 fn block_time_must_be_near_the_validators_clock() {
     let at = |created: Timestamp, round: u32, now| {
-        Header { created, ..header() }.check_clock(
-            &NETWORK.head,
-            Round::new(round),
-            now,
-            now.plus_millis(CLOCK_WINDOW_MILLIS),
-        )
+        let header = Header { created, ..header() };
+        header.check_fresh(Round::new(round), now)?;
+        header.check_clock(&NETWORK.head, now, now.plus_millis(CLOCK_WINDOW_MILLIS))
     };
     let (window, refused) = (CLOCK_WINDOW_MILLIS, |created, now| Err(BlockError::ClockWindow { created, now }));
     assert_eq!(at(NOW.plus_millis(window), 0, NOW), Ok(()));
     assert_eq!(at(NOW.minus_millis(window), 0, NOW), Ok(()));
     assert_eq!(at(NOW.plus_millis(window + 1), 0, NOW), refused(NOW.plus_millis(window + 1), NOW));
     assert_eq!(at(NOW.minus_millis(window + 1), 0, NOW), refused(NOW.minus_millis(window + 1), NOW));
-    assert_eq!(at(NOW.minus_millis(window + 1), 1, NOW), Ok(()), "proposed again later, it may be old");
-    assert_eq!(at(NOW.plus_millis(window + 1), 1, NOW), refused(NOW.plus_millis(window + 1), NOW));
+    mismatch(at(NOW.minus_millis(window + 1), 4, NOW), "round");
+    mismatch(at(NOW, 4, NOW), "round");
+    let old = Header { created: NOW.minus_millis(window + 1), ..header() };
+    assert_eq!(old.check_clock(&NETWORK.head, NOW, NOW), Ok(()), "with a polka, it may be old");
     let last = Timestamp::from_millis(u64::MAX);
     assert_eq!(at(last, 0, NOW), refused(last, NOW));
     assert_eq!(at(last, 0, last), Ok(()));
     let five_ahead = Header { created: NOW.plus_millis(5), ..header() };
-    let until = |millis| five_ahead.check_clock(&NETWORK.head, Round::ZERO, NOW, NOW.plus_millis(millis));
+    let until = |millis| five_ahead.check_clock(&NETWORK.head, NOW, NOW.plus_millis(millis));
     assert_eq!((until(5), until(4).is_err()), (Ok(()), true));
 }
 
@@ -92,12 +91,7 @@ fn block_time_may_equal_the_last_if_all_clocks_went_back() {
     let head = Head { created: NOW, ..NETWORK.head.clone() };
     let hour_ago = NOW.minus_millis(3_600_000);
     let at = |created| {
-        Header { created, ..header() }.check_clock(
-            &head,
-            Round::ZERO,
-            hour_ago,
-            hour_ago.plus_millis(CLOCK_WINDOW_MILLIS),
-        )
+        Header { created, ..header() }.check_clock(&head, hour_ago, hour_ago.plus_millis(CLOCK_WINDOW_MILLIS))
     };
     assert_eq!(at(NOW), Ok(()), "the head's own time is the least there can be");
     let created = NOW.plus_millis(1);

@@ -52,7 +52,8 @@ struct RawType {
     #[serde(default)]
     tally: bool,
     /// The values that a `field` goes through: `first` lists those of a new record. Each of `steps` has `from` and `to`,
-    /// and may have a `policy` in place of `amend`, and `fields` that may change with it.
+    /// and may have a `policy` in place of `amend`, `fields` that may change with it, and `documents: true` if it may add
+    /// files.
     states: Option<States>,
 }
 

@@ -272,6 +272,7 @@ fn origin<'a>(transaction: &'a Transaction, head: &Head, created: Timestamp, reg
     Origin {
         author: &transaction.author,
         transaction: transaction.id,
+        created: transaction.created,
         head: Moment { created: head.created, height: head.height },
         block: Moment { created, height: head.height.next() },
         registry,

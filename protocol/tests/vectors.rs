@@ -301,7 +301,14 @@ fn private(vectors: &mut Vectors, network: &Network) {
         &[PrivateEdit::Secret, PrivateEdit::Create { tag }, PrivateEdit::Cancel { tag, replaces: 1 }],
     );
     let (head, block) = (Moment::LATEST, Moment { created: NOW, height: Height::new(7) });
-    let origin = Origin { author: &content.author, transaction: Hash::ZERO, head, block, registry: &network.registry };
+    let origin = Origin {
+        author: &content.author,
+        transaction: Hash::ZERO,
+        created: NOW,
+        head,
+        block,
+        registry: &network.registry,
+    };
     let created = PrivateRecord { keyed: Some(PrivateEdit::Create { tag }), ..amended };
     let written = TagTable::at(&state::Empty, head).execute(&created, &origin).expect("read");
     let (key, entry) = written.expect("it is free").expect("it has a key");

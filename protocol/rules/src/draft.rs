@@ -7,7 +7,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_core::{
     codec,
     crypto::{KeyKind, Signature, Statement},
-    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, contracts::MAX_MODULE_BYTES},
+    limits::{CLOCK_WINDOW_MILLIS, MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, contracts::MAX_MODULE_BYTES},
     private::PrivateContent,
     types::{Hash, Identity, Timestamp},
 };
@@ -238,6 +238,14 @@ impl Draft {
             return Err(DraftError::Signed(endorser.clone()));
         }
         if endorsements.len() >= MAX_ENDORSEMENTS { Err(DraftError::Full) } else { Ok(()) }
+    }
+
+    /// Refuses edits that are dated ahead: a key in them could name a record that is made only after they are signed.
+    pub fn check_date(&self, now: Timestamp) -> Result<(), DraftError> {
+        let created = self.body.created;
+        let is_ahead =
+            matches!(self.body.operation, Operation::Revise(_)) && created > now.plus_millis(CLOCK_WINDOW_MILLIS);
+        if is_ahead { Err(Refusal::FarFuture { created, now }.into()) } else { Ok(()) }
     }
 
     /// Adds an endorsement.

@@ -196,8 +196,14 @@ impl Transaction {
                     return Err(EditRefused::Rules(registry.rules).into());
                 }
             }
+            Effect::Change(change) => {
+                if matches!(&**change, Change::SetRecordType(set) if set.keyed.iter().any(|it| it.since() > registry.rules))
+                {
+                    return Err(EditRefused::StepDocuments(registry.rules).into());
+                }
+            }
             Effect::Custody(change) => change.permit(registry)?,
-            Effect::Records { .. } | Effect::Change(_) | Effect::Contract(_) | Effect::Invoke(_) => {}
+            Effect::Records { .. } | Effect::Contract(_) | Effect::Invoke(_) => {}
         }
         let Some(user) = registry.active_user(&self.author) else {
             // A node needs no gateway.

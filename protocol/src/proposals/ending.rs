@@ -62,7 +62,7 @@ pub fn is_final(refusal: &Refusal) -> bool {
         Refusal::Edit(EditRefused::Edit { reason, .. }) | Refusal::Private(PrivateRefused::Edit(reason)) => {
             match **reason {
                 EditRefusal::Stale { named, found } => found > named,
-                EditRefusal::CancelledTarget { .. } => true,
+                EditRefusal::CancelledTarget { .. } | EditRefusal::RecentTarget { .. } => true,
                 _ => matches!(reason.kind(), "record-cancelled" | "record-exists" | "stale-revision"),
             }
         }

@@ -2,7 +2,7 @@
 //! are received; and assets, whose keys are common.
 
 use minidlt_protocol::{
-    block::CertifiedBlock,
+    block::{CertifiedBlock, SharedTransaction},
     genesis::Genesis,
     keyed::{Edit, Moment, RecordId, RecordTable, Revision},
     receipt::CertifiedHeader,
@@ -84,7 +84,12 @@ impl Food {
     pub fn block(&mut self, transactions: Vec<(&[Signer], Vec<Edit>)>) -> Vec<String> {
         let sign = |(signers, edits)| self.network.shared(&self.sign(signers, Operation::Revise(edits)));
         let transactions: Vec<_> = transactions.into_iter().map(sign).collect();
-        self.chain.push(self.network.certified(&self.ledger.head, &transactions, &[0, 1, 2, 3]));
+        self.block_of(&transactions)
+    }
+
+    /// The same for transactions that are signed already.
+    pub fn block_of(&mut self, transactions: &[SharedTransaction]) -> Vec<String> {
+        self.chain.push(self.network.certified(&self.ledger.head, transactions, &[0, 1, 2, 3]));
         let outcomes = self.ledger.take(&self.network, self.chain.last().unwrap()).outcomes.into_iter();
         outcomes.map(|one| if let ExecutionResult::Failed { reason } = one { reason } else { "ok".into() }).collect()
     }

@@ -46,6 +46,9 @@ impl Genesis {
             if self.rules < keyed::SINCE {
                 return Err(wrong(&format_args!("a genesis has types from 'rules: {}' on", keyed::SINCE)));
             }
+            if let Some(since) = definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules) {
+                return Err(wrong(&format_args!("a step has 'documents' from 'rules: {since}' on")));
+            }
             if self.predecessor.is_some() {
                 return Err(wrong(&"a recovery genesis has its types in the state that it carries on"));
             }

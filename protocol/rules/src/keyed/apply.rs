@@ -7,9 +7,10 @@ use super::{
     edit::{Edit, keyed_type},
     entry::{Entry, digest, entry_of},
     id::RecordId,
-    links::{EarlierLinks, references, resolve},
+    links::{EarlierLinks, IsRecent, references, resolve},
     refusal::{EditRefusal, EditRefused},
     revision::{Document, Moment, Revision},
+    signing::Signing,
     table::RecordTable,
 };
 use crate::registry::Registry;
@@ -18,7 +19,7 @@ use minidlt_core::{
     content::Content,
     limits::MAX_ATTACHMENTS,
     private::Attachment,
-    types::{Hash, Identity},
+    types::{Hash, Identity, RulesVersion, Timestamp},
 };
 use minidlt_state::{Row, StateError, StateReader, Writes};
 
@@ -29,6 +30,8 @@ const ENCODINGS_APART: u64 = 9;
 pub struct Origin<'a> {
     pub author: &'a Identity,
     pub transaction: Hash,
+    /// When its author says that it was made.
+    pub created: Timestamp,
     /// That of the block before. The state is read as of then.
     pub head: Moment,
     pub block: Moment,
@@ -103,11 +106,14 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
                 referring.push((at, id, rules, next));
             }
         }
+        let signing = Signing::new(edits, self.origin.author, self.origin.created, registry);
+        let is_recent: &IsRecent<'_> = &|id, time| signing.may_miss(id, time);
+        let is_recent = (registry.rules >= RulesVersion::FOURTH).then_some(is_recent);
         // References come last, so the order of the edits does not matter.
         for (at, id, rules, revision) in referring {
             let named = references(rules, &revision.content).map_err(|error| error.of(at, &id))?;
             let kept = EarlierLinks::of(rules, &edits[at], &revision.links);
-            let links = resolve(&self.table(), named, &revision.owner, &kept, registry)?;
+            let links = resolve(&self.table(), named, &revision.owner, &kept, is_recent, registry)?;
             self.put_current(&id, &Revision { links: links.map_err(|error| error.of(at, &id))?, ..revision });
         }
         Ok(())

@@ -72,7 +72,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
     ) -> Result<Result<(), EditRefusal>, StateError> {
         let rules = keyed_type(&edit.record_type, registry);
         let kept = rules.map(|(_, rules)| EarlierLinks::of(rules, edit, links)).unwrap_or_default();
-        Ok(resolve(self, named, owner, &kept, registry)?.map(drop))
+        Ok(resolve(self, named, owner, &kept, None, registry)?.map(drop))
     }
 }
 
@@ -181,7 +181,7 @@ impl<T: Revisions> Sheet<'_, T> {
         match row.revision.filter(|named| *named != current.revision) {
             _ if current.cancelled => Verdict::Cancelled,
             Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
-            None => demands(&current.edit(name.clone(), None), record_type, rules, self.author)
+            None => demands(&current.edit(name.clone(), None), record_type, rules, self.author, self.registry.rules)
                 .map_or_else(Verdict::Refused, Verdict::Changed),
         }
     }
@@ -252,7 +252,7 @@ impl<T: Revisions> Sheet<'_, T> {
             let fits = record_type.schema.check_exactly(std::slice::from_ref(content));
             fits.map_err(|(_, misfit)| EditRefusal::Misfit(misfit.to_string()))?;
             check_parties(rules, content, self.registry)?;
-            Ok((demands(edit, record_type, rules, self.author)?, references(rules, content)?))
+            Ok((demands(edit, record_type, rules, self.author, self.registry.rules)?, references(rules, content)?))
         });
         let (demands, named) = match checked {
             Ok(checked) => checked,

@@ -8,6 +8,14 @@
 //! | cancellation | `cancel`; without it, as an amendment |
 //!
 //! A policy that looks into records must be met for the old content and for the new one.
+//!
+//! From version 4 of the rules on:
+//!
+//! - Documents are a change like any other: a cancellation, or a step that does not list them, needs an amendment's
+//!   signatures for them.
+//! - An edit that changes the parties of a step that lies behind the record must meet that step's policy again. Otherwise
+//!   one could take a step as oneself, and then put in another's name.
+//! - If a policy cannot be met because the old content names nobody, the owner signs in that party's place.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +30,7 @@ use crate::registry::{Explanation, KeyRules, Policy, PolicyContext, RecordType, 
 use minidlt_core::{
     codec::{Json, clip},
     content::Content,
-    types::{Identity, Name},
+    types::{Identity, Name, RulesVersion},
 };
 
 /// Limit: most different policies that one transaction with keyed records must meet. A policy counts once for each set
@@ -67,6 +75,7 @@ pub struct Consent {
     pub demands: BTreeSet<Demand>,
     /// The revisions of the types.
     revisions: Vec<Option<u64>>,
+    version: RulesVersion,
 }
 
 impl Consent {
@@ -77,7 +86,7 @@ impl Consent {
             let name = &edit.record_type;
             let (record_type, rules) = keyed_type(name, registry)?;
             let id = edit.id(rules, author).map_err(|error| error.of(at, name))?;
-            all.extend(demands(edit, record_type, rules, author).map_err(|error| error.of(at, &id))?);
+            all.extend(demands(edit, record_type, rules, author, registry.rules).map_err(|error| error.of(at, &id))?);
             if all.len() > MAX_DEMANDS {
                 return Err(EditRefused::TooMany("its records need the consent of too many different parties"));
             }
@@ -85,12 +94,12 @@ impl Consent {
                 return Err(EditRefusal::Repeated.of(at, &id));
             }
         }
-        Ok(Self { demands: all, revisions: revisions(sizes, registry).collect() })
+        Ok(Self { demands: all, revisions: revisions(sizes, registry).collect(), version: registry.rules })
     }
 
-    /// Whether the types are still the same.
+    /// Whether the types and the rules are still the same.
     pub fn holds_for(&self, sizes: &Edits, registry: &Registry) -> bool {
-        self.revisions.iter().copied().eq(revisions(sizes, registry))
+        self.version == registry.rules && self.revisions.iter().copied().eq(revisions(sizes, registry))
     }
 }
 
@@ -99,7 +108,13 @@ fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<
 }
 
 /// Checks one edit against all of its type but the schema and the references. Returns the policies that it must meet.
-pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+pub fn demands(
+    edit: &Edit,
+    of: &RecordType,
+    rules: &KeyRules,
+    author: &Name,
+    version: RulesVersion,
+) -> Result<Vec<Demand>, EditRefusal> {
     edit.content.as_ref().map_or(Ok(()), |content| check_paths(rules, content))?;
     let is_plain = of.policy.is_none() && rules.states.is_none();
     let owner = edit.owner(author);
@@ -118,6 +133,11 @@ pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) ->
             rules.amend.as_ref().map_or_else(|| of.policy.iter().chain([&of_owner]).collect(), |one| vec![one]);
         policies.into_iter().map(|policy| (rule.to_owned(), policy)).collect()
     };
+    let is_fourth = version >= RulesVersion::FOURTH;
+    let (adds_documents, mut again) = (is_fourth && !edit.documents.is_empty(), vec![]);
+    let with_amendment = |own, is_needed: bool| {
+        [own].into_iter().chain(if is_needed { to_amend("amend") } else { vec![] }).collect::<Vec<_>>()
+    };
     let policies = match contents.as_slice() {
         [before, content] => {
             let changed = changes(before, content);
@@ -125,13 +145,15 @@ pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) ->
             let is_of_step = |field: &String, step: &Step| {
                 step.fields.contains(field) || rules.states.as_ref().is_some_and(|states| states.field == *field)
             };
+            if let Some(states) = rules.states.as_ref().filter(|_| is_fourth) {
+                again = steps_with_other_parties(states, before, content);
+            }
             match step.and_then(|step| Some((step, step.policy.as_ref()?))) {
                 _ if changed.is_empty() && edit.documents.is_empty() => return Err(EditRefusal::Nothing),
                 None => to_amend("amend"),
                 Some((step, policy)) => {
                     let is_all = changed.iter().all(|change| is_of_step(&change.field, step));
-                    let others = if is_all { vec![] } else { to_amend("amend") };
-                    [(step.name(), policy)].into_iter().chain(others).collect()
+                    with_amendment((step.name(), policy), !is_all || (adds_documents && step.documents != Some(true)))
                 }
             }
         }
@@ -139,14 +161,36 @@ pub fn demands(edit: &Edit, of: &RecordType, rules: &KeyRules, author: &Name) ->
             rules.states.as_ref().map_or(Ok(()), |states| check_first(states, content))?;
             of.policy.iter().map(|policy| (String::new(), policy)).collect()
         }
-        _ => rules.cancel.as_ref().map_or_else(|| to_amend("cancel"), |policy| vec![("cancel".into(), policy)]),
+        _ => match &rules.cancel {
+            Some(policy) => with_amendment(("cancel".into(), policy), adds_documents),
+            None => to_amend("cancel"),
+        },
     };
-    let demand = |(rule, policy): &(String, &Policy), content| Demand {
+    let demand = |rule: &str, policy: Policy, may_stand_in: bool| Demand {
         record_type: edit.record_type.clone(),
-        rule: rule.clone(),
-        policy: policy.for_content(content),
+        rule: rule.into(),
+        policy: if may_stand_in { policy.with_substitute(&of_owner) } else { policy },
     };
-    Ok(policies.iter().flat_map(|policy| contents.iter().map(move |content| demand(policy, content))).collect())
+    let mut all = Vec::new();
+    for (rule, policy) in &policies {
+        for (at, content) in contents.iter().enumerate() {
+            let is_old = at == 0 && edit.before.is_some();
+            all.push(demand(rule, policy.for_content(content), is_fourth && is_old));
+        }
+    }
+    all.extend(again.into_iter().map(|(rule, policy)| demand(&rule, policy, true)));
+    Ok(all)
+}
+
+/// The steps behind a record whose policies name other organisations in its new content, each with that policy.
+fn steps_with_other_parties(states: &States, before: &Value, content: &Value) -> Vec<(String, Policy)> {
+    let state = before.get(&states.field).and_then(Value::as_str).unwrap_or_default();
+    let changed = |step: &Step| {
+        let policy = step.policy.as_ref().filter(|policy| policy.looks_into_records())?;
+        let new = policy.for_content(content);
+        (new != policy.for_content(before)).then(|| (format!("a new party to {}", step.name()), new))
+    };
+    states.steps_to(state).into_iter().filter_map(changed).collect()
 }
 
 /// Checks that a content names only members where later edits look for who must sign. With a mistyped receiver, nobody

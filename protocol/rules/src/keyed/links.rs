@@ -9,7 +9,11 @@ use super::{
     table::{Lookup, RecordTable, split_name},
 };
 use crate::registry::{KeyRules, Registry};
-use minidlt_core::{codec::Json, content::Content, types::Name};
+use minidlt_core::{
+    codec::Json,
+    content::Content,
+    types::{Name, Timestamp},
+};
 use minidlt_state::{StateError, StateReader};
 
 /// Limit: most records that one record names in its references.
@@ -36,12 +40,16 @@ pub fn references<'a>(rules: &'a KeyRules, content: &Content) -> Result<BTreeSet
     Ok(named)
 }
 
+/// Whether a record, whose current revision has this time, may have appeared after somebody signed.
+pub(crate) type IsRecent<'a> = dyn Fn(&RecordId, Timestamp) -> bool + 'a;
+
 /// Finds the records that `owner`'s record names.
 pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
     table: &RecordTable<'_, R>,
     named: impl IntoIterator<Item = Reference<'a>>,
     owner: &Name,
     kept: &EarlierLinks<'_>,
+    is_recent: Option<&IsRecent<'_>>,
     registry: &Registry,
 ) -> Result<Result<Vec<RecordId>, EditRefusal>, StateError> {
     let mut links = BTreeSet::new();
@@ -54,12 +62,20 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
         if let Err(reason) = check_key(key) {
             return Ok(Err(EditRefusal::ReferenceKey { field: field(), reason }));
         }
+        let is_recent = is_recent.filter(|_| named_owner.is_none() && !rules.common);
         if let Some(link) = kept.link(record_type, &name, (key, named_owner)) {
             links.insert(link.clone());
             continue;
         }
         match table.find_entry((record_type, rules), &name, owner, registry)? {
-            Lookup::Found(id, found) if !found.is_cancelled() => links.insert(id),
+            Lookup::Found(id, found) if !found.is_cancelled() => {
+                if is_recent.is_some_and(|is_recent| is_recent(&id, found.moment().created))
+                    && table.entries_of(&RecordId { owner: None, ..id.clone() })?.len() > 1
+                {
+                    return Ok(Err(EditRefusal::RecentTarget { field: field(), target: target(), name: id.name() }));
+                }
+                links.insert(id)
+            }
             Lookup::Found(..) => return Ok(Err(EditRefusal::CancelledTarget { field: field(), target: target() })),
             Lookup::Missing => return Ok(Err(EditRefusal::NoTarget { field: field(), target: target() })),
             Lookup::Ambiguous(ids) => {

@@ -17,6 +17,7 @@
 //! | `consent` | what a type allows, and whose signatures it asks for |
 //! | `revision`, `entry`, `table` | records in the state, now or at an earlier moment |
 //! | `links` | the records that references name |
+//! | `signing` | which of these the signers can have seen |
 //! | `apply` | the execution of edits |
 //! | `compare` | what would become of the rows of a sheet |
 //! | `refusal` | why an edit is refused, or fails |
@@ -31,6 +32,7 @@ mod id;
 mod links;
 mod refusal;
 mod revision;
+mod signing;
 mod spelling;
 mod table;
 

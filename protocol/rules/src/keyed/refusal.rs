@@ -13,6 +13,11 @@ pub enum EditRefused {
          is in force; the members can agree on newer ones (minidlt rules adopt 3)"
     )]
     Rules(RulesVersion),
+    #[error(
+        "'documents' in a step is possible from version 4 of the rules on, and version {0} is in force; leave it out, or \
+         have the members agree on newer rules (minidlt rules adopt 4)"
+    )]
+    StepDocuments(RulesVersion),
     #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]
     HasKey(Name),
     #[error("records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as plain records")]
@@ -74,6 +79,11 @@ pub enum EditRefusal {
     CancelledTarget { field: String, target: String },
     #[error("'{field}' names {target}, which several organisations have; write one of {names}")]
     AmbiguousTarget { field: String, target: String, names: String },
+    #[error(
+        "'{field}' names {target}, which several organisations have, and {name} is too recent to be sure that the signers \
+         meant it; write the key with its owner, or sign anew in a minute"
+    )]
+    RecentTarget { field: String, target: String, name: String },
 
     #[error("it would bring back revision {earlier}, which revision {} replaced; insist if you mean that", earlier + 1)]
     Earlier { earlier: u64 },
@@ -92,7 +102,7 @@ impl EditRefused {
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Rules(_) => "rules-too-old",
+            Self::Rules(_) | Self::StepDocuments(_) => "rules-too-old",
             Self::HasKey(_) | Self::NoKey(_) => "wrong-operation",
             Self::TooMany(_) => "oversized-transaction",
             Self::Unmeetable { .. } => "unknown-organisation",
@@ -122,6 +132,7 @@ impl EditRefusal {
             | Self::Links(_)
             | Self::NoTarget { .. }
             | Self::CancelledTarget { .. }
+            | Self::RecentTarget { .. }
             | Self::AmbiguousTarget { .. } => "bad-reference",
         }
     }

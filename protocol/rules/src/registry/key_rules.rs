@@ -7,7 +7,11 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::Policy;
-use minidlt_core::{codec::clip, private::is_false, types::Name};
+use minidlt_core::{
+    codec::clip,
+    private::is_false,
+    types::{Name, RulesVersion},
+};
 
 /// Limit: most fields of a record type's `key`.
 pub const MAX_KEY_FIELDS: usize = 8;
@@ -66,6 +70,9 @@ pub struct Step {
     /// Fields at the top level that may change with it, by the same signatures.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<String>,
+    /// Whether documents or attachments may be added with it, by the same signatures. From version 4 of the rules on.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    pub documents: Option<bool>,
 }
 
 /// Why the key, the references, the states or the indexes of a type are refused. The texts are in results of blocks.
@@ -106,10 +113,33 @@ impl KeyRules {
         })
     }
 
+    /// The first version of the rules whose programs can read it.
+    pub fn since(&self) -> RulesVersion {
+        let mut steps = self.states.iter().flat_map(|states| &states.steps);
+        if steps.any(|step| step.documents.is_some()) { RulesVersion::FOURTH } else { RulesVersion::THIRD }
+    }
+
     /// All its policies.
     pub fn policies(&self) -> impl Iterator<Item = &Policy> {
         let steps = self.states.iter().flat_map(|states| &states.steps);
         self.amend.iter().chain(&self.cancel).chain(steps.flat_map(|step| &step.policy))
+    }
+}
+
+impl States {
+    /// The steps by which a record may have come to this state, since it last had one that new records have.
+    pub fn steps_to<'a>(&'a self, state: &'a str) -> Vec<&'a Step> {
+        let mut into: BTreeMap<&str, Vec<&Step>> = BTreeMap::new();
+        self.steps.iter().for_each(|step| into.entry(&step.to).or_default().push(step));
+        self.first.iter().for_each(|first| drop(into.remove(first.as_str())));
+        let (mut open, mut found) = (vec![state], Vec::new());
+        while let Some(state) = open.pop() {
+            for step in into.remove(state).unwrap_or_default() {
+                open.push(&step.from);
+                found.push(step);
+            }
+        }
+        found
     }
 }
 

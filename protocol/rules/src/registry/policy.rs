@@ -188,6 +188,20 @@ impl Policy {
         }
     }
 
+    /// If it cannot be met without the parts whose pointers found no name: the same with `substitute` in their place.
+    pub fn with_substitute(self, substitute: &Self) -> Self {
+        if !self.looks_into_records() || self.without_pointers().is_some() {
+            return self;
+        }
+        let each = |parts: Vec<Self>| parts.into_iter().map(|part| part.with_substitute(substitute)).collect();
+        match self {
+            Self::Any { any } => Self::Any { any: each(any) },
+            Self::All { all } => Self::All { all: each(all) },
+            Self::AtLeast { at_least, of } => Self::AtLeast { at_least, of: each(of) },
+            _ => substitute.clone(),
+        }
+    }
+
     /// The same without the parts that need a pointer to be met. `None` if too few are left.
     pub fn without_pointers(&self) -> Option<Self> {
         match self {

@@ -18,9 +18,8 @@ use crate::{
 };
 use minidlt_core::{
     codec,
-    content::Content,
     private::PrivateContent,
-    types::{Hash, Name},
+    types::{Hash, Name, RulesVersion},
 };
 use minidlt_state::{StateError, StateReader};
 
@@ -155,7 +154,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     /// Checks a revision against its tag, the one before, and its type. Returns the policies that it must meet.
     fn check(
         &self,
-        (keyed, content): (PrivateEdit, &Content),
+        (keyed, PrivateContent { record: content, attachments, .. }): (PrivateEdit, &PrivateContent),
         (record_type, rules): (&RecordType, &KeyRules),
         author: &Name,
         registry: &Registry,
@@ -178,7 +177,10 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             }
             edit = before.edit(edit.record_type, edit.content.filter(|_| !cancels));
         }
-        let demands = demands(&edit, record_type, rules, author)?;
+        if registry.rules >= RulesVersion::FOURTH {
+            edit.documents.clone_from(attachments);
+        }
+        let demands = demands(&edit, record_type, rules, author, registry.rules)?;
         if let Some(content) = &edit.content {
             let named = references(rules, content)?.into_iter().collect();
             self.check_references(named, &edit, (edit.owner(author), &[]), registry)??;
@@ -236,7 +238,8 @@ impl<R: StateReader + ?Sized> Revisions for Holdings<'_, R> {
         let kept = rules.zip(edit.before.as_ref()).and_then(|(rules, before)| references(rules, before).ok());
         let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, self.moment));
         for reference in named.iter().filter(|reference| !kept.contains(reference)) {
-            if let Err(refusal) = resolve(&public, [reference.clone()], owner, &EarlierLinks::default(), registry)?
+            if let Err(refusal) =
+                resolve(&public, [reference.clone()], owner, &EarlierLinks::default(), None, registry)?
                 && !self.has_target(reference, owner, registry)?
             {
                 return Ok(Err(refusal));
@@ -265,13 +268,18 @@ pub fn check_held(
         (Some(PrivateEdit::Secret), _) => vec![],
         (Some(keyed), Some((scope, rules))) => {
             let holdings = Holdings::at(reader, contents, scope, Moment::LATEST)?;
-            let demands = holdings.check((keyed, &content.record), (record_type, rules), author, registry)?;
+            let demands = holdings.check((keyed, content), (record_type, rules), author, registry)?;
             demands.into_iter().map(|demand| demand.policy).collect()
         }
         _ => Vec::from_iter(record_type.policy_for_private(&content.record)),
     };
     if needs(name, policies, &private.holders, author)? != private.needs {
-        return Err(PrivateRefused::Claim("its `needs` are not the signatures that its type asks for").into());
+        let why = if content.attachments.is_empty() {
+            "its `needs` are not the signatures that its type asks for"
+        } else {
+            "its `needs` are not the signatures that its type asks for; attach files to a step only if that has `documents: true`"
+        };
+        return Err(PrivateRefused::Claim(why).into());
     }
     Ok(())
 }

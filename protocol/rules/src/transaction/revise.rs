@@ -41,7 +41,8 @@ impl Transaction {
         registry: &Registry,
     ) -> Result<Option<Refusal>, StateError> {
         let (head, block) = (Moment::LATEST, Moment::LATEST);
-        let origin = Origin { author: &self.author, transaction: self.id, head, block, registry };
+        let origin =
+            Origin { author: &self.author, transaction: self.id, created: self.created, head, block, registry };
         if let Effect::Private(private) = &self.effect {
             return Ok(TagTable::at(reader, head).execute(private, &origin)?.err().map(Refusal::from));
         }

@@ -10,16 +10,12 @@ use minidlt_protocol::{
 };
 use serde_json::{Value, json};
 
-use super::{BOTH, FARM, SHIPMENT, SHOP, lot, shipment, stocked};
+use super::{BOTH, FARM, SHIPMENT, SHOP, lot, shipment, stocked, verdict};
 use crate::common::{
     ADMIN, BROKER, NOW, TRADER,
-    food::{Food, Signer, create, food_genesis},
+    food::{Food, create, food_genesis},
     name,
 };
-
-fn verdict(food: &Food, signers: &[Signer], edits: Vec<Edit>) -> &'static str {
-    food.check(signers, Operation::Revise(edits)).map_or_else(|refusal| refusal.kind(), |_| "ok")
-}
 
 #[test]
 fn each_edit_needs_the_signatures_that_its_type_names() {

@@ -2,16 +2,19 @@
 
 mod consent;
 mod execution;
+mod links;
 mod private;
 mod proofs;
 mod sheets;
+mod steps;
 
-use minidlt_protocol::keyed::Edit;
+use minidlt_protocol::{genesis::Genesis, keyed::Edit, transaction::Operation, types::RulesVersion};
 use serde_json::{Value, json};
 
 use crate::common::{
     BROKER, TRADER,
-    food::{Food, Signer, create},
+    food::{Food, Signer, create, food_genesis},
+    name,
 };
 
 /// Submitters of Org01 and Org02.
@@ -21,6 +24,21 @@ const BOTH: &[Signer] = &[TRADER, BROKER];
 
 /// The shipment that [`stocked`] makes.
 const SHIPMENT: &str = "2026/S%2F1@Org01";
+
+fn verdict(food: &Food, signers: &[Signer], edits: Vec<Edit>) -> &'static str {
+    food.check(signers, Operation::Revise(edits)).map_or_else(|refusal| refusal.kind(), |_| "ok")
+}
+
+/// The food chain's genesis with one more type, `order`.
+fn with_orders(rules: RulesVersion, definition: Value) -> Genesis {
+    let mut genesis = Genesis { rules, ..food_genesis() };
+    genesis.record_types.insert(name("order"), serde_json::from_value(definition).unwrap());
+    genesis
+}
+
+fn party(field: &str) -> Value {
+    json!({"organisation_in": field, "role": "submitter"})
+}
 
 fn lot(number: &str, kg: u32) -> Edit {
     create("lot", json!({"number": number, "kg": kg}))
@@ -33,7 +51,11 @@ fn shipment(number: &str, lots: &[&str]) -> Value {
 
 /// A chain with two lots of Org01, a shipment of the first, and an asset of each organisation.
 fn stocked() -> Food {
-    let mut food = Food::new();
+    stocked_by(RulesVersion::THIRD)
+}
+
+fn stocked_by(rules: RulesVersion) -> Food {
+    let mut food = Food::of(Genesis { rules, ..food_genesis() });
     let asset = |id, holder| create("asset", json!({"id": id, "holder": holder}));
     // A reference may come before its record.
     let mut edits = vec![create("shipment", shipment("S/1", &["L-1"])), lot("L-1", 480), lot("L-2", 20)];

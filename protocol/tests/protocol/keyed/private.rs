@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use minidlt_protocol::{
     codec,
     keyed::{Moment, Revisions as _},
-    private::{ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share},
+    private::{Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share},
     registry::{Policy, Role},
-    state::{ExecutionResult, StateError},
+    state::StateError,
     tagged::{Contents, Holdings, HoldingsError, Scope, TagTable, check_held},
     transaction::{Content, Operation, Transaction},
     types::{Hash, RulesVersion},
 };
 use serde_json::{Value, json};
 
-use super::{FARM, shipment, stocked};
+use super::{FARM, shipment, stocked_by};
 use crate::common::{
     ADMINS, BROKER, NOW, TRADER,
     food::{Food, Signer, id},
@@ -42,7 +42,11 @@ fn scope(record_type: &str) -> Scope {
 impl Holders {
     /// With secrets for lots and shipments.
     fn new() -> Self {
-        let mut holders = Self { food: stocked(), contents: BTreeMap::new() };
+        Self::by(RulesVersion::THIRD)
+    }
+
+    fn by(rules: RulesVersion) -> Self {
+        let mut holders = Self { food: stocked_by(rules), contents: BTreeMap::new() };
         let secrets =
             ["lot", "shipment", "lot"].map(|of| holders.record(of, PrivateEdit::Secret, &json!({"secret": true})));
         assert_eq!(holders.commit(&secrets).1, ["ok", "ok", "these holders have a secret for this type already"]);
@@ -85,10 +89,7 @@ impl Holders {
     fn block(&mut self, signers: &[Signer], operations: Vec<Operation>) -> (Vec<Hash>, Vec<String>) {
         let food = &mut self.food;
         let all: Vec<_> = operations.into_iter().map(|one| food.network.shared(&food.sign(signers, one))).collect();
-        food.chain.push(food.network.certified(&food.ledger.head, &all, &[0, 1, 2, 3]));
-        let outcomes = food.ledger.take(&food.network, food.chain.last().unwrap()).outcomes.into_iter();
-        let said = outcomes.map(|one| if let ExecutionResult::Failed { reason } = one { reason } else { "ok".into() });
-        (all.iter().map(|one| one.id).collect(), said.collect())
+        (all.iter().map(|one| one.id).collect(), food.block_of(&all))
     }
 }
 
@@ -220,4 +221,22 @@ fn holders_cannot_waive_a_policy_that_blocks_can_apply() {
     let judged = |signers: &[Signer]| holders.food.check(signers, creation.clone()).map(drop).map_err(|it| it.kind());
     assert_eq!(judged(&[TRADER, PEERS[0], PEERS[1]]), Err("private-not-held"));
     assert_eq!(judged(&[TRADER, PEERS[0], PEERS[1], BROKER]), Ok(()));
+}
+
+#[test]
+fn attachments_of_a_private_step_need_the_signatures_of_an_amendment() {
+    for (rules, is_refused) in [(RulesVersion::THIRD, false), (RulesVersion::FOURTH, true)] {
+        let mut holders = Holders::by(rules);
+        let (tag, mut content) = (holders.tag("shipment", "2026/P-1@Org01"), shipment("P-1", &[]));
+        let creation = holders.record("shipment", PrivateEdit::Create { tag }, &content);
+        holders.commit(&[creation]);
+        content["status"] = json!("received");
+        let step = holders.record("shipment", PrivateEdit::Amend { tag, replaces: 1 }, &content);
+        let (ledger, plain) = (&holders.food.ledger, holders.contents[&step.root].clone());
+        let by_receiver =
+            |content| check_held((&step, &content), &name("Org02"), (&ledger.state, &holders), &ledger.registry);
+        assert!(by_receiver(plain.clone()).is_ok());
+        let terms = Attachment { name: "terms.txt".into(), bytes: 3, sha256: Hash::ZERO };
+        assert_eq!(by_receiver(plain.with_attachments(vec![terms])).is_err(), is_refused);
+    }
 }

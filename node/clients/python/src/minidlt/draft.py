@@ -9,6 +9,7 @@ from datetime import datetime
 from json import loads
 from pathlib import Path
 from stat import S_IMODE
+from time import time
 from typing import Any
 
 import cbor2
@@ -139,7 +140,7 @@ class Draft:
             {"endorser": user.identity._asdict(), "signature": b64encode(user.key.sign(message)).decode()}
             for user in endorsers
         ]
-        endorsed = self._ask(self.network, "endorse", text=self.text, endorsements=endorsements)
+        endorsed = self._ask(self.network, "endorse", text=self.text, endorsements=endorsements, now=int(time() * 1000))
         return replace(
             endorsed._with(parts_of(self.signed.item)[1]), _files=self._files, _is_proposed=self._is_proposed
         )

@@ -111,6 +111,7 @@ pub async fn normalise(draft: &mut Draft, node: &NodeClient) -> Result<(), Clien
 pub fn check_endorser(draft: &Draft, endorser: &Identity) -> Result<(), DraftError> {
     if !lacks_author(draft, endorser) {
         draft.check_endorser(endorser)?;
+        draft.check_date(crate::time::now())?;
     }
     Ok(check_beside(&draft.body.operation, &[]).map_err(Refusal::from)?)
 }

@@ -212,7 +212,7 @@ export class Draft {
         signature: toBase64(await key.sign(message)),
       })),
     );
-    return Draft.#ask("endorse", this.network, { text: this.text, endorsements }, this.#extras);
+    return Draft.#ask("endorse", this.network, { text: this.text, endorsements, now: Date.now() }, this.#extras);
   }
 
   static async #ask(question: string, network: string, given: object, extras: Extras = {}): Promise<Draft> {

@@ -3,7 +3,7 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_core::{
     private::PrivateContent,
-    types::{Hash, Height},
+    types::{Hash, Height, Timestamp},
 };
 use minidlt_proofs::{
     disclosure::{DisclosedField, Disclosure},
@@ -49,7 +49,7 @@ pub enum Question {
     /// What does such a file hold?
     ReadDraft { network: Hash, text: String },
     /// The file with more endorsements.
-    Endorse { network: Hash, text: String, endorsements: Vec<GivenEndorsement> },
+    Endorse { network: Hash, text: String, endorsements: Vec<GivenEndorsement>, now: Timestamp },
 }
 
 fn read(genesis: &str) -> Result<Genesis, String> {
@@ -92,7 +92,7 @@ impl Question {
             Self::Open { opening, record } => open_field(&opening, &record),
             Self::Draft { network, transaction } => drafts::of(&transaction, &network),
             Self::ReadDraft { network, text } => drafts::read(&text, &network),
-            Self::Endorse { network, text, endorsements } => drafts::endorse(&text, &network, endorsements),
+            Self::Endorse { network, text, endorsements, now } => drafts::endorse(&text, &network, endorsements, now),
         }
     }
 }

@@ -3,7 +3,7 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_core::{
     crypto::Signature,
-    types::{Hash, Identity},
+    types::{Hash, Identity, Timestamp},
 };
 use minidlt_rules::{
     draft::Draft,
@@ -36,9 +36,15 @@ pub fn read(file: &str, network: &Hash) -> Result<Value, String> {
     shown(&Draft::from_text(file, network).map_err(text)?)
 }
 
-pub fn endorse(file: &str, network: &Hash, endorsements: Vec<GivenEndorsement>) -> Result<Value, String> {
+pub fn endorse(
+    file: &str,
+    network: &Hash,
+    endorsements: Vec<GivenEndorsement>,
+    now: Timestamp,
+) -> Result<Value, String> {
     let mut draft = Draft::from_text(file, network).map_err(text)?;
     check_ca(&draft.body.operation).map_err(text)?;
+    draft.check_date(now).map_err(text)?;
     for GivenEndorsement { endorser, signature } in endorsements {
         let signature = Signature::read(&STANDARD.decode(signature).map_err(text)?).map_err(text)?;
         draft.endorse(Endorsement { endorser, signature }).map_err(text)?;

@@ -18,6 +18,8 @@ use crate::{
 /// Runs the build script of a directory of contracts. Returns the directory with the modules.
 pub fn build(contracts: &Path, into: &Path) -> PathBuf {
     let mut build = Command::new(contracts.join("build.sh"));
+    // Cargo compares the times of files, so it needs the real clock.
+    build.env_remove("LD_PRELOAD");
     // Selects a compiler other than the default one, such as Debian's.
     if let Some(rustc) = std::env::var_os("TEST_WASM_RUSTC") {
         build.env("RUSTC", rustc);

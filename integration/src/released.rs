@@ -1,13 +1,13 @@
 //! Networks as earlier releases left them on disk (`data/released/`).
 
-use std::{fs, path::PathBuf};
+use std::{env, fs, path::PathBuf, process::Command};
 
 use serde_json::{Value, json};
 
 use crate::{
-    Answer, Author, CBOR, Cluster,
+    Answer, Author, CBOR, Cluster, alone,
     commands::{done, minidlt},
-    program, root, run, until,
+    now, program, root, run, until,
 };
 
 /// All have four nodes, one for each organisation.
@@ -34,12 +34,32 @@ pub fn unpack(commit: &str) -> Cluster {
     Cluster::unpack(&directory().join(format!("{commit}.tar.gz")), NODES, BASE_PORT)
 }
 
+/// Runs the test with this `name` on the network of each release, two days after that was made. Its proposals, terms and
+/// certificates all end some day, so the test starts itself again under a shifted clock, which nodes and commands inherit.
+pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Send) {
+    const CHOSEN: &str = "TEST_RELEASE";
+    const TWO_DAYS_MILLIS: u64 = 48 * 3_600_000;
+    if let Ok(commit) = env::var(CHOSEN) {
+        return alone(|| test(unpack(&commit)));
+    }
+    for commit in commits {
+        let then = unpack(commit).genesis().created.plus_millis(TWO_DAYS_MILLIS);
+        let seconds = (then.millis().cast_signed() - now().millis().cast_signed()) / 1_000;
+        let mut again = Command::new("faketime");
+        again.args(["-m", "-f", &format!("{seconds:+}")]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+        again.arg(env::current_exe().expect("this program")).args(["--exact", name, "--nocapture"]);
+        let said = run(again.env(CHOSEN, commit));
+        assert!(said.contains(" 1 passed"), "no test is called {name}: {said}");
+        println!("release {commit}: {said}");
+    }
+}
+
 /// Returns a saved output of the release.
 pub fn expected(cluster: &Cluster, what: &str) -> String {
     fs::read_to_string(cluster.network().join(format!("expected.{what}"))).expect("the archive has it")
 }
 
-/// Certificates expire after 825 days. The archive contains the CAs, which can issue new ones.
+/// Has the release's CAs issue new certificates for all members.
 pub fn renew_certificates(cluster: &Cluster) {
     let nodes = cluster
         .genesis()
@@ -66,17 +86,17 @@ fn decide(cluster: &Cluster, operation: &Value) -> Answer {
     cluster.post(0, "admin", "?wait=committed", CBOR, &author.sign_with(&author.body_of(0, operation), &endorsers))
 }
 
-/// Tries to set the type `invoice`, whose records have a key.
+/// Tries to set the type `bill`, whose records have a key.
 pub fn set_keyed_type(cluster: &Cluster) -> Answer {
-    let set = json!({"name": "invoice", "schema": {"type": "object"}, "keyed": {"key": ["number"]}});
+    let set = json!({"name": "bill", "schema": {"type": "object"}, "keyed": {"key": ["number"]}});
     decide(cluster, &json!({"change": {"set_record_type": set}}))
 }
 
-/// Sets a type with a key, creates and amends the invoice `I-1` of Org01, and checks that each node has its revisions.
+/// Sets a type with a key, creates and amends the bill `I-1` of Org01, and checks that each node has its revisions.
 pub fn use_records_with_a_key(cluster: &Cluster) {
     let [first, second] = [100, 90].map(|amount| json!({"number": "I-1", "amount": amount}));
-    let create = json!({"revise": [{"type": "invoice", "content": first}]});
-    let amend = json!({"revise": [{"type": "invoice", "replaces": 1, "before": first, "content": second}]});
+    let create = json!({"revise": [{"type": "bill", "content": first}]});
+    let amend = json!({"revise": [{"type": "bill", "replaces": 1, "before": first, "content": second}]});
     for answer in [set_keyed_type(cluster), decide(cluster, &create), decide(cluster, &amend)] {
         assert_eq!(answer.json()["result"]["status"], "ok", "{answer:?}");
     }
@@ -85,7 +105,7 @@ pub fn use_records_with_a_key(cluster: &Cluster) {
     let height = cluster.height(0);
     for node in 0..NODES {
         until("the node has the amendment", || cluster.height(node) >= height);
-        let history = cluster.get(node, "/v1/records/invoice/I-1/history");
+        let history = cluster.get(node, "/v1/records/bill/I-1/history");
         assert_eq!([0, 1].map(|at| &history["revisions"][at]["content"]), [&first, &second], "node {node}");
     }
 }

@@ -103,8 +103,11 @@ fn interfaces_take_the_settings_of_each_release() {
     for release in releases() {
         let folder = tempfile::tempdir().expect("a directory");
         let at = |path: &str| folder.path().join(path);
-        fs::write(at("network.yaml"), read(&release, "network.yaml")).expect("written");
-        run(Command::new(binary()).args(["init", "--network"]).arg(at("network.yaml")).arg("--dir").arg(at("network")));
+        run(Command::new(binary())
+            .args(["init", "--network"])
+            .arg(release.join("network.yaml"))
+            .arg("--dir")
+            .arg(at("network")));
         for (member, file) in [("node0", "config.yaml"), ("users/admin-alpha", "user.yaml")] {
             let directory = at("network").join(member);
             fs::write(directory.join(file), read(&release, file)).expect("written");

@@ -5,10 +5,10 @@
 use std::{env, fs, path::PathBuf, time::Duration};
 
 use minidlt_integration::{
-    Cluster, Load, Plan, alone, binary, checker,
+    Cluster, Load, Plan, binary, checker,
     commands::{agree, done, minidlt},
     figures, now,
-    released::{NODES, check_private_records, has_private_records, renew_certificates, unpack, use_records_with_a_key},
+    released::{NODES, check_private_records, has_private_records, use_records_with_a_key, with_each},
     until,
 };
 use minidlt_protocol::types::RulesVersion;
@@ -60,9 +60,7 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
     let earlier =
         earlier.expect("TEST_EARLIER_PROGRAM is the program of TEST_EARLIER_COMMIT: run integration/upgrade.sh");
     let commit = env::var("TEST_EARLIER_COMMIT").expect("TEST_EARLIER_COMMIT names a release in data/released");
-    alone(|| {
-        let mut cluster = unpack(&commit);
-        renew_certificates(&cluster);
+    with_each(&[commit], "released_network_is_upgraded_and_taken_back_node_by_node_under_load", |mut cluster| {
         (0..NODES).for_each(|node| cluster.start_node_of(node, &earlier));
         (0..NODES).for_each(|node| cluster.wait_ready(node));
         let latest = RulesVersion::LATEST.get();

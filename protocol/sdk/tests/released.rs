@@ -22,3 +22,19 @@ macro_rules! release {
 
 release!(first, "released/252916a");
 release!(second, "released/b6767b80");
+
+// The third release has the examples of the second, and this one.
+#[path = "released/0556a389/pledge.rs"]
+mod pledge;
+
+#[test]
+fn released_contract_reads_a_record_by_its_key() {
+    use minidlt_contract::prelude::{Ledger, RecordId, Signers};
+
+    let (mut ledger, seller) = (Ledger::new(pledge::FUNCTIONS), Signers::of("anna@Org01"));
+    let id = RecordId { record_type: "invoice".into(), key: "I-1".into(), owner: Some("Org01".into()) };
+    ledger.revise("anna@Org01", &id, "{}", &[]);
+    let offer = r#"{"record": {"type": "invoice", "key": "I-1", "owner": "Org01"}, "lender": "Bank"}"#;
+    assert!(ledger.invoke(&seller, "pledge", offer).is_ok());
+    assert!(ledger.invoke(&seller, "pledge", offer).is_err_and(|why| why.contains("pledged already")));
+}

@@ -1,16 +1,18 @@
 //! Opens the data of each earlier release (`data/released/`). The program must give the same output as that release, and
 //! continue the network.
 
+mod third;
+
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use minidlt_integration::{
-    Cluster, Load, Memory, Plan, alone, checker,
+    Cluster, Load, Memory, Plan, checker,
     commands::{agree, done, minidlt},
     contracts::{built, deploy},
     now, program,
     released::{
         NODES, check_private_records, commits, expected, has_private_records, renew_certificates, set_keyed_type,
-        unpack, use_records_with_a_key,
+        use_records_with_a_key, with_each,
     },
     run, until,
 };
@@ -18,14 +20,6 @@ use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
 use serde_json::{Value, json};
 
 const ISIN: &str = "US0378331005";
-
-/// Runs a test on the network of each release.
-fn with_each_release(test: impl Fn(Cluster) + Sync) {
-    for commit in commits() {
-        println!("release {commit}");
-        alone(|| test(unpack(&commit)));
-    }
-}
 
 /// The id is the hash of what the YAML library reads. `init --join` writes the genesis anew.
 fn has_the_same_id(cluster: &Cluster) {
@@ -160,10 +154,12 @@ fn is_copied(cluster: &Cluster) {
     done(cluster, "admin", &["mirror", "--verify", "--to", &copy]);
 }
 
-/// The members agree on the rules of today while clients submit. The first release's network skips a version.
+/// The members agree on the rules of today while clients submit. Older networks skip versions.
 fn adopts_new_rules(cluster: &Cluster) -> Memory {
-    let early = set_keyed_type(cluster);
-    assert!(early.status == 409 && early.body.contains("minidlt rules adopt 3"), "{early:?}");
+    if !third::is_in(cluster) {
+        let early = set_keyed_type(cluster);
+        assert!(early.status == 409 && early.body.contains("minidlt rules adopt 3"), "{early:?}");
+    }
     let (latest, load) = (RulesVersion::LATEST, Load::start(cluster, Plan::default()));
     until("the clients get answers", || load.known() > 0);
     agree(cluster, 0, &["rules", "adopt", &latest.to_string()], "admin", &["admin-Org02", "admin-Org03"]);
@@ -178,7 +174,7 @@ fn adopts_new_rules(cluster: &Cluster) -> Memory {
 fn uses_new_rules(cluster: &Cluster) {
     use_records_with_a_key(cluster);
     deploy(cluster, "pledge", &fs::read(built().join("pledge.wasm")).expect("it was built"));
-    let record = json!({"type": "invoice", "key": "I-1", "owner": "Org01"});
+    let record = json!({"type": "bill", "key": "I-1", "owner": "Org01"});
     let offer = json!({"record": record, "lender": "Bank"}).to_string();
     done(cluster, "trader", &["contract", "invoke", "pledge", "pledge", &offer]);
     let found = done(cluster, "trader", &["contract", "query", "pledge", "find", &record.to_string()]);
@@ -233,8 +229,7 @@ fn proves_the_same_once_pruned(cluster: &Cluster, values: &[Value]) {
 fn released_network_is_restored_and_fetched() {
     const RESTORED: usize = 0;
     const EMPTY: usize = 2;
-    with_each_release(|mut cluster| {
-        renew_certificates(&cluster);
+    with_each(&commits(), "released::released_network_is_restored_and_fetched", |mut cluster| {
         let data = |node: usize| cluster.node(node).join("data");
         fs::rename(data(RESTORED).join("ledger"), cluster.directory.path().join("ledger")).expect("it is moved away");
         let backup = cluster.network().join("backup");
@@ -242,6 +237,9 @@ fn released_network_is_restored_and_fetched() {
         assert!(said.starts_with("restored node0@Org01: "), "{said}");
         // With its vote log, the node votes at once. Two of four that do not know what they signed would have to wait.
         fs::remove_dir_all(data(EMPTY).join("ledger")).expect("its ledger");
+        if third::is_in(&cluster) {
+            third::restores_from_the_archive(&cluster);
+        }
         (0..NODES).for_each(|node| cluster.start_node(node));
         (0..NODES).for_each(|node| cluster.wait_started(node));
         // The restored node votes again after some more blocks.
@@ -253,13 +251,16 @@ fn released_network_is_restored_and_fetched() {
         if has_private_records(&cluster) {
             check_private_records(&cluster);
         }
+        if third::is_in(&cluster) {
+            third::has_the_same_records(&cluster);
+        }
         checker::check(&mut cluster, &memory);
     });
 }
 
 #[test]
 fn released_network_is_opened_and_continues() {
-    with_each_release(|mut cluster| {
+    with_each(&commits(), "released::released_network_is_opened_and_continues", |mut cluster| {
         has_the_same_id(&cluster);
         proves_offline(&cluster);
         renew_certificates(&cluster);
@@ -271,8 +272,14 @@ fn released_network_is_opened_and_continues() {
         if has_private_records(&cluster) {
             continues_by_the_second_rules(&cluster);
         }
+        if third::is_in(&cluster) {
+            third::has_the_same_records(&cluster);
+        }
         memory.add(adopts_new_rules(&cluster));
         uses_new_rules(&cluster);
+        if third::is_in(&cluster) {
+            third::continues(&cluster);
+        }
         proves_the_same_once_pruned(&cluster, &values);
         is_copied(&cluster);
         let verdict = checker::check(&mut cluster, &memory);

@@ -1,0 +1,92 @@
+//! What release 0.3.0 added: records with a key, long proposals, documents, statements, the archive and the mirror.
+
+use std::fs;
+
+use minidlt_integration::{Cluster, commands, program, released::expected, run, until};
+use serde_json::{Value, json};
+
+const DOCUMENT: &str = "b2cdf6838bab0d84e1ba8f8c3f7691402d7ac918ca6c36e2d92f56ce98000cb5";
+
+pub fn is_in(cluster: &Cluster) -> bool {
+    cluster.network().join("waiting.id").exists()
+}
+
+/// Runs a command in the release's directory.
+fn minidlt(cluster: &Cluster, line: &str) -> String {
+    run(program(&[]).args(line.split(' ')).current_dir(cluster.network()))
+}
+
+fn read(cluster: &Cluster, file: &str) -> String {
+    fs::read_to_string(cluster.network().join(file)).expect("the file is there")
+}
+
+fn record(cluster: &Cluster, words: &str) -> Value {
+    serde_json::from_str(&minidlt(cluster, &format!("record show {words} --json"))).expect("JSON")
+}
+
+fn verifies(cluster: &Cluster, file: &str) -> String {
+    minidlt(cluster, &format!("verify-receipt {file} --show --genesis genesis.yaml"))
+}
+
+pub fn has_the_same_records(cluster: &Cluster) {
+    minidlt(cluster, "record list lot --out lots.csv --as users/trader");
+    assert_eq!(read(cluster, "lots.csv"), expected(cluster, "lots.csv"));
+    assert_eq!(record(cluster, "lot L-0043 --as users/trader")["cancelled"], true);
+    let links = minidlt(cluster, "record links lot L-0042 --direction in --as users/trader");
+    assert!(links.contains("S-1") && links.contains("S-2"), "{links}");
+    for user in ["trader", "admin-Org03"] {
+        let invoice = record(cluster, &format!("invoice INV-17@Org01 --private-to Org01,Org03 --as users/{user}"));
+        assert_eq!((&invoice["revision"], &invoice["content"]["amount"]), (&json!(2), &json!(2500.25)));
+    }
+    minidlt(cluster, &format!("documents {DOCUMENT} --save documents --as users/trader"));
+    assert_eq!(read(cluster, "documents/notice.txt"), read(cluster, "notice.txt"));
+    for (file, words) in [
+        ("lots.statement", "470.5"),
+        ("invoices.statement", "invoice"),
+        ("record-proof.json", "L-0042"),
+        ("declined.json", "too late"),
+    ] {
+        let said = verifies(cluster, file);
+        assert!(said.contains(words), "{file}: {said}");
+    }
+}
+
+/// Under the newest rules, everything goes on from where the release left it.
+pub fn continues(cluster: &Cluster) {
+    let id = |name: &str| read(cluster, &format!("{name}.id")).trim().to_owned();
+    let (code, said) = commands::minidlt(cluster, "trader", &["proposals", "show", &id("declined")]);
+    assert!(code == 1 && said.contains("declined: too late"), "{said}");
+    minidlt(cluster, &format!("proposals sign {} --as users/admin-Org02", id("waiting")));
+    let shipment = || record(cluster, "shipment S-1 --as users/trader");
+    until("the proposal is committed", || shipment()["content"]["dispatched"] == "2026-08-15");
+    minidlt(cluster, "record set shipment S-2@Org01 status=received --as users/admin-Org02");
+    minidlt(cluster, "record set lot L-0042 kg=465.25 --as users/trader");
+    minidlt(cluster, "record set invoice INV-17 amount=2400 --private-to Org03 --as users/trader");
+    let height = cluster.wait_agreed();
+
+    minidlt(cluster, "statement --type lot --out later.statement --as users/trader");
+    let statement = verifies(cluster, "later.statement");
+    assert!(statement.contains("470.5") && statement.contains("465.25"), "{statement}");
+
+    minidlt(cluster, "archive archive --private archive.crt --as users/trader");
+    let archived = minidlt(cluster, "verify archive --private-key archive.key");
+    let blocks = archived.strip_prefix("ok: ").and_then(|rest| rest.split(' ').next()?.parse().ok());
+    assert!(blocks >= Some(height), "{archived}");
+
+    minidlt(cluster, "mirror --to mirror.sqlite --private --once --as users/trader");
+    minidlt(cluster, "mirror --to mirror.sqlite --private --verify --as users/trader");
+    let select = "select kg, amount from lot join invoice_private i on i.lot = lot.number";
+    let sql = ["sql", select, "--copy", "mirror.sqlite", "--private", "--format", "csv", "--as", "users/trader"];
+    let found = run(program(&[]).args(sql).current_dir(cluster.network()));
+    assert!(found.contains("465.25,2400"), "{found}");
+}
+
+/// The first node has lost its ledger and its private records.
+pub fn restores_from_the_archive(cluster: &Cluster) {
+    let data = cluster.node(0).join("data");
+    for lost in ["ledger", "private", "private.attachments", "private.keys"] {
+        fs::rename(data.join(lost), cluster.directory.path().join(format!("lost-{lost}"))).expect("it is moved away");
+    }
+    let said = minidlt(cluster, "restore node0 --from archive --private-key archive.key");
+    assert!(said.contains("restored node0@Org01: "), "{said}");
+}

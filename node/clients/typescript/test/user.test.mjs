@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 
 import { CertificateExpired, Ledger, Unreachable, readUser } from "minidlt";
+import { parse } from "yaml";
 
 import { authorityOf, certificateOf, dropAuthorityOf } from "./certificates.mjs";
 import { block, certified, closeAll, node, open, status, stream, tlsOf } from "./nodes.mjs";
@@ -75,4 +76,24 @@ test("each of several CAs is trusted for its own organisation", async (context) 
   write("genesis.yaml", JSON.stringify({ organisations: [known, removed] }));
   write("user.yaml", JSON.stringify(settings));
   assert.deepEqual(await trusted(), { Org01: ["current", "former"] });
+});
+
+test("a user whose key is in a token can read, and is told how to sign", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "minidlt-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const one = await node(() => status({ height: 7 }), "Org01");
+  const { identity, nodes, genesis, certificate, certificateKey } = open([one]).user;
+  const founding = parse(genesis);
+  for (const organisation of founding.organisations) organisation.ca = authorityOf(organisation.name);
+  const files = {
+    "tls.crt": certificate,
+    "tls.key": certificateKey,
+    "genesis.yaml": JSON.stringify(founding),
+    "user.yaml": JSON.stringify({ identity, nodes, genesis: "genesis.yaml" }),
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const ledger = await Ledger.open(folder);
+  context.after(() => ledger.close());
+  assert.equal((await ledger.status()).height, 7);
+  await assert.rejects(ledger.submit({ price: 1 }), /no key to sign with at .*user\.key; if it is in a token/);
 });

@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 
 import type { Identity } from "../encoding/identity.js";
+import type { Key } from "../encoding/keys.js";
 import type { User as AnyUser } from "../platform.js";
 import { readKey } from "./pem.js";
 
@@ -70,7 +71,7 @@ export async function readUser(directory: string): Promise<User> {
   };
   return {
     identity,
-    key: await readKey(join(directory, settings.key ?? "user.key")),
+    key: await keyIfAny(join(directory, settings.key ?? "user.key")),
     nodes: nodes.map((url) => url.replace(/\/+$/, "")),
     genesis,
     certificate: await readFile(certificateFiles.certificate, "utf8"),
@@ -79,6 +80,17 @@ export async function readUser(directory: string): Promise<User> {
     authorities,
     laterAuthorities: [...authorities.values()].flat().filter((ca) => !ofGenesis.includes(ca)),
   };
+}
+
+/** Reading needs no key, so a missing file is an error only when something is signed. */
+async function keyIfAny(path: string): Promise<Key> {
+  try {
+    return await readKey(path);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
+    const advice = "if it is in a token, use new Ledger({ ...(await readUser(directory)), key: { sign } })";
+    return { sign: () => Promise.reject(new Error(`there is no key to sign with at ${path}; ${advice}`, { cause })) };
+  }
 }
 
 /** Returns the user with the certificate that its files have now. */

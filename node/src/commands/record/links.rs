@@ -35,7 +35,7 @@ pub struct Links {
 impl Links {
     pub fn run(self) -> Result<(), Failure> {
         let Self { connect, target: Target { record_type, key }, direction, depth, view } = self;
-        let RecordQuery { height, time } = view.at.unwrap_or_default();
+        let RecordQuery { height, time } = view.moment();
         let query = LinksQuery { direction: Some(direction), depth, height, time, ..LinksQuery::default() };
         let mut is_any = false;
         let print = |link: RecordLink| {

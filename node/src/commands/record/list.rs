@@ -107,7 +107,7 @@ impl List {
     pub fn run(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         block_on(async {
-            let RecordQuery { height, time } = self.view.at.unwrap_or_default();
+            let RecordQuery { height, time } = self.view.moment();
             let (conditions, owner) = (Some(self.conditions.clone()), self.owner.clone());
             let query =
                 RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };

@@ -6,7 +6,7 @@ use minidlt_client::{
     block_on,
     keyed::{Holders, differences},
     proofs::records,
-    time::rfc3339,
+    time::{now, rfc3339},
 };
 use minidlt_protocol::keyed::Document;
 use minidlt_wire::{HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordQuery, RevisionsQuery};
@@ -37,10 +37,24 @@ pub struct Show {
 pub struct View {
     /// Show it as it was after this block, or at this time: 2026-12-22 (midnight UTC) or 2026-12-22T10:00:00Z
     #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
-    pub at: Option<RecordQuery>,
+    at: Option<RecordQuery>,
     /// Print each record as one line of JSON, with all that the node says about it
     #[arg(long)]
     pub json: bool,
+}
+
+impl View {
+    /// The moment to ask about. Warns if it has not come yet.
+    pub fn moment(&self) -> RecordQuery {
+        let at = self.at.unwrap_or_default();
+        if let Some(time) = at.time.filter(|time| *time > now()) {
+            say::warn(format_args!(
+                "--at {} is in the future; this is the current state, which may change until then",
+                rfc3339(time)
+            ));
+        }
+        at
+    }
 }
 
 /// Show each revision of a record: when it was made, who signed it, and what it changed
@@ -71,7 +85,7 @@ pub struct Proof {
 impl Show {
     pub fn run(self) -> Result<(), Failure> {
         let Self { connect, target, privacy, view } = self;
-        let RecordQuery { height, time } = view.at.unwrap_or_default();
+        let RecordQuery { height, time } = view.moment();
         let record = block_on(async {
             let mut session = connect.session()?;
             let holders = privacy.holders(&mut session).await?.as_ref().map(Holders::joined);

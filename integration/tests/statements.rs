@@ -43,6 +43,7 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     let private = said.rsplit_once("of transaction ").expect("an id").1.trim().to_owned();
     documents_are_told_from_other_files(&cluster, &private);
     histories_are_made_by_key(&cluster);
+    old_private_revisions_are_not_taken_for_current(&cluster);
 
     let end = now().millis();
     let late =
@@ -87,6 +88,10 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     says(&cluster, "$verify second none first; minidlt submit sale.json --type trade --wait $trader", &proven);
     let said = says(&cluster, &both, &proven);
     assert_eq!(said.matches("ok: all 2 records of type trade").count(), 2, "the second goes across it:\n{said}");
+    let recovery = ["none is missing, except any that were lost in a recovery", "The network was recovered at "];
+    says(&cluster, "$verify second", &recovery);
+    says(&cluster, "minidlt statement --type lot --key L-0 --out history $trader; $verify history", &recovery);
+    assert!(!says(&cluster, "$verify first lot.statement", &[]).contains("recover"), "they end before it");
     assert_eq!(cluster.stop_node(0), 0);
     says(&cluster, "minidlt verify network/node0", &["ok: "]);
 }
@@ -125,4 +130,14 @@ fn histories_are_made_by_key(cluster: &Cluster) {
         "ok: all 2 revisions of a private lot of Org01, held by Org01, Org02,",
     ];
     says(cluster, script, &[&parts[..], &[r#"revision 2, private  {"number":"L-18"}"#]].concat());
+}
+
+fn old_private_revisions_are_not_taken_for_current(cluster: &Cluster) {
+    let script = r#"
+        id=$($verify lot.statement --show | awk '/revision 1, private/ { print $NF }')
+        minidlt receipt $id --disclose kg --out old.proof $trader 2>&1
+        minidlt receipt $id --out old.receipt $trader
+        $verify old.proof old.receipt"#;
+    let said = says(cluster, script, &["is superseded by revision 2"]);
+    assert_eq!(said.matches("does not show whether revision 1 is still current").count(), 2, "{said}");
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
 import { Failed, Ledger, edits } from "minidlt";
+import { explain } from "minidlt/browser";
 
 import { keyOf, launch, skip } from "./browser.mjs";
 import { directory, fresh, look, pagesOf, part, setRecordType, sign, spread, unfold } from "./people.mjs";
@@ -274,6 +275,12 @@ describe("records with a key", { skip }, () => {
       .getByText(`Make the secret that hides the keys of private ${LOT} records of Org01 and Org03`)
       .waitFor();
     await people.show("trader", `transaction/${first}`);
+    const disclosure = part(page, "Prove single fields");
+    await disclosure.getByRole("checkbox").first().check();
+    await disclosure.getByRole("button", { name: "Download proof" }).click();
+    await disclosure.getByText("This revision is superseded.").waitFor();
+    const { summary } = explain(await (await ledger.disclose(first, ["number"])).verify(), "the network");
+    assert.match(summary, /This is revision 1\. Only a statement/);
     await part(page, "Receipt").getByRole("listitem").filter({ hasText: "P-1" }).getByRole("link").click();
     await part(page, "History").getByRole("link", { name: "Revision 2" }).click();
     await page.getByRole("heading", { name: `Amend a private ${LOT} of Org01 and Org03: revision 2` }).waitFor();

@@ -47,8 +47,8 @@ impl ReceiptCommand {
         self.proof.run(async |node, genesis| {
             let fetched = fetch(node, &self.id, genesis, Expectation::Nothing, self.timeout).await;
             let receipt = fetched.map_err(|error| not_found(error, &self.id))?;
+            warn_if_superseded(node, &self.id).await;
             if self.disclose.is_empty() {
-                warn_if_superseded(node, &self.id).await;
                 return Ok(receipt);
             }
             let content = node.private(&self.id).await?.content;

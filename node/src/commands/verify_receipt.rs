@@ -22,7 +22,7 @@ use minidlt_protocol::{
     codec,
     draft::Draft,
     genesis::Genesis,
-    private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES},
+    private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES, PrivateEdit},
     receipt::Receipt,
     record_proof::{ProvenRecord, RecordProof},
     registry::EntryKey,
@@ -229,11 +229,23 @@ fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents)
             documents.compare(&one, transaction.id);
         }
     }
-    // Who is shown the receipt of a weight must not take that for the last word.
-    if matches!(transaction.effect, Effect::Revise(_)) && !matches!(receipt.result, ExecutionResult::Failed { .. }) {
-        said.push_str("; this does not show whether its revisions are still current: minidlt record proof does");
-    }
+    said.extend(revision_caveat(&receipt, &transaction));
     if show { Ok(said + &agreed(&receipt, transaction, genesis)?) } else { Ok(said) }
+}
+
+/// Whoever is shown one revision must not take it for the latest.
+fn revision_caveat(receipt: &Receipt, transaction: &Transaction) -> Option<String> {
+    let (what, command) = match &transaction.effect {
+        _ if !receipt.result.is_ok() => return None,
+        Effect::Revise(_) => ("its revisions are".into(), "record proof"),
+        Effect::Private(private) => match private.keyed? {
+            PrivateEdit::Secret => return None,
+            PrivateEdit::Cancel { .. } => return Some("; this revision cancelled the record".into()),
+            edit => (format!("revision {} is", edit.revision()), "statement --key"),
+        },
+        _ => return None,
+    };
+    Some(format!("; this does not show whether {what} still current: minidlt {command} does"))
 }
 
 /// What a receipt says, and the disclosed fields of its private record.
@@ -256,6 +268,7 @@ fn disclosure(text: &str, genesis: &Genesis, show: bool, documents: &mut Documen
     {
         said.push_str(&format!("; nobody but {alone} checked this"));
     }
+    said.extend(revision_caveat(&disclosure.receipt, &transaction));
     if show { Ok(said + &agreed(&disclosure.receipt, transaction, genesis)?) } else { Ok(said) }
 }
 

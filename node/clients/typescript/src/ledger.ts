@@ -525,7 +525,7 @@ export class Ledger {
   async disclose(transaction: string, fields: readonly string[]): Promise<Proof> {
     const content = memberAsWritten(await this.#private(transaction), "content");
     const receipt = await this.receipt(transaction);
-    return new Proof(await disclose(receipt.text, content, fields), this.user.genesis, transaction);
+    return new Proof(await disclose(receipt.text, content, fields), this.user.genesis, transaction, receipt.superseded);
   }
 
   async #private(transaction: string): Promise<string> {

@@ -28,7 +28,7 @@ use thiserror::Error;
 
 pub use self::{
     entry::{Action, Entry, Privacy, Record},
-    summary::{Counts, Subject, Summary},
+    summary::{Counts, RecoveryGap, Subject, Summary},
     verifier::Verifier,
     writer::{CertifiedHead, Source, WriteError, Writer},
 };

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{Action, Entry};
+use crate::genesis::Genesis;
 use minidlt_core::{
     calendar::rfc3339,
     types::{Hash, Height, Name, Timestamp},
@@ -24,6 +25,33 @@ pub struct Summary {
     /// The fields of private records that it shows.
     pub disclosed: Vec<String>,
     pub counts: Counts,
+    /// Those that may have dropped records that it would have, the oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub recoveries: Vec<RecoveryGap>,
+}
+
+/// The time from the last block that a recovery kept to the recovery. No proof shows what was committed then.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct RecoveryGap {
+    /// That of the block.
+    pub height: Height,
+    pub since: Timestamp,
+    pub until: Timestamp,
+}
+
+impl RecoveryGap {
+    /// Those that touch the subject of a statement that was made at this time.
+    pub(super) fn all(genesis: &Genesis, subject: &Subject, created: Timestamp) -> Vec<Self> {
+        let gaps = genesis.successions().into_iter().map(|(next, predecessor)| {
+            let last = &predecessor.last.header;
+            Self { height: last.height, since: last.created, until: next.created }
+        });
+        let touches = |gap: &Self| match subject {
+            Subject::Period { since, until, .. } => gap.since < *until && *since <= gap.until,
+            Subject::Record { .. } => gap.since < created,
+        };
+        gaps.filter(touches).collect()
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -152,7 +180,15 @@ impl Summary {
                 [others].into_iter().chain(which).map(String::from).collect()
             }
         };
-        of_private.map(|(count, words)| format!("{} {words}", number(count))).chain(of_subject).collect()
+        let recoveries = self.recoveries.iter().map(|RecoveryGap { height, since, until }| {
+            format!(
+                "The network was recovered at {} from block {height} of {}. Anything that the old network committed after \
+                 that block is lost, and in no statement: ask the members for receipts of that time.",
+                time(*until), time(*since)
+            )
+        });
+        let of_private = of_private.map(|(count, words)| format!("{} {words}", number(count)));
+        recoveries.chain(of_private).chain(of_subject).collect()
     }
 }
 
@@ -182,7 +218,8 @@ impl fmt::Display for Summary {
                 let (all, until) = (counted((records + amendments + cancellations, "revision")), time(self.created));
                 write!(f, "all {all} of {record} before {until}; none is missing")
             }
-        }
+        }?;
+        f.write_str(if self.recoveries.is_empty() { "" } else { ", except any that were lost in a recovery" })
     }
 }
 

@@ -3,8 +3,8 @@
 use std::mem;
 
 use super::{
-    Anchor, Counts, Entry, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, StatementError, Subject, Summary,
-    certified_by, ensure, history::HistoryCheck, may_disclose, period::PeriodCheck,
+    Anchor, Counts, Entry, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap, StatementError, Subject,
+    Summary, certified_by, ensure, history::HistoryCheck, may_disclose, period::PeriodCheck,
 };
 use crate::{
     genesis::Genesis,
@@ -133,7 +133,7 @@ impl Verifier {
         Ok(match (stage, part) {
             (Stage::Anchor, Part::Anchor(anchor)) => Stage::Subject(Roots::of(*anchor, &self.genesis)?),
             (Stage::Subject(roots), part) => Stage::Body(Body::new(roots, part)?.into()),
-            (Stage::Body(body), Part::End) => Stage::Ended(body.end()?.into()),
+            (Stage::Body(body), Part::End) => Stage::Ended(body.end(&self.genesis)?.into()),
             (Stage::Body(mut body), part) => {
                 match part {
                     Part::Anchor(anchor) => body.last = Roots::of(*anchor, &self.genesis)?,
@@ -174,12 +174,22 @@ impl Body {
         Ok(entry)
     }
 
-    fn end(self) -> Result<Summary, StatementError> {
+    fn end(self, genesis: &Genesis) -> Result<Summary, StatementError> {
         let Self { first: Roots { network, moment, .. }, record_type, disclosed, counts, check, .. } = self;
         let subject: Subject = match check {
             Check::Period(check) => check.end()?,
             Check::History(check) => check.end()?,
         };
-        Ok(Summary { network, height: moment.height, created: moment.created, record_type, subject, disclosed, counts })
+        let recoveries = RecoveryGap::all(genesis, &subject, moment.created);
+        Ok(Summary {
+            network,
+            height: moment.height,
+            created: moment.created,
+            record_type,
+            subject,
+            disclosed,
+            counts,
+            recoveries,
+        })
     }
 }

@@ -55,7 +55,7 @@ class Proof:
     about: str | None = None
     """What it must prove: the id of a transaction, or the key of an entry, such as ``user/trader@Org01``."""
     superseded: int = 0
-    """Of a receipt: how many of the revisions that it proves were replaced when it was fetched, as the node said."""
+    """Of a receipt or disclosure: how many of its revisions were replaced when it was fetched, as the node said."""
 
     def verify(self) -> Proven:
         """Check it without any node. Raise `BadProof` if it does not hold, or proves something else."""

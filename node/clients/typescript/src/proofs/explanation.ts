@@ -58,17 +58,26 @@ function explainTransaction(proven: ProvenTransaction | ProvenFields): Summary {
     const current = "Whether a record is still so, only a proof of that record shows.";
     return { summary: `${summary} It ${effectOf(operation.revise)}.`, rows, limits: `${limits} ${current}` };
   }
-  if (proven.kind === "receipt") return { summary, rows, limits };
+  const revision = revisionOf(operation.private?.keyed);
+  if (proven.kind === "receipt") return { summary: summary + revision, rows, limits };
   const label = (name: string) => (proven.attachments.includes(name) ? `Attachment ${json(name)}` : json(name));
   rows.unshift(...Object.entries(proven.fields).map(([name, value]): [string, string] => [label(name), json(value)]));
   const holders = operation.private?.holders ?? [];
   // The holders check the whole record before it is committed. One alone could show everybody another one.
   const alone = holders.length === 1 ? ` Nobody but ${holders.join()} checked them.` : "";
   return {
-    summary: `The private record of ${who} in ${block} has these fields.${alone}`,
+    summary: `The private record of ${who} in ${block} has these fields.${alone}${revision}`,
     rows,
     limits: `What its other fields say, or whether it has any. ${limits}`,
   };
+}
+
+/** Whoever is shown one revision of a private record must not take it for the latest. */
+function revisionOf(edit: api.PrivateRecord["keyed"]): string {
+  if (!edit || edit === "secret") return "";
+  if ("cancel" in edit) return " This revision cancelled the record.";
+  const revision = "amend" in edit ? edit.amend.replaces + 1 : 1;
+  return ` This is revision ${revision}. Only a statement of the record shows whether it is still current.`;
 }
 
 /** Such as `created 2 records, and cancelled 1 record`. */

@@ -58,7 +58,7 @@ export class Proof {
     readonly genesis: string,
     /** What it must prove: the id of a transaction, or the key of an entry, such as `user/trader@Org01`. */
     readonly about?: string,
-    /** Of a receipt: how many of the revisions that it proves were replaced when it was fetched, as the node said. */
+    /** Of a receipt or disclosure: how many of its revisions were replaced when it was fetched, as the node said. */
     readonly superseded = 0,
   ) {}
 

@@ -25,6 +25,8 @@ interface SummaryFacts {
   readonly type: string;
   /** The fields of private records that it shows. */
   readonly disclosed: readonly string[];
+  /** Recoveries that may have lost records: the last block that each kept, its time, and that of the recovery, in ms. */
+  readonly recoveries?: readonly Readonly<Record<"height" | "since" | "until", number>>[];
   /** `records` are the new ones. Of the `private` ones, `lacking` do not show a field, and `unchecked` have one holder. */
   readonly counts: Readonly<
     Record<

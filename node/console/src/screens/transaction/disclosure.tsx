@@ -10,11 +10,13 @@ export function Disclosure({ id, fields }: { readonly id: string; readonly field
   const { ledger } = useSession();
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const [done, setDone] = useState<string>();
+  const [isSuperseded, setSuperseded] = useState(false);
   const disclose = async () => {
     const proof = await ledger.disclose(id, chosen);
     await proof.verify();
     const name = `proof-${id.slice(0, 12)}.json`;
     save(name, proof.text);
+    setSuperseded(proof.superseded > 0);
     setDone(`${name} proves ${chosen.join(", ")}, and says nothing of the other fields.`);
   };
   return (
@@ -46,6 +48,11 @@ export function Disclosure({ id, fields }: { readonly id: string; readonly field
         </Action>
       </div>
       {done !== undefined && <Notice tone="good">{done}</Notice>}
+      {done !== undefined && isSuperseded && (
+        <Notice tone="warn">
+          This revision is superseded. The file proves what was signed then, not what holds now.
+        </Notice>
+      )}
     </section>
   );
 }

@@ -524,7 +524,8 @@ class AsyncLedger:
     async def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:
         """Prove some fields of a private record to anybody, and tell nothing of the others."""
         found, receipt = await self._private(transaction), await self.receipt(transaction)
-        return Proof(disclose(receipt.text, found["content"], list(fields)), self.user.genesis, transaction)
+        disclosure = disclose(receipt.text, found["content"], list(fields))
+        return Proof(disclosure, self.user.genesis, transaction, receipt.superseded)
 
     async def _private(self, transaction: str) -> api.PrivateContent:
         own = [self.user.identity.organisation]

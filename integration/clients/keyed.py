@@ -18,7 +18,7 @@ from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, 
 from minidlt import is_document_of, verify_statement
 
 USERS = Path(sys.argv.pop())
-LOT, SHIPMENT, MEMO, DEAL = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal"))
+LOT, SHIPMENT, MEMO, DEAL, FEE = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal", "fee"))
 SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
 
 
@@ -44,6 +44,8 @@ class Keyed(unittest.TestCase):
         policy = {"organisation_in": "/to", "role": "admin"}
         admin.records(MEMO).define({"schema": {}, "policy": policy}, endorsers=endorsers)
         admin.records(DEAL).define({"schema": {}, "keyed": {"key": ["number"]}, "tally": True}, endorsers=endorsers)
+        fee = {"properties": {"fee": {"format": "decimal"}}}
+        admin.records(FEE).define({"schema": fee, "keyed": {"key": ["number"]}}, endorsers=endorsers)
         [shown] = [one for one in admin.entries("record-types") if one["name"] == DEAL]
         admin.records(DEAL).define(shown | {"schema": SCHEMA}, endorsers=endorsers)
 
@@ -183,6 +185,18 @@ class Keyed(unittest.TestCase):
         proven = first, *(proof.verify() for proof in proofs), second
         named = [[file for file in (report, note) if is_document_of(file, one)] for one in proven]
         self.assertEqual(named, [[report]] * 3 + [[note]] * 2)
+        own.set("D-2", {"price": 10})
+        self.assertEqual([proofs[2].superseded, ledger.disclose(held, ["price"]).superseded], [0, 1])
+
+    def test_reload_keeps_the_spelling_of_equal_amounts(self) -> None:
+        for records in self.ledger.records(FEE), self.ledger.records(FEE, private_to=["Org03"]):
+            number = str(time.time_ns())
+            records.load([{"number": number, "fee": "9.50", "kg": 1}])
+            self.assertEqual(counts(records.load([{"number": number, "fee": "9.5", "kg": 1}])), {"unchanged": 1})
+            records.load([{"number": number, "fee": "9.5", "kg": 2}], amend=True)
+            self.assertEqual(records.get(number)["content"], {"number": number, "fee": "9.50", "kg": 2})
+            records.set(number, {"fee": "9.500"})
+            self.assertEqual(records.get(number)["content"]["fee"], "9.500")
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

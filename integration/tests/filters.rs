@@ -13,7 +13,7 @@ use crate::clients::{in_python, in_typescript};
 fn heavy_lots(cluster: &Cluster, user: &str, last: u64) -> Vec<Vec<Value>> {
     block_on(async {
         let client = Client::connect(cluster.user(user)).await.unwrap();
-        let conditions = vec!["kg:ge:500".into(), "kg:le:600".into()];
+        let conditions = vec!["kg:ge:500".into(), "kg:le:600".into(), "price:eq:9.5".into()];
         let mut stream = client.follow(Some(Height::new(1))).with_filter("lot".parse().ok(), conditions);
         let mut blocks = Vec::new();
         for _ in 0..last {
@@ -26,12 +26,12 @@ fn heavy_lots(cluster: &Cluster, user: &str, last: u64) -> Vec<Vec<Value>> {
 #[test]
 fn filter_selects_alike_in_all_clients_and_tells_strangers_nothing() {
     let mut cluster = Cluster::init(2, Mode::Bft);
-    let lot = serde_json::from_value(json!({"schema": {}})).unwrap();
+    let lot = serde_json::from_value(json!({"schema": {"properties": {"price": {"format": "decimal"}}}})).unwrap();
     cluster.change_genesis(|genesis| genesis.record_types = [("lot".parse().unwrap(), lot)].into());
     cluster.start_all();
     let submit = |kg: u64, flags: &[&str]| {
         let file = cluster.directory.path().join(format!("{kg}.json"));
-        fs::write(&file, json!({"kg": kg}).to_string()).unwrap();
+        fs::write(&file, json!({"kg": kg, "price": "9.50"}).to_string()).unwrap();
         done(&cluster, "trader", &[&["submit", file.to_str().unwrap(), "--wait"], flags].concat())
     };
     submit(501, &[]);
@@ -61,5 +61,5 @@ fn filter_selects_alike_in_all_clients_and_tells_strangers_nothing() {
     watch.args("watch --json --from 1 --type lot --where kg:gt:600 --as".split(' ')).arg(cluster.user("trader"));
     let mut watching = Foreground::start(watch);
     watching.wait_for("\"height\"", PATIENCE);
-    assert!(watching.saw(r#"{"kg":601}"#), "{:?}", watching.seen);
+    assert!(watching.saw(r#"{"kg":601,"#), "{:?}", watching.seen);
 }

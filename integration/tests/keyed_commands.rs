@@ -81,6 +81,7 @@ fn keyed_records_are_loaded_amended_and_refused_by_commands() {
     people_are_asked_in_words(&chain);
     records_of_other_owners_are_not_overlooked(&chain);
     types_are_replaced_with_care(&chain);
+    times_and_amounts_count_by_value(&chain);
     large_amendments_take_several_transactions(&chain);
     loser_of_a_race_leaves_the_winner_alone(&chain);
     two_at_once_load_each_row_once(&chain);
@@ -227,6 +228,44 @@ fn records_of_other_owners_are_not_overlooked(chain: &Chain) {
         let keys: Vec<&str> = said.lines().filter_map(|line| line.split('@').next()).collect();
         assert_eq!(keys.join(" "), expected, "{name}");
     }
+}
+
+fn times_and_amounts_count_by_value(chain: &Chain) {
+    let [time, decimal] = ["date-time", "decimal"].map(|format| json!({"type": "string", "format": format}));
+    let fields = json!({"sold": time, "paid": time, "price": decimal, "article": {"type": "string"}});
+    let sale = json!({"schema": {"properties": fields}, "key": ["sold"], "fixed": ["paid"], "indexes": ["price"]});
+    chain.write("sale.yaml", sale);
+    agree(&chain.0, 0, &["record-type", "set", "sale", "--from", &chain.path("sale.yaml")], "farmer", &["miller"]);
+    let load = |sheet: &str, code, said: &str| {
+        chain.write("sales.csv", sheet);
+        chain.run("farmer", "submit ./sales.csv --type sale --amend", code, &[said])
+    };
+    let first = "sold,paid,price,article\n2026-03-01T00:30:00+02:00,2026-04-01T10:00:00Z,9.50,007\n\
+                 2026-02-28T20:00:00-05:00,2026-04-02T10:00:00Z,100.00,4.10\n";
+    load(first, 0, "2 new");
+    for (condition, expected) in [
+        ("sold:ge:2026-03", [false, true]),
+        ("sold:eq:2026-02-28T22:30:00Z", [true, false]),
+        ("paid:le:2026-04-01T09:00:00-01:00", [true, false]),
+        ("price:ge:20", [false, true]),
+        ("price:lt:\"20\"", [true, false]),
+        ("price:eq:9.5", [true, false]),
+        ("price:gt:9.50000000000000000001", [false, true]),
+        ("article:eq:7", [false, false]),
+        ("article:eq:4.1", [false, false]),
+    ] {
+        for command in ["record list", "transactions --type"] {
+            let said = chain.run("farmer", &format!("{command} sale --where {condition}"), 0, &[]);
+            assert_eq!(["+02:00", "-05:00"].map(|offset| said.contains(offset)), expected, "{condition}: {said}");
+        }
+    }
+    let respelled = first.replace("10:00:00Z", "11:00:00+01:00").replace("100.00", "100");
+    load(&respelled, 0, "0 new, 2 unchanged");
+    load(&respelled.replace("4.10", "4.1"), 0, "1 amended, 1 unchanged");
+    chain.run("farmer", "record list sale --where article:eq:4.1", 0, &["2026-04-02T10:00:00Z", "100.00"]);
+    load(&respelled, 2, "bring back revision 1");
+    chain.run("farmer", "record list sale --at 9999-01-01", 0, &["is in the future", "100.00"]);
+    assert!(!chain.run("farmer", "record list sale --at 2001-01-01", 0, &[]).contains("future"));
 }
 
 fn types_are_replaced_with_care(chain: &Chain) {

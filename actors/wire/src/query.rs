@@ -35,8 +35,9 @@ pub struct TransactionsQuery {
     /// the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`,
     /// `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with
     /// `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other
-    /// operators, a number is compared only with numbers, and anything else only with text, by code points. In a list,
-    /// any item may match; the bounds on one field must hold for one item.
+    /// operators, a number is compared with numbers and decimal text, and anything else with text, by code points. Times
+    /// with an offset are compared in UTC. With a type, its fields of `format: decimal` are always compared by value. In
+    /// a list, any item may match; the bounds on one field must hold for one item.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,

@@ -199,6 +199,7 @@ pub struct Rows {
     pub fields: Option<Vec<String>>,
     /// Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's
     /// organisation holds a private record with its key.
+    /// A whole row with its `revision` is then taken exactly as it is written.
     #[serde(default)]
     pub insist: bool,
     /// The rows name records that are to be cancelled. Those that can be are `changed`.
@@ -241,6 +242,10 @@ pub struct ComparedRow {
     /// How it differs from the record.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FieldChange>,
+    /// For `changed`: the fields in which the row only spells the record's amounts or times differently. The edit must
+    /// keep the values of `current` there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<String>,
     /// For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the
     /// same parties.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

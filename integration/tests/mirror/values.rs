@@ -88,6 +88,34 @@ fn odd_values_and_names_stop_no_mirror() {
             query("select name from ledger_columns where type = 'words' and note is not null").replace('\n', " + ");
         assert_eq!(query(&format!("select {words} from words")), keywords.lines().count().to_string());
     }
+    decimal_texts_are_numbers(&site);
+}
+
+fn decimal_texts_are_numbers(site: &Site) {
+    set_type(
+        site,
+        "bill",
+        None,
+        json!({"amount": {"type": "string", "format": "decimal"}, "code": {"type": "string"}}),
+    );
+    let long = "1.00000000000000000001";
+    let amounts = ["9.55", "100.00", "25.25", "-3", long, "007", "1e3", "1.", "1-2", ""];
+    site.record("bill", amounts.iter().map(|text| json!({"amount": text, "code": text})).collect());
+    site.mirror_both();
+    let sorted = format!("-3\n{long}\n9.55\n25.25\n100.00");
+    site.both_give("select code from bill where amount is not null order by amount", &sorted);
+    site.both_give("select sum(amount) from bill where amount >= 20", "125.25");
+    site.both_give("select count(*) from bill where amount is null and _flaws = 'amount'", "5");
+    let rounded = "select code from bill where amount is not null and _flaws = 'amount'";
+    assert_eq!([POSTGRES, SQLITE].map(|database| site.query(database, rounded)), ["", long]);
+
+    // Release 0.3.0 gave such a field a column of text, on which others' views may rest.
+    for database in [POSTGRES, SQLITE] {
+        site.query(database, "drop view bill");
+        site.query(database, "update ledger_columns set kind = 'text' where type = 'bill'");
+    }
+    site.mirror_both();
+    site.both_give("select amount from bill where amount_2 >= 20 order by amount_2", "25.25\n100.00");
 }
 
 #[test]

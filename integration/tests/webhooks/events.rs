@@ -11,7 +11,7 @@ use crate::archive::follower::liar;
 
 /// Commits something of each kind. Returns the id of a private record.
 fn fill(cluster: &Cluster) -> String {
-    let lot = |kg, status| json!({"id": "L-1", "kg": kg, "status": status});
+    let lot = |kg, status| json!({"id": "L-1", "kg": kg, "status": status, "price": if kg == 400 { "9.50" } else { "9.500" }});
     let edit = |replaces, before, content| json!({"revise": [{"type": "lot", "replaces": replaces, "before": before, "content": content}]});
     commit(cluster, &json!({"record": {"contents": [{"kg": u64::MAX, "text": "\u{0}é"}]}}));
     commit(cluster, &json!({"revise": [{"type": "lot", "content": lot(400, "packed")}]}));
@@ -44,12 +44,16 @@ fn each(requests: &[Value], pointer: &str) -> Value {
 #[test]
 fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
     let mut cluster = Cluster::init(2, Mode::Bft);
-    let lot = serde_json::from_value(json!({"schema": {}, "keyed": {"key": ["id"]}})).unwrap();
+    let lot = serde_json::from_value(
+        json!({"schema": {"properties": {"price": {"format": "decimal"}}}, "keyed": {"key": ["id"]}}),
+    )
+    .unwrap();
     cluster.change_genesis(|genesis| genesis.record_types = [("lot".parse().unwrap(), lot)].into());
     cluster.start_all();
     let (mut python, mut javascript) = (Receiver::in_python(0), Receiver::in_javascript(&cluster));
     let all = "events: [{event: record}, {event: contract}, {event: private}]";
-    let some = "events: [{event: record.amended, type: lot, changed: status}, {event: contract, name: kept}, \
+    let some = "events: [{event: record.amended, type: lot, changed: status, where: [price:eq:9.5]}, \
+                {event: record.amended, type: lot, changed: price}, {event: contract, name: kept}, \
                 {event: record.created, type: lot, where: [kg:gt:400]}, {event: private.purged}]";
     configure(&cluster, &[("all", python.port, all), ("some", python.port, some)]);
     let _live = deliver(&cluster, "trader", &[]);

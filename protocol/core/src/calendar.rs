@@ -12,6 +12,41 @@ pub fn rfc3339(time: Timestamp) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z", millis % 1000)
 }
 
+/// Rewrites an RFC 3339 date and time, whose seconds may be left out, as `2026-03-01T12:00:00.25+00:00`. Such texts
+/// sort like their instants, also among dates: unlike `Z`, `+` comes before the point and the digits of a fraction.
+pub fn in_utc(text: &str) -> Option<String> {
+    /// The calendar repeats after 400 years. This moves all years past 1970.
+    const SHIFT: u64 = 2_000;
+    let (local, rest) = text.split_at_checked(16)?;
+    let [year, month, day, hour @ 0..24, minute @ 0..60] = numbers(local, "0000-00-00T00:00")?[..] else { return None };
+    let (seconds, offset) = rest.split_at(rest.find(['Z', 'z', '+', '-'])?);
+    let seconds = if seconds.is_empty() { ":00" } else { seconds };
+    let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, "0"));
+    let [second @ 0..=60] = numbers(whole, ":00")?[..] else { return None };
+    let (sign, offset) = if offset.eq_ignore_ascii_case("Z") { ("+", "00:00") } else { offset.split_at(1) };
+    let [hours @ 0..24, minutes @ 0..60] = numbers(offset, "00:00")?[..] else { return None };
+    let local = (days(year + SHIFT, month, day)? * 24 + hour) * 60 + minute;
+    let utc = match sign {
+        _ if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) => return None,
+        "+" => local - (hours * 60 + minutes),
+        "-" => local + (hours * 60 + minutes),
+        _ => return None,
+    };
+    let ((year, month, day), hour, minute) = (civil(utc / 60 / 24), utc / 60 % 24, utc % 60);
+    let (year, fraction) = (year.checked_sub(SHIFT).filter(|year| *year < 10_000)?, fraction.trim_end_matches('0'));
+    let point = if fraction.is_empty() { "" } else { "." };
+    Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{point}{fraction}+00:00"))
+}
+
+/// The numbers in a text of this form, where `0` stands for any digit.
+pub fn numbers(text: &str, form: &str) -> Option<Vec<u64>> {
+    let fits = |(found, expected): (u8, u8)| {
+        if expected == b'0' { found.is_ascii_digit() } else { found.eq_ignore_ascii_case(&expected) }
+    };
+    let all_fit = text.len() == form.len() && text.bytes().zip(form.bytes()).all(fits);
+    all_fit.then(|| text.split(|sign: char| !sign.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).collect())
+}
+
 /// The Gregorian date that is this number of days after 1970-01-01. Years are counted in eras of 400 that begin in
 /// March, so that leap days come last.
 fn civil(days: u64) -> (u64, u64, u64) {

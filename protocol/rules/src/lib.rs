@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
-//! transaction ◀─ draft, load, tally      load ◀─ block
+//! transaction ◀─ draft, load, tally      load ◀─ block      registry ◀─ values ◀─ keyed
 //! ```
 
 #![forbid(unsafe_code)]
@@ -25,3 +25,4 @@ pub mod schema;
 pub mod tagged;
 pub mod tally;
 pub mod transaction;
+pub mod values;

@@ -153,10 +153,11 @@ impl<'a> Entries<'a> {
 
 /// The keys under which a record is found by a field.
 fn keys(content: Json<'_>, field: &str) -> BTreeSet<Vec<u8>> {
-    let mut keys = BTreeSet::new();
+    let (mut keys, mut count) = (BTreeSet::new(), 0);
     for value in values_of(content, field) {
-        keys.insert(Scalar::key(&value));
-        if keys.len() > MAX_INDEXED_VALUES {
+        // A decimal text has two keys, and counts once.
+        count += usize::from(keys.insert(value.key()) && !matches!(value, Scalar::Decimal(_)));
+        if count > MAX_INDEXED_VALUES {
             return [MANY.to_vec()].into();
         }
     }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
+    calendar::numbers,
     keyed::{Moment, RecordId, RecordTable, Revision},
     state::{RECORDS, RecordReader},
     types::{Height, Name},
@@ -147,6 +148,9 @@ impl<'a> Listing<'a> {
         let [mut first, mut end] = [prefix.clone(), with("", &[u8::MAX])];
         for test in key.into_iter().flat_map(|key| bounds(&self.query.conditions, key)) {
             match test {
+                // Times among the keys are compared in UTC, which is not their order in the state.
+                Test::AtLeast { least: Scalar::Text(bound), .. } | Test::AtMost { most: Scalar::Text(bound), .. }
+                    if begins_with_date(bound) => {}
                 Test::AtLeast { least: Scalar::Text(least), .. } => first = first.max(with(least, &[])),
                 // A key ends with a zero byte, which must not be taken for one in the bound.
                 Test::AtMost { most: Scalar::Text(most), .. } if !most.contains('\0') => {
@@ -245,6 +249,10 @@ pub(super) fn with_key(
         found.extend(records.namesakes(&RecordId { record_type: record_type.clone(), key, owner: None })?);
     }
     Ok(found)
+}
+
+fn begins_with_date(text: &str) -> bool {
+    text.get(..10).and_then(|date| numbers(date, "0000-00-00")).is_some()
 }
 
 /// The first key after this one.

@@ -5,7 +5,7 @@
 //! | too many to index | 0 | |
 //! | null | 1 | |
 //! | false, true | 2, then 0 or 1 | |
-//! | number | 3, the greatest float that is not above it (8 bytes), the difference (2 bytes) | exact |
+//! | number, value of a decimal text | 3, the bytes of its `Amount` | exact |
 //! | text | 4, its bytes with each zero byte as `00 ff`, then `00 00` | by code points |
 //! | longer text | 4, its first [`KEY_TEXT_BYTES`], `00 01`, 8 bytes of its SHA-256 | the same, for these first bytes |
 //!
@@ -49,7 +49,7 @@ impl IndexKey for Scalar<'_> {
         match self {
             Self::Null => {}
             Self::Bool(value) => key.push(u8::from(*value)),
-            Self::Number(number) => key.extend_from_slice(number),
+            Self::Number(amount) | Self::Decimal(amount) => key.extend_from_slice(amount.as_bytes()),
             Self::Text(text) if self.has_whole_key() => {
                 put_escaped(key, text.as_bytes());
                 key.extend_from_slice(&[0, 0]);
@@ -87,7 +87,7 @@ fn kind(value: &Scalar<'_>) -> u8 {
     match value {
         Scalar::Null => NULL,
         Scalar::Bool(_) => BOOL,
-        Scalar::Number(_) => NUMBER,
+        Scalar::Number(_) | Scalar::Decimal(_) => NUMBER,
         Scalar::Text(_) => TEXT,
     }
 }
@@ -110,7 +110,7 @@ fn put_cut(key: &mut Vec<u8>, text: &str) {
 mod tests {
     use std::cmp::Ordering;
 
-    use minidlt_wire::conditions::number_key;
+    use minidlt_protocol::values::Amount;
     use proptest::prelude::*;
     use serde_json::{Number, Value, json};
 
@@ -129,8 +129,12 @@ mod tests {
 
     fn against(integer: i128, float: f64) -> Ordering {
         let whole = float.floor();
-        // The cast saturates only far beyond 64 bits, so the result is right for all floats.
-        integer.cmp(&(whole as i128)).then(if float > whole { Ordering::Less } else { Ordering::Equal })
+        // A float counts as its shortest decimal. The cast saturates only far beyond 64 bits.
+        integer.cmp(&whole.to_string().parse().unwrap_or(whole as i128)).then(if float > whole {
+            Ordering::Less
+        } else {
+            Ordering::Equal
+        })
     }
 
     fn number() -> impl Strategy<Value = Number> {
@@ -171,12 +175,12 @@ mod tests {
 
         #[test]
         fn number_keys_sort_like_the_numbers(a in number(), b in number()) {
-            prop_assert_eq!(number_key(&a).cmp(&number_key(&b)), compare(&a, &b), "{} and {}", a, b);
+            prop_assert_eq!(Amount::from(&a).cmp(&Amount::from(&b)), compare(&a, &b), "{} and {}", a, b);
         }
 
         #[test]
         fn whole_number_is_the_key_of_a_record_as_it_is_written(number in number()) {
-            let key = Scalar::Number(number_key(&number)).record_key();
+            let key = Scalar::Number(Amount::from(&number)).record_key();
             prop_assert!(number.is_f64() || key == Some(number.to_string()), "{:?}", key);
         }
 

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, fmt};
 use minidlt_protocol::{
     registry::{RecordType, Registry},
     types::Name,
+    values::Formats,
 };
 
 /// What one index is about. Those of one type sort together, after those of no type.
@@ -48,19 +49,19 @@ impl fmt::Display for Subject {
     }
 }
 
-/// A key of one field needs no index: the state is ordered by it.
+/// A [`sole_key`] needs no index: the state is ordered by it.
 fn fields_of(record_type: &RecordType) -> impl Iterator<Item = &String> {
     let of_key = record_type.keyed.iter().flat_map(|rules| {
-        let key = rules.key.iter().filter(|_| rules.key.len() > 1);
+        let key = rules.key.iter().filter(|_| sole_key(record_type).is_none());
         key.chain(rules.references.keys())
     });
     record_type.indexes.iter().chain(of_key)
 }
 
-/// The field of a type's key, if that has only one.
+/// The field of a type's key, if that has only one, and it is no amount or time: the state has those as written.
 pub fn sole_key(record_type: &RecordType) -> Option<&str> {
     match record_type.keyed.as_ref()?.key.as_slice() {
-        [field] => Some(field),
+        [field] if Formats::of_type(record_type).get(field).is_none() => Some(field),
         _ => None,
     }
 }

@@ -52,7 +52,7 @@ use super::{
 };
 use crate::ledger::{Trouble, check_list_of_files, table_options};
 
-const LAYOUT: u32 = 7;
+const LAYOUT: u32 = 8;
 
 const LAYOUT_KEY: &[u8] = &[0];
 const STANDINGS: u8 = 1;

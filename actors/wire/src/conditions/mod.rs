@@ -3,14 +3,22 @@
 //! A field is the name of a member at the top level of a record. If there is no such member, a name with dots is the
 //! path to a member of nested objects. A list stands for each of its items, on the way and at the end. Only text,
 //! numbers, `true`, `false` and `null` can be found.
+//!
+//! What is found in a record depends on no schema, so an index outlives a change of its type. The type that a query
+//! names only changes the conditions: see [`apply_formats`].
 
 mod scalar;
 mod syntax;
 
-use minidlt_protocol::{codec::Json, transaction::Content, types::Name};
+use minidlt_protocol::{
+    codec::Json,
+    transaction::Content,
+    types::Name,
+    values::{Amount, Format, Formats},
+};
 
 pub use self::{
-    scalar::{NumberKey, Scalar, number_key},
+    scalar::Scalar,
     syntax::{ConditionError, field_name},
 };
 
@@ -30,10 +38,10 @@ impl Test {
         match self {
             Self::Equals(these) => these.contains(found),
             Self::AtLeast { least, inclusive } => {
-                found.is_of_kind(least) && if *inclusive { found >= least } else { found > least }
+                found.against(least).is_some_and(|order| order.is_gt() || *inclusive && order.is_eq())
             }
             Self::AtMost { most, inclusive } => {
-                found.is_of_kind(most) && if *inclusive { found <= most } else { found < most }
+                found.against(most).is_some_and(|order| order.is_lt() || *inclusive && order.is_eq())
             }
         }
     }
@@ -44,6 +52,32 @@ impl Test {
 pub struct Condition {
     pub field: String,
     pub test: Test,
+}
+
+/// Makes conditions on a type's amounts and times compare by value, however their values are written.
+pub fn apply_formats(conditions: &mut [Condition], formats: &Formats) {
+    for Condition { field, test } in conditions {
+        let by_value = |value: &Scalar<'_>| match (formats.get(field)?, value) {
+            (Format::Decimal, _) => value.amount().map(Scalar::Number),
+            // SQL and Python write a space for the T.
+            (Format::DateTime, Scalar::Text(text)) if text.get(10..11) == Some(" ") => {
+                Some(Scalar::text(&text.replacen(' ', "T", 1)).into_owned())
+            }
+            (Format::DateTime, _) => None,
+        };
+        match test {
+            Test::Equals(values) => {
+                if let Some(value) = values.iter().find_map(by_value) {
+                    values.splice(..0, value.amount().map(Scalar::Decimal).into_iter().chain([value]));
+                }
+            }
+            Test::AtLeast { least: bound, .. } | Test::AtMost { most: bound, .. } => {
+                if let Some(value) = by_value(bound) {
+                    *bound = value;
+                }
+            }
+        }
+    }
 }
 
 /// Selects records by type and conditions, for those who follow the ledger.
@@ -90,7 +124,10 @@ pub fn bounds<'a>(conditions: &'a [Condition], field: &'a str) -> impl Iterator<
 /// The values of a field in a record that can be found.
 pub fn values_of<'a>(content: Json<'a>, field: &str) -> impl Iterator<Item = Scalar<'static>> + use<'a> {
     let values = content.at(field).into_iter().flat_map(Json::flattened);
-    values.filter_map(|value| Scalar::of(&value.scalar()?).map(Scalar::into_owned))
+    values.filter_map(|value| value.scalar()).flat_map(|value| {
+        let decimal = value.as_str().and_then(Amount::parse).map(Scalar::Decimal);
+        Scalar::of(&value).map(Scalar::into_owned).into_iter().chain(decimal)
+    })
 }
 
 #[cfg(test)]
@@ -119,6 +156,24 @@ mod tests {
             assert_eq!(found(none), None, "{none}");
         }
         assert_eq!(value_of(&json!("text"), "a"), None);
+    }
+
+    /// The console runs the same cases.
+    #[test]
+    fn query_compares_times_as_instants_and_amounts_as_numbers() {
+        let formats =
+            Formats::of(&json!({"properties": {"at": {"format": "date-time"}, "amount": {"format": "decimal"}}}));
+        let cases = include_str!("../../../../node/clients/condition-cases.json");
+        let mut cases: Vec<(&str, Value, &str, Value)> = serde_json::from_str(cases).unwrap();
+        cases.push(("at", json!("2026-03-02T10:00:00Z"), "eq ge le", json!("2026-03-02 11:00:00+01:00")));
+        for (field, found, expected, wanted) in cases {
+            let met = ["eq", "ge", "gt", "le", "lt"].into_iter().filter(|operator| {
+                let mut conditions = [format!("{field}:{operator}:{wanted}").parse().unwrap()];
+                apply_formats(&mut conditions, &formats);
+                meets(&conditions, &Content::from_json(&json!({ field: found })))
+            });
+            assert_eq!(met.collect::<Vec<_>>().join(" "), expected, "{field}: {found} and {wanted}");
+        }
     }
 
     #[test]

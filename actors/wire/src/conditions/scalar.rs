@@ -1,19 +1,19 @@
 //! The values that conditions compare.
 
-use std::{borrow::Cow, mem::discriminant};
+use std::{borrow::Cow, cmp::Ordering, mem::discriminant};
 
-use minidlt_protocol::keyed::check_key;
-use serde_json::{Number, Value};
-
-/// A number as bytes that sort like numbers.
-pub type NumberKey = [u8; 10];
+use minidlt_protocol::{calendar::in_utc, keyed::check_key, values::Amount};
+use serde_json::Value;
 
 /// A value that can be searched for. Queries compare only values of the same kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scalar<'a> {
     Null,
     Bool(bool),
-    Number(NumberKey),
+    Number(Amount),
+    /// The value of a decimal text, which is found as that text, too. Ranges treat it as a number.
+    Decimal(Amount),
+    /// A time with an offset is found by its text in UTC.
     Text(Cow<'a, str>),
 }
 
@@ -23,9 +23,30 @@ impl<'a> Scalar<'a> {
         match value {
             Value::Null => Some(Self::Null),
             Value::Bool(value) => Some(Self::Bool(*value)),
-            Value::Number(number) => Some(Self::Number(number_key(number))),
-            Value::String(text) => Some(Self::Text(Cow::Borrowed(text))),
+            Value::Number(number) => Some(Self::Number(number.into())),
+            Value::String(text) => Some(Self::text(text)),
             Value::Array(_) | Value::Object(_) => None,
+        }
+    }
+
+    pub fn text(text: &'a str) -> Self {
+        Self::Text(in_utc(text).map_or(Cow::Borrowed(text), Cow::Owned))
+    }
+
+    /// The value of a number, or of a decimal text.
+    pub(super) fn amount(&self) -> Option<Amount> {
+        match self {
+            Self::Number(amount) | Self::Decimal(amount) => Some(amount.clone()),
+            Self::Text(text) => Amount::parse(text),
+            Self::Null | Self::Bool(_) => None,
+        }
+    }
+
+    /// `None` if it is of another kind than the bound.
+    pub(super) fn against(&self, bound: &Self) -> Option<Ordering> {
+        match (self, bound) {
+            (Self::Decimal(amount), Self::Number(bound)) => Some(amount.cmp(bound)),
+            _ => self.is_of_kind(bound).then(|| self.cmp(bound)),
         }
     }
 
@@ -34,6 +55,7 @@ impl<'a> Scalar<'a> {
             Self::Null => Scalar::Null,
             Self::Bool(value) => Scalar::Bool(value),
             Self::Number(number) => Scalar::Number(number),
+            Self::Decimal(amount) => Scalar::Decimal(amount),
             Self::Text(text) => Scalar::Text(text.into_owned().into()),
         }
     }
@@ -46,38 +68,8 @@ impl<'a> Scalar<'a> {
     pub fn record_key(&self) -> Option<String> {
         match self {
             Self::Text(text) => check_key(text).ok().map(|()| text.to_string()),
-            Self::Number([float @ .., high, low]) => {
-                let ordered = u64::from_be_bytes(*float);
-                let float = f64::from_bits(if ordered >> 63 == 1 { ordered ^ 1 << 63 } else { !ordered });
-                let whole = (float as i128).saturating_add(u16::from_be_bytes([*high, *low]).into());
-                (float.fract() == 0.0).then(|| whole.to_string())
-            }
-            Self::Null | Self::Bool(_) => None,
+            Self::Number(number) => number.whole(),
+            Self::Null | Self::Bool(_) | Self::Decimal(_) => None,
         }
     }
-}
-
-/// The key of a number. Nodes store each JSON number as a 64-bit integer or as a float. In the range of 64-bit
-/// integers, neighbouring floats differ by at most 2,048, so the difference fits into its 2 bytes.
-pub fn number_key(number: &Number) -> NumberKey {
-    let (float, rest) = match (number.as_u64(), number.as_i64()) {
-        (Some(integer), _) => split(i128::from(integer)),
-        (None, Some(integer)) => split(i128::from(integer)),
-        // Converts -0.0 to 0.0, so that both have the same key.
-        (None, None) => (number.as_f64().unwrap_or_default() + 0.0, 0),
-    };
-    let bits = float.to_bits();
-    let ordered = if float.is_sign_negative() { !bits } else { bits | 1 << 63 };
-    let mut key = [0; 10];
-    key[..8].copy_from_slice(&ordered.to_be_bytes());
-    key[8..].copy_from_slice(&rest.to_be_bytes());
-    key
-}
-
-/// The greatest float that is not above an integer, and the difference.
-fn split(integer: i128) -> (f64, u16) {
-    let nearest = integer as f64;
-    let float = if nearest as i128 > integer { nearest.next_down() } else { nearest };
-    let rest = integer - float as i128;
-    (float, u16::try_from(rest).unwrap_or(u16::MAX))
 }

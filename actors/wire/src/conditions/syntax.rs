@@ -3,11 +3,11 @@
 use std::str::FromStr;
 
 use minidlt_import::exact::{self, ExactError};
-use minidlt_protocol::registry::MAX_FIELD_BYTES;
+use minidlt_protocol::{registry::MAX_FIELD_BYTES, values::Amount};
 use serde_json::Value;
 use thiserror::Error;
 
-use super::{Condition, Scalar, Test, number_key};
+use super::{Condition, Scalar, Test};
 use crate::limits::VALUE_BYTES;
 
 #[derive(Debug, Error)]
@@ -54,12 +54,12 @@ impl Test {
     /// Equal to any value that the text may stand for.
     pub fn equal_to(value: &str) -> Result<Self, ConditionError> {
         Ok(Self::Equals(match read(value)? {
-            Ok(Value::Number(number)) => vec![Scalar::Number(number_key(&number)), text(value)],
+            Ok(Value::Number(number)) => vec![Scalar::Number(Amount::from(&number)), text(value)],
             Ok(Value::Bool(truth)) => vec![Scalar::Bool(truth), text(value)],
             Ok(Value::Null) => vec![Scalar::Null, text(value)],
-            Ok(Value::String(quoted)) => vec![text(&quoted)],
+            Ok(Value::String(quoted)) => spellings(&quoted),
             // The ledger cannot hold such a number, so only text can match.
-            Ok(Value::Array(_) | Value::Object(_)) | Err(_) => vec![text(value)],
+            Ok(Value::Array(_) | Value::Object(_)) | Err(_) => spellings(value),
         }))
     }
 }
@@ -67,9 +67,11 @@ impl Test {
 /// The bound of a range.
 fn bound(value: &str) -> Result<Scalar<'static>, ConditionError> {
     match read(value)? {
-        Ok(Value::Number(number)) => Ok(Scalar::Number(number_key(&number))),
+        Ok(Value::Number(number)) => Ok(Scalar::Number(Amount::from(&number))),
         Ok(Value::String(quoted)) => Ok(text(&quoted)),
-        Err(error @ (ExactError::Integer(_) | ExactError::Float(_))) => Err(wrong(value, error)),
+        Err(error @ (ExactError::Integer(_) | ExactError::Float(_))) => {
+            Amount::parse(value).map(Scalar::Number).ok_or_else(|| wrong(value, error))
+        }
         Ok(_) | Err(ExactError::Syntax(_)) => Ok(text(value)),
     }
 }
@@ -88,5 +90,12 @@ fn read(value: &str) -> Result<Result<Value, ExactError>, ConditionError> {
 }
 
 fn text(text: &str) -> Scalar<'static> {
-    Scalar::Text(text.to_owned().into())
+    Scalar::text(text).into_owned()
+}
+
+/// A text as it is found, and last as it was written, which is how a key is looked up.
+fn spellings(written: &str) -> Vec<Scalar<'static>> {
+    let mut both = vec![text(written), Scalar::Text(written.to_owned().into())];
+    both.dedup();
+    both
 }

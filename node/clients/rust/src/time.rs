@@ -8,7 +8,7 @@ use std::{
 use awc::http::header::HttpDate;
 pub use minidlt_protocol::calendar::rfc3339;
 use minidlt_protocol::{
-    calendar::{DAY_MILLIS, days},
+    calendar::{DAY_MILLIS, days, numbers},
     types::Timestamp,
 };
 
@@ -70,13 +70,6 @@ fn read_rfc3339(text: &str) -> Option<u64> {
 fn clock(parts: &[u64]) -> Option<u64> {
     let units = [(24, 3_600_000), (60, 60_000), (60, 1_000), (1_000, 1)];
     parts.iter().zip(units).map(|(part, (below, unit))| (*part < below).then_some(part * unit)).sum()
-}
-
-/// The numbers in a text of this form, where `0` stands for any digit.
-fn numbers(text: &str, form: &str) -> Option<Vec<u64>> {
-    let fits = |(found, expected): (u8, u8)| if expected == b'0' { found.is_ascii_digit() } else { found == expected };
-    let all_fit = text.len() == form.len() && text.bytes().zip(form.bytes()).all(fits);
-    all_fit.then(|| text.split(|sign: char| !sign.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).collect())
 }
 
 /// Parses `250ms`, `15s`, `5m`, `2h`, `90d`, or a number of seconds.

@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use minidlt_import::{Field, Moment, Type};
+use minidlt_protocol::values::MAX_AMOUNT_BYTES;
 
 use crate::database::{Dialect, literal};
 
@@ -12,6 +13,8 @@ const DAY: &str = "(?!0000)([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[
 /// The times of RFC 3339 that it takes.
 const TIME: &str =
     "[Tt]([01][0-9]|2[0-3]):[0-5][0-9]:([0-5][0-9]([.][0-9]{1,30})?|60)([Zz]|[+-](0[0-9]|1[0-5]):[0-5][0-9])";
+/// The texts that are an `Amount`.
+const DECIMAL: &str = "-?(0|[1-9][0-9]*)([.][0-9]+)?";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -26,8 +29,9 @@ pub enum Kind {
 impl Kind {
     const ALL: [Self; 6] = [Self::Text, Self::Number, Self::Boolean, Self::Date, Self::Time, Self::Json];
 
-    pub fn of(Field { shape, .. }: &Field) -> Self {
+    pub fn of(Field { shape, .. }: &Field, is_decimal: bool) -> Self {
         match (&shape.types[..], shape.moment) {
+            ([Type::Text] | [Type::Number, Type::Text], _) if is_decimal => Self::Number,
             ([Type::Text], Some(Moment::Date)) => Self::Date,
             ([Type::Text], Some(Moment::DateTime)) => Self::Time,
             ([Type::Text], _) => Self::Text,
@@ -62,6 +66,8 @@ pub struct Column {
     pub field: String,
     pub name: String,
     pub kind: Kind,
+    /// Whether a column of numbers reads decimal text, too.
+    pub is_decimal: bool,
 }
 
 impl Column {
@@ -78,6 +84,9 @@ impl Column {
         let fits = match self.kind {
             Kind::Json => return format!("nullif(r.content -> {field}, 'null')"),
             Kind::Text => format!("{of_type} = 'string'"),
+            Kind::Number if self.is_decimal => {
+                format!("{of_type} = 'number' or length({text}) <= {MAX_AMOUNT_BYTES} and {text} ~ '^{DECIMAL}$'")
+            }
             Kind::Number => format!("{of_type} = 'number'"),
             Kind::Boolean => format!("{of_type} = 'boolean'"),
             Kind::Date => format!("{text} ~ '^{DAY}$'"),
@@ -89,7 +98,7 @@ impl Column {
     /// Only with what SQLite 3.26 has, so that other programs can read the file.
     fn in_sqlite(&self) -> String {
         let of_type = self.json_type(Dialect::Sqlite);
-        let value = self.path().map_or_else(|| self.member("value"), |path| format!("json_extract(r.content, {path})"));
+        let value = self.extracted();
         let day = format!("substr({value}, 1, 10)");
         let is_day = format!("{day} >= '0001' and date({day}, '+0 days') = {day}");
         match self.kind {
@@ -106,11 +115,33 @@ impl Column {
                 let twice = self.path().map(|path| format!("json_extract(r.content, {path}, {path})"));
                 let digits =
                     twice.map_or("null".into(), |twice| format!("substr({twice}, 2, instr({twice}, ',') - 2)"));
+                let decimal = format!(
+                    "when 'text' then case when length({value}) <= {MAX_AMOUNT_BYTES} and {value} not glob '*[^0-9.-]*' \
+                     and json_valid({value}) then json_extract({value}, '$') end"
+                );
+                let decimal = if self.is_decimal { &decimal } else { "" };
                 format!(
-                    "case {of_type} when 'real' then {value} \
+                    "case {of_type} when 'real' then {value} {decimal} \
                      when 'integer' then case typeof({value}) when 'integer' then {value} else {digits} end end"
                 )
             }
+        }
+    }
+
+    /// The field's value in SQLite, of whatever kind.
+    fn extracted(&self) -> String {
+        self.path().map_or_else(|| self.member("value"), |path| format!("json_extract(r.content, {path})"))
+    }
+
+    /// Whether it lacks the field's value, or some of its digits: a float of SQLite is sure to keep only 15.
+    fn is_flawed(&self, dialect: Dialect) -> String {
+        let (value, text) = (self.value(dialect), self.extracted());
+        match dialect {
+            Dialect::Sqlite if self.is_decimal => format!(
+                "case typeof({value}) when 'null' then 1 \
+                 when 'real' then typeof({text}) = 'text' and length(trim(replace({text}, '.', ''), '-0')) > 15 end"
+            ),
+            _ => format!("{value} is null"),
         }
     }
 
@@ -141,7 +172,7 @@ pub fn flaws(columns: &[Column], dialect: Dialect) -> String {
         let is_twin = |other: &&Column| other.field == column.field;
         if !columns[..at].iter().any(|other| is_twin(&other)) {
             let unshown: String =
-                columns.iter().filter(is_twin).map(|twin| format!(" and {} is null", twin.value(dialect))).collect();
+                columns.iter().filter(is_twin).map(|twin| format!(" and {}", twin.is_flawed(dialect))).collect();
             let (of_type, name) = (column.json_type(dialect), literal(&format!(", {}", column.name)));
             parts.push(format!("case when {of_type} <> 'null'{unshown} then {name} else '' end"));
         }

@@ -7,7 +7,10 @@ mod names;
 use std::{collections::BTreeSet, time::Duration};
 
 use minidlt_import::Fields;
-use minidlt_protocol::types::Name;
+use minidlt_protocol::{
+    types::Name,
+    values::{Format, Formats},
+};
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -161,7 +164,12 @@ async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     let of_type = literal(name.as_str());
     let stored = format!("select field, name, kind from ledger_columns where type = {of_type} order by ordinal");
     let read = |row: &Row| {
-        Ok(Column { field: database.cell(row, 0)?, name: database.cell(row, 1)?, kind: database.cell(row, 2)? })
+        Ok(Column {
+            field: database.cell(row, 0)?,
+            name: database.cell(row, 1)?,
+            kind: database.cell(row, 2)?,
+            is_decimal: false,
+        })
     };
     let mut columns: Vec<Column> =
         database.query(&stored).await?.iter().map(read).collect::<Result<_, MirrorError>>()?;
@@ -172,15 +180,18 @@ async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     for row in &database.query(&revisions).await? {
         let entry: Value = database.cell(row, 0)?;
         let fields = Fields::of(&entry["schema"]);
+        let formats = Formats::of(&entry["schema"]);
         for field in fields.names().into_iter().take(MOST_COLUMNS) {
-            let kind = Kind::of(&fields.get(&field));
-            if columns.len() < MOST_COLUMNS
-                && !columns.iter().any(|column| column.field == field && column.kind == kind)
-            {
+            let is_decimal = formats.get(&field) == Some(Format::Decimal);
+            let kind = Kind::of(&fields.get(&field), is_decimal);
+            let is_decimal = is_decimal && kind == Kind::Number;
+            if let Some(column) = columns.iter_mut().find(|column| column.field == field && column.kind == kind) {
+                column.is_decimal |= is_decimal;
+            } else if columns.len() < MOST_COLUMNS {
                 let (column, note) = names::of_column(&field, &columns);
                 let cells = Cells::default().plain(name).plain(columns.len() + 1).plain(&field).plain(&column);
                 added.push(cells.plain(kind.name()).optional(note).row());
-                columns.push(Column { field, name: column, kind });
+                columns.push(Column { field, name: column, kind, is_decimal });
             }
         }
         initial.get_or_insert(columns.len());

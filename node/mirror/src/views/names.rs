@@ -86,7 +86,7 @@ mod tests {
         ] {
             let (name, note) = of_column(field, &columns);
             assert_eq!((name.as_str(), note.is_some()), (expected, field != "ISIN"));
-            columns.push(Column { field: field.into(), name, kind: Kind::Text });
+            columns.push(Column { field: field.into(), name, kind: Kind::Text, is_decimal: false });
         }
         let view = |name: &str| of_view(&name.parse().unwrap(), 1, 16).0;
         assert_eq!(

@@ -15,7 +15,10 @@ use super::{
     revision::Revision,
     table::{RecordTable, split_name},
 };
-use crate::registry::{KeyRules, RecordType, Registry};
+use crate::{
+    registry::{KeyRules, RecordType, Registry},
+    values::Formats,
+};
 use minidlt_core::{content::Content, types::Name};
 use minidlt_state::{StateError, StateReader};
 
@@ -81,6 +84,8 @@ pub struct Sheet<'a, T> {
     pub table: T,
     pub registry: &'a Registry,
     pub record_type: (&'a Name, &'a RecordType, &'a KeyRules),
+    /// Those of the type.
+    pub formats: Formats,
     /// The organisation of whoever loads it.
     pub author: &'a Name,
     /// Its columns. Of the fields that a row lacks, its record keeps those that are not among these, and empty texts.
@@ -120,6 +125,8 @@ pub struct Comparison {
     pub current: Option<Revision>,
     /// What the row would change.
     pub changes: Vec<FieldChange>,
+    /// The fields that a changed row only spells differently. They keep the record's spelling.
+    pub kept: Vec<String>,
     pub verdict: Verdict,
     /// The records of its own type that it names, and that are not there. Other rows must bring them.
     pub awaits: Vec<RecordId>,
@@ -138,6 +145,7 @@ impl<T: Revisions> Sheet<'_, T> {
                     id: None,
                     current: None,
                     changes: vec![],
+                    kept: vec![],
                     verdict: Verdict::Refused(error),
                     awaits: vec![],
                     read: 0,
@@ -160,7 +168,11 @@ impl<T: Revisions> Sheet<'_, T> {
         };
         let is_open = matches!(verdict, Verdict::New(_) | Verdict::Changed(_)) && !self.cancel;
         let awaits = if is_open { self.awaited(&creation, &row.content)? } else { vec![] };
-        Ok(Comparison { id: Some(id), current, changes, verdict, awaits, read: read.get() })
+        let amended = current.as_ref().filter(|_| is_open);
+        let kept = amended
+            .map(|current| self.respelled(row, &json(&current.content), &json(&row.content)))
+            .unwrap_or_default();
+        Ok(Comparison { id: Some(id), current, changes, kept, verdict, awaits, read: read.get() })
     }
 
     fn awaited(&self, edit: &Edit, content: &Content) -> Result<Vec<RecordId>, T::Error> {
@@ -194,13 +206,20 @@ impl<T: Revisions> Sheet<'_, T> {
         read: &Cell<usize>,
     ) -> Result<(Vec<FieldChange>, Verdict), T::Error> {
         let (given, before) = (json(&row.content), json(&current.content));
-        let content = self.merged(&before, &given);
+        let applied_to = |before: &Value| {
+            let mut content = self.merged(before, &given);
+            for field in self.respelled(row, before, &given) {
+                content[&field] = before[&field].clone();
+            }
+            content
+        };
+        let content = applied_to(&before);
         let changes = changes(&before, &content);
         let is_as = |revision: u64| {
             let then = self.table.earlier(id, revision)?;
             read.set(read.get() + size(&then));
             let then = json(&then.content);
-            Ok::<_, T::Error>(is_same(&then, &self.merged(&then, &given)))
+            Ok::<_, T::Error>(is_same(&then, &applied_to(&then)))
         };
         let undoing = || {
             for earlier in (1..current.revision).rev().filter(|_| !self.insist) {
@@ -232,6 +251,18 @@ impl<T: Revisions> Sheet<'_, T> {
             }
         };
         Ok((changes, verdict))
+    }
+
+    /// The fields in which a row has the record's amounts and times in another spelling.
+    fn respelled(&self, row: &Row, before: &Value, given: &Value) -> Vec<String> {
+        // This is how clients ask about a finished edit. Its signers must see all that the rules count as changed.
+        if self.insist && self.fields.is_none() && row.revision.is_some() {
+            return Vec::new();
+        }
+        let is_respelled = |(field, new): &(&String, &Value)| {
+            before.get(field).is_some_and(|old| !is_same(old, new) && self.formats.are_equal(field, old, new))
+        };
+        given.as_object().into_iter().flatten().filter(is_respelled).map(|(field, _)| field.clone()).collect()
     }
 
     /// The content that a row gives a record.

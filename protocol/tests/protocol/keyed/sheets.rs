@@ -3,6 +3,7 @@
 use minidlt_protocol::{
     keyed::{MAX_COMPARED_BYTES, Moment, RecordTable, Row, Sheet, Verdict},
     transaction::{Content, Operation},
+    values::Formats,
 };
 use serde_json::{Value, json};
 
@@ -25,6 +26,7 @@ fn judge(
         table: RecordTable::at(&*food.ledger.state, Moment::LATEST),
         registry,
         record_type: (&of, record_type, record_type.keyed.as_ref().unwrap()),
+        formats: Formats::of_type(record_type),
         author: &name("Org01"),
         fields: fields.map(|fields| fields.iter().map(|field| field.to_string()).collect()),
         insist,

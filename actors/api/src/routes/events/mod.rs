@@ -60,7 +60,7 @@ use crate::{
     State, blocking,
     routes::{
         records::{no_type, type_named},
-        search::query::with_conditions,
+        search::query::{apply_type, with_conditions},
     },
     server::{
         auth::{By, Caller},
@@ -115,7 +115,7 @@ pub async fn get(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let (query, conditions) = with_conditions::<EventsQuery>(request.query_string())?;
+    let (query, mut conditions) = with_conditions::<EventsQuery>(request.query_string())?;
     let from = query.from;
     let proposals = (query.proposals == Some(true)).then(|| ProposalChanges {
         changes: state.api.proposals.inbox.store.changes(),
@@ -129,6 +129,7 @@ pub async fn get(
     if let Some(name) = query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name)) {
         return Err(no_type(name));
     }
+    apply_type(&mut conditions, query.revisions.as_ref().or(query.record_type.as_ref()), &registry);
     let subject = subject(query, conditions)?;
     let place = place(&state, &caller.identity)?;
     let (response, session, incoming) = actix_ws::handle(&request, payload)

@@ -16,6 +16,7 @@ use minidlt_protocol::{
     tagged::{Holdings, HoldingsError, Scope, needs},
     transaction::{Content, Refusal},
     types::{Hash, Identity, Name},
+    values::Formats,
 };
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
@@ -84,12 +85,13 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     }
     let holders = (!holders.is_empty()).then(|| Holders::new(state, caller, name, holders)).transpose()?;
     let (record_type, rules) = type_named(name, registry)?;
+    let formats = Formats::of_type(record_type);
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
     let mut new_keys = (!insist).then(|| NewKeys::new(rules));
     let Some(holders) = holders else {
         let table = RecordTable::at(&*reader, moment);
-        let sheet = Sheet { table, registry, record_type, author, fields, insist, cancel };
+        let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel };
         // Others must not learn which keys are held.
         let access = state.private.access(caller).ok().filter(|_| !insist && !cancel);
         let private = access.as_ref().map(|access| access.all_holdings(&reader, name)).transpose()?.unwrap_or_default();
@@ -104,7 +106,8 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
         });
         return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
     };
-    let sheet = Sheet { table: holders.at(&reader, moment)?, registry, record_type, author, fields, insist, cancel };
+    let sheet =
+        Sheet { table: holders.at(&reader, moment)?, registry, record_type, formats, author, fields, insist, cancel };
     let rows = each(rows, |row| {
         let comparison = match sheet.compare(row) {
             Err(HoldingsError::Refused(PrivateRefused::Edit(purged))) => {
@@ -187,7 +190,7 @@ struct Signers {
 type Signing = Result<Signers, Objection>;
 
 fn shown(
-    Comparison { id, current, changes, verdict, awaits, .. }: Comparison,
+    Comparison { id, current, changes, kept, verdict, awaits, .. }: Comparison,
     sign: impl Fn(&[Demand]) -> Signing,
 ) -> ComparedRow {
     let passed = |status| row_of(status, Ok(Signers::default()));
@@ -201,7 +204,7 @@ fn shown(
     };
     let (name, awaits) = (id.as_ref().map(RecordId::name), awaits.iter().map(RecordId::name).collect());
     let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
-    ComparedRow { name, current: current.map(|(id, current)| Record::new(id, current)), changes, awaits, ..row }
+    ComparedRow { name, current: current.map(|(id, current)| Record::new(id, current)), changes, kept, awaits, ..row }
 }
 
 fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
@@ -214,6 +217,7 @@ fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
         name: None,
         current: None,
         changes: vec![],
+        kept: vec![],
         needs,
         waits_for,
         awaits: vec![],

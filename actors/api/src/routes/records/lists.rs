@@ -14,7 +14,7 @@ use minidlt_wire::{
 use super::{Target, cursor::Pages, references::Names, type_named};
 use crate::{
     State,
-    routes::search::query::with_conditions,
+    routes::search::query::{apply_type, with_conditions},
     server::{
         auth::By,
         json::encode,
@@ -36,6 +36,7 @@ pub async fn of_type(
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
+    apply_type(&mut conditions, Some(&record_type), &registry);
     let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
     let (as_of, reading) = (pages.as_of, state.clone());
     if !conditions.is_empty() {

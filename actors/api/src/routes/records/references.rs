@@ -5,8 +5,9 @@ use std::slice;
 use minidlt_protocol::{
     keyed::{RecordId, Revision, keyed_type, split_name},
     registry::{KeyRules, Registry},
+    values::Amount,
 };
-use minidlt_wire::conditions::{Condition, Scalar, Test, meets, number_key};
+use minidlt_wire::conditions::{Condition, Scalar, Test, meets};
 
 /// The conditions that name an owner, as they were written, each with the record that it means.
 pub struct Names(Vec<(Condition, RecordId)>);
@@ -29,8 +30,8 @@ impl Names {
                 (key, Some(owner)) => {
                     let written = Condition { field: field.clone(), test: Test::Equals(values.clone()) };
                     names.push((written, RecordId::new(target, of_target, key.into(), &owner)));
-                    values.push(Scalar::Text(key.to_owned().into()));
-                    values.extend(key.parse().ok().map(|number| Scalar::Number(number_key(&number))));
+                    values.push(Scalar::text(key).into_owned());
+                    values.extend(Amount::parse(key).map(Scalar::Number));
                 }
             }
         }

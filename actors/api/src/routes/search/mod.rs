@@ -8,7 +8,7 @@ use minidlt_services::{messages::sync::Progress, private_records::Access};
 use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
 use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
 
-use self::query::PagedQuery;
+use self::query::{PagedQuery, apply_type};
 use super::records::history::{made_by, made_by_edits};
 use crate::{
     State,
@@ -27,6 +27,8 @@ pub async fn list(
     Query(parameters): Query<Vec<(String, String)>>,
 ) -> Result<HttpResponse, Problem> {
     let mut asked = PagedQuery::parse(&parameters)?;
+    let record_type = asked.question.record_type();
+    apply_type(&mut asked.question.conditions, record_type.as_ref(), &state.api.members.registry());
     let head = state.api.ledger.head();
     if let Some(begin) = asked.begin.filter(|begin| begin.height > head.height) {
         let (theirs, own) = (begin.height, head.height);

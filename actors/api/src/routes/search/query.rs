@@ -4,14 +4,16 @@
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use minidlt_protocol::{
     governance::operations,
+    registry::Registry,
     types::{Height, Identity, Name, Timestamp},
+    values::Formats,
 };
 use minidlt_storage::index::{
     TransactionPosition,
     query::{Attribute, Order, TransactionQuery},
 };
 use minidlt_wire::{
-    conditions::{Condition, ConditionError, Test, field_name},
+    conditions::{Condition, ConditionError, Test, apply_formats, field_name},
     limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS},
 };
 use openssl::sha::sha256;
@@ -136,6 +138,14 @@ pub fn with_conditions<T: DeserializeOwned>(text: &str) -> Result<(T, Vec<Condit
     Ok((query(&others.join("&"))?, conditions))
 }
 
+/// Reads conditions by the schema of the type that their query names.
+pub fn apply_type(conditions: &mut [Condition], name: Option<&Name>, registry: &Registry) {
+    if let Some(record_type) = name.and_then(|name| registry.record_types.get(name)).filter(|_| !conditions.is_empty())
+    {
+        apply_formats(conditions, &Formats::of_type(record_type));
+    }
+}
+
 fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
     match conditions.len() > CONDITIONS {
         true => Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions"))),
@@ -185,10 +195,7 @@ fn read_cursor(text: &str, digest: &[u8; DIGEST_BYTES]) -> Result<TransactionPos
 
 #[cfg(test)]
 mod tests {
-    use minidlt_wire::{
-        conditions::{Scalar, number_key},
-        limits::VALUE_BYTES,
-    };
+    use minidlt_wire::{conditions::Scalar, limits::VALUE_BYTES};
     use serde_json::{Value, json};
 
     use super::*;
@@ -203,7 +210,7 @@ mod tests {
     }
 
     fn key(value: Value) -> Scalar<'static> {
-        Scalar::Number(number_key(value.as_number().unwrap()))
+        Scalar::Number(value.as_number().unwrap().into())
     }
 
     #[test]
@@ -269,8 +276,7 @@ mod tests {
             ("where=a", "where=a: write FIELD:OP:VALUE"),
             ("where=a:ne:b", "where=a:ne:b: write FIELD:OP:VALUE"),
             ("where=:eq:b", "where=: a field has 1 to 128 bytes"),
-            ("where=a:ge:99999999999999999999", "does not fit 64 bits and would be rounded; write it as a string"),
-            ("where=a:gt:0.12345678901234567890", "more digits than a 64-bit float keeps"),
+            ("where=a:gt:0.12345678901234567890e3", "more digits than a 64-bit float keeps"),
             ("where=a:eq:\"b", "what begins with a quotation mark is a JSON string"),
             ("field=a", "field=a: it needs a 'value'"),
             ("value=a", "value=a: it needs a 'field'"),

@@ -22,12 +22,20 @@ use crate::{
     support::{ADMIN, BROKER, TRADER},
 };
 
+/// Two instants in their order, each in two spellings.
+const TIMES: [[&str; 2]; 2] =
+    [["2026-03-01T00:30:00+02:00", "2026-02-28T22:30:00Z"], ["2026-02-28T20:00:00-05:00", "2026-03-01T01:00:00.0Z"]];
+const DECIMALS: [&str; 4] = ["0.50", "1", "2.0", "10.00"];
+
 /// Compares values independently of the index. Numbers are compared as floats, which represent those of these tests
 /// exactly.
 fn compare(a: &Value, b: &Value) -> Option<std::cmp::Ordering> {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => a.as_f64()?.partial_cmp(&b.as_f64()?),
-        (Value::String(a), Value::String(b)) => Some(a.chars().cmp(b.chars())),
+        (Value::String(a), Value::String(b)) => {
+            let instant = |text: &str| TIMES.iter().position(|same| same.contains(&text));
+            Some(instant(a).zip(instant(b)).map_or_else(|| a.chars().cmp(b.chars()), |(a, b)| a.cmp(&b)))
+        }
         _ => (a == b).then_some(std::cmp::Ordering::Equal),
     }
 }
@@ -48,6 +56,10 @@ impl Plain {
     }
 
     fn holds(&self, found: &Value) -> bool {
+        let decimal = found.as_str().filter(|text| {
+            text.parse::<serde_json::Number>().is_ok() && self.value.is_number() && self.operator != "eq"
+        });
+        let found = &decimal.map_or_else(|| found.clone(), |text| text.parse().unwrap());
         let orderings = [Some(&self.value), self.other.as_ref()].into_iter().flatten();
         orderings.filter_map(|value| compare(found, value)).any(|ordering| match self.operator {
             "eq" => ordering.is_eq(),
@@ -78,12 +90,17 @@ fn values<'a>(value: &'a Value, path: &[&str]) -> Vec<&'a Value> {
     }
 }
 
-/// All bounds on a field must hold for the same value.
+/// All bounds on a field must hold for the same value, and be of one kind.
 pub fn meets(conditions: &[Plain], content: &Value) -> bool {
     conditions.iter().all(|one| {
         let is_bound = |other: &&Plain| other.field == one.field && other.operator != "eq" && one.operator != "eq";
-        let holds =
-            |found: &Value| one.holds(found) && conditions.iter().filter(is_bound).all(|bound| bound.holds(found));
+        let holds = |found: &Value| {
+            one.holds(found)
+                && conditions
+                    .iter()
+                    .filter(is_bound)
+                    .all(|bound| bound.value.is_number() == one.value.is_number() && bound.holds(found))
+        };
         values(content, &one.field.split('.').collect::<Vec<_>>()).into_iter().any(holds)
     })
 }
@@ -91,12 +108,14 @@ pub fn meets(conditions: &[Plain], content: &Value) -> bool {
 const FIELDS: [&str; 3] = ["a", "b", "c.d"];
 
 fn value(random: &mut Random) -> Value {
-    match random.below(8) {
+    match random.below(10) {
         0 => json!(random.below(4) as f64 + 0.5),
         1..=3 => json!(random.below(4)),
         4 => json!(["", "x", "x\u{0}", "é"][random.below(4)]),
         5 => json!("x".repeat(100) + ["", "a", "b"][random.below(3)]),
         6 => json!(random.below(2) == 0),
+        7 => json!(TIMES[random.below(2)][random.below(2)]),
+        8 => json!(DECIMALS[random.below(4)]),
         _ => Value::Null,
     }
 }

@@ -151,7 +151,8 @@ def change_of(record_type: str, row: Row, verdict: api.ComparedRow, fields: Coll
     # An empty cell may stand for an empty text.
     before = current["content"].items()
     kept = {name: value for name, value in before if fields is not None and (name not in fields or value == "")}
-    return Change(row, verdict, {**edit_of(current, kept | content), "type": record_type})
+    spellings = {name: value for name, value in before if name in verdict.get("kept", [])}
+    return Change(row, verdict, {**edit_of(current, kept | content | spellings), "type": record_type})
 
 
 def parts_of(items: Sequence[T], sent: Callable[[T], Json]) -> Iterator[list[T]]:

@@ -144,7 +144,13 @@ impl Sheet<'_> {
             (RowStatus::New, _) => Edit::create(self.record_type.clone(), Content::from_json(&row.value)),
             (_, Some(current)) if current.record_type == *self.record_type => {
                 let before = current.content.to_json().map_err(|error| self.node.unexpected(&error.to_string()))?;
-                replacement(current, Some(&self.layout.merge(&before, row.value.clone())))
+                let mut content = self.layout.merge(&before, row.value.clone());
+                for field in &verdict.kept {
+                    if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
+                        new.clone_from(old);
+                    }
+                }
+                replacement(current, Some(&content))
             }
             _ => return Err(self.node.unexpected("a changed row without its record")),
         };

@@ -12,8 +12,9 @@ use std::{
 use minidlt_protocol::{
     genesis::Lineage,
     registry::{EntryKey, KeyRules, RecordType},
-    transaction::Body,
+    transaction::{Body, Operation},
     types::{Hash, Height, Name, Timestamp},
+    values::Formats,
 };
 use minidlt_wire::RecordEvent;
 use serde_json::{Value, json};
@@ -52,8 +53,8 @@ pub struct Feed<'a> {
     /// How far the receiver has come when it has the batch, as a place and as a time.
     cursor: Cursor,
     reached: Timestamp,
-    /// Only `key` and `common` are used. They never change, so today's hold for all blocks.
-    keys: BTreeMap<Name, KeyRules>,
+    /// Today's rules and formats. Of the rules, only `key` and `common` are used, which never change.
+    types: BTreeMap<Name, (KeyRules, Formats)>,
     /// The last block before each recovery.
     recoveries: Vec<Height>,
     /// The node that gave the last receipt.
@@ -63,7 +64,7 @@ pub struct Feed<'a> {
 impl<'a> Feed<'a> {
     pub fn new(receiver: &'a Receiver, session: &'a Session, positions: &'a Positions) -> Self {
         let (cursor, reached) = (positions.of(&receiver.name).cursor, receiver.reporter.status.borrow().reached);
-        let (batch, keys, prover) = Default::default();
+        let (batch, types, prover) = Default::default();
         let recoveries = Lineage::of(&session.user.genesis).recoveries().iter().map(|one| one.height).collect();
         Self {
             receiver,
@@ -74,7 +75,7 @@ impl<'a> Feed<'a> {
             due: Instant::now(),
             cursor,
             reached,
-            keys,
+            types,
             recoveries,
             prover,
         }
@@ -139,10 +140,13 @@ impl<'a> Feed<'a> {
         // A recovery may use heights again.
         let era = self.recoveries.iter().filter(|last| **last < height).count();
         for (((transaction, body), result), position) in block.transactions.iter().zip(&block.results).zip(0..) {
+            if let Operation::Change(_) = body.operation {
+                self.types.clear();
+            }
             let mut receipt = None;
             for (fact, index) in Fact::all(body, result, &session.user.identity.organisation).into_iter().zip(0..) {
                 let place = Some((hash, position, index));
-                if place <= done || !receiver.settings.events.iter().any(|one| one.wants(fact)) {
+                if place <= done || !self.is_wanted(fact).await {
                     continue;
                 }
                 let id = format!("{transaction}_{index}");
@@ -194,13 +198,32 @@ impl<'a> Feed<'a> {
     /// The revision that an edit made; null for other facts.
     async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
         let Fact::Edit(edit) = fact else { return Value::Null };
-        if !self.keys.contains_key(&edit.record_type) {
-            let key = EntryKey::RecordType(edit.record_type.clone());
-            let prove = async || Ok(state::entry_from_any::<RecordType>(self.session, &key).await?);
-            let rules = self.receiver.reporter.insist(Work::Blocks, prove).await.keyed;
-            self.keys.insert(edit.record_type.clone(), rules.unwrap_or_default());
+        json!(RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin))
+    }
+
+    async fn is_wanted(&mut self, fact: Fact<'_>) -> bool {
+        let (receiver, none) = (self.receiver, Formats::default());
+        for subscription in &receiver.settings.events {
+            let formats = match subscription.compared_type(fact) {
+                Some(name) => &self.record_type(name).await.1,
+                None => &none,
+            };
+            if subscription.wants(fact, formats) {
+                return true;
+            }
         }
-        json!(RecordEvent::of(edit, &self.keys[&edit.record_type], origin))
+        false
+    }
+
+    async fn record_type(&mut self, name: &Name) -> &(KeyRules, Formats) {
+        if !self.types.contains_key(name) {
+            let key = EntryKey::RecordType(name.clone());
+            let prove = async || Ok(state::entry_from_any::<RecordType>(self.session, &key).await?);
+            let found = self.receiver.reporter.insist(Work::Blocks, prove).await;
+            let formats = Formats::of_type(&found);
+            self.types.insert(name.clone(), (found.keyed.unwrap_or_default(), formats));
+        }
+        &self.types[name]
     }
 
     async fn receipt(&self, id: &Hash) -> String {

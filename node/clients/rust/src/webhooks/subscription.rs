@@ -3,14 +3,9 @@
 use std::slice;
 
 use minidlt_import::Fields;
-use minidlt_protocol::{
-    keyed::{Edit, is_same},
-    registry::EntryKey,
-    transaction::Content,
-    types::Name,
-};
+use minidlt_protocol::{keyed::Edit, registry::EntryKey, transaction::Content, types::Name, values::Formats};
 use minidlt_wire::{
-    conditions::{ConditionError, Filter, field_name, meets},
+    conditions::{ConditionError, Filter, apply_formats, field_name, meets},
     limits::CONDITIONS,
 };
 use serde::Deserialize;
@@ -120,26 +115,40 @@ impl Subscription {
         unknown.chain(unmet).collect()
     }
 
-    pub fn wants(&self, fact: Fact<'_>) -> bool {
+    /// The type that it names, if it compares values in this record of that type.
+    pub fn compared_type(&self, fact: Fact<'_>) -> Option<&Name> {
+        let found = match fact {
+            Fact::Record(record_type, ..) => record_type?,
+            Fact::Edit(edit) => &edit.record_type,
+            _ => return None,
+        };
+        let compares = !self.filter.conditions.is_empty() || self.changed.is_some();
+        self.filter.record_type.as_ref().filter(|named| compares && *named == found)
+    }
+
+    /// `formats` are those of [`Self::compared_type`].
+    pub fn wants(&self, fact: Fact<'_>, formats: &Formats) -> bool {
+        let mut filter = self.filter.clone();
+        apply_formats(&mut filter.conditions, formats);
         let is = |wanted: &Option<Name>, name: &Name| wanted.as_ref().is_none_or(|wanted| wanted == name);
         self.covers(fact.kind())
             && match fact {
-                Fact::Record(record_type, content, _) => self.filter.passes(record_type, Some(content)),
+                Fact::Record(record_type, content, _) => filter.passes(record_type, Some(content)),
                 Fact::Edit(edit) => {
-                    self.filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
-                        && self.changed.as_deref().is_none_or(|field| changes(edit, field))
+                    filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
+                        && self.changed.as_deref().is_none_or(|field| changes(edit, field, formats))
                 }
-                Fact::Private(private) => self.filter.passes(private.record_type.as_ref(), None),
+                Fact::Private(private) => filter.passes(private.record_type.as_ref(), None),
                 Fact::Share(_) | Fact::Purge(_) => true,
                 Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),
             }
     }
 }
 
-fn changes(Edit { before, content, .. }: &Edit, field: &str) -> bool {
+fn changes(Edit { before, content, .. }: &Edit, field: &str, formats: &Formats) -> bool {
     let values = |content: &Option<Content>| {
         let found = content.iter().flat_map(Content::in_place).flat_map(|content| content.at(field));
         json!(found.collect::<Vec<_>>())
     };
-    !is_same(&values(before), &values(content))
+    !formats.are_equal(field, &values(before), &values(content))
 }

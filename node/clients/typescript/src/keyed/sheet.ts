@@ -113,8 +113,10 @@ export function cutOf<Item>(group: readonly Item[], per: Per = "parties", sent: 
 
 /** Returns a row with its edit. What is new in that is the user's, whatever the node says. */
 export function changeOf(type: string, one: Comparison, fields: readonly string[] | undefined): Change {
-  const [row, current] = [one.asked.content as Fields, one.verdict.current];
-  if (!current) return { ...one, edit: { type, content: row } };
+  const [given, current] = [one.asked.content as Fields, one.verdict.current];
+  if (!current) return { ...one, edit: { type, content: given } };
+  const kept = Object.entries(current.content as Fields).filter(([field]) => one.verdict.kept?.includes(field));
+  const row = { ...given, ...Object.fromEntries(kept) };
   // An empty cell may stand for an empty text.
   const filled = fields?.filter((field) => (current.content as Fields)[field] !== "");
   const emptied = Object.fromEntries(filled?.map((field) => [field, undefined]) ?? []);

@@ -11,6 +11,7 @@ import { faultsOf, launch, open, shut, skip } from "./browser.mjs";
 import { beside, directory, fresh, look, pagesOf, part, setRecordType } from "./people.mjs";
 
 const [CRATE, ODD, WEIGHING] = [fresh("crate"), fresh("odd"), fresh("weighing")];
+const SALE = fresh("sale");
 const MARKUP = "<img src=x onerror=alert(1)>";
 
 const text = { type: "string" };
@@ -46,6 +47,11 @@ const TYPES = [
       },
     },
     keyed: { key: ["id"] },
+  },
+  {
+    name: SALE,
+    schema: { properties: { id: text, sold: { ...text, format: "date-time" }, price: { ...text, format: "decimal" } } },
+    keyed: { key: ["id"], fixed: ["sold"] },
   },
   { name: WEIGHING, schema: { properties: { scale: text, grams: { type: "integer" } } } },
 ];
@@ -200,6 +206,28 @@ describe("the table of a record type", { skip }, () => {
     await page.getByRole("img", { name: "Chart: Records by Fruit" }).waitFor();
     assert.deepEqual((await lines()).at(-2), [MARKUP, "1", "2.1"]);
     await people.assertAccessible("trader", `records/${CRATE}/by/fruit`);
+  });
+
+  test("counts times on the reader's clock, and decimal texts by value", async () => {
+    const sales = [
+      { id: "A", sold: "2026-03-31T22:30:00Z", price: "100.00" },
+      { id: "B", sold: "2026-04-01T03:00:00+09:00", price: "25.10" },
+      { id: "C", sold: "2026-04-30T21:59:59.9999Z", price: "9.00" },
+    ];
+    await ledger.records(SALE).load(sales);
+    await ledger
+      .records(SALE)
+      .load([{ id: "C", sold: "2026-04-30T23:59:59.9999+02:00", price: "9.50" }], { amend: true });
+    const page = await open(browser, directory, `records/${SALE}/by/sold`, { timezoneId: "Europe/Berlin" });
+    await totalsAre(page, "3", "134.60");
+    const groups = page.getByRole("group", { name: /^Totals by/ });
+    assert.deepEqual(await cellsOf(groups.getByRole("row", { name: "Apr 2026" })), ["Apr 2026", "2", "109.50"]);
+    await groups.getByRole("button", { name: "Apr 2026" }).click();
+    await totalsAre(page, "2", "109.50");
+    await filter(page, "price", (form) => form.getByLabel("From").fill("20"));
+    await totalsAre(page, "1", "100.00");
+    assert.match(await rowsOf(page).innerText(), /Apr 1, 2026/);
+    await shut(page);
   });
 
   test("exports workbooks that load unchanged, and has a template", async () => {

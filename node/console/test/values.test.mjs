@@ -1,11 +1,14 @@
-// From a record to its form and back, and what its fields are called where it is signed.
+// From a record to its form and back, what its fields are called where it is signed, and how values compare.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { bundled } from "./bundled.mjs";
 
-const { jsonOf, membersIn, recordFields, shapeOf, writtenOf } = await bundled(`
+const { jsonOf, meets, membersIn, recordFields, shapeOf, sorted, writtenOf } = await bundled(`
+  export * from "./formats/comparison.js";
+  export { sorted } from "./screens/ledger/rows.js";
   export * from "./formats/record-fields.js";
   export * from "./screens/submit/form/shape.js";
   export * from "./screens/submit/form/value.js";
@@ -48,4 +51,20 @@ test("no two fields of a record are called the same", () => {
     members.map(({ title }) => title),
     ["Unit", "price", "Price"],
   );
+});
+
+test("conditions hold as they do at a node", () => {
+  const cases = JSON.parse(readFileSync(new URL("../../clients/condition-cases.json", import.meta.url)));
+  for (const [field, found, expected, wanted] of cases) {
+    const met = ["eq", "ge", "gt", "le", "lt"].filter((test) =>
+      meets(found, [field, test, wanted], field === "amount"),
+    );
+    assert.equal(met.join(" "), expected, `${field}: ${found} and ${wanted}`);
+  }
+});
+
+test("columns sort amounts by value, and times as instants", () => {
+  const times = ["2026-03-01T00:30:00+02:00", "2026-02-28T22:30:00.5Z", "2026-02-28T20:00:00-05:00"];
+  const rows = ["9.50", 20, "100.00", "007", ...times, undefined].map((value) => ({ record: { value } }));
+  assert.deepEqual(sorted(rows.toReversed(), { column: "value", isFalling: false }), rows);
 });

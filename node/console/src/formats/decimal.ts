@@ -15,8 +15,21 @@ export function isNumber(value: unknown): value is number | bigint {
   return typeof value === "number" || typeof value === "bigint";
 }
 
+/** Limit: the longest text that counts as a decimal number, as at the node. */
+const MAX_TEXT = 96;
+
+/** The value of a number, or of a text such as `-1250.00`. `007` has none. */
+export function amountOf(value: unknown): Decimal | undefined {
+  const isText = typeof value === "string" && value.length <= MAX_TEXT && /^-?(0|[1-9]\d*)(\.\d+)?$/.test(value);
+  return isText || isNumber(value) ? decimalOf(value) : undefined;
+}
+
+export function compareDecimals(one: Decimal, other: Decimal): number {
+  return Math.sign(Number(add(one, { ...other, units: -other.units }).units));
+}
+
 /** A float counts as its shortest spelling, which is what its author wrote. */
-export function decimalOf(value: number | bigint): Decimal {
+function decimalOf(value: number | bigint | string): Decimal {
   if (typeof value === "bigint" || Number.isSafeInteger(value)) return { units: BigInt(value), places: 0 };
   const [digits = "", exponent = "0"] = String(value).split("e");
   const [whole = "", fraction = ""] = digits.split(".");

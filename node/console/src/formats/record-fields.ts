@@ -15,6 +15,8 @@ export interface RecordField {
   readonly title: string;
   /** Of a list: that of its items. A `time` has a date, too. */
   readonly kind: "text" | "number" | "date" | "time" | "choice" | "boolean" | "group" | "any";
+  /** Its amounts may be written as text. */
+  readonly isDecimal: boolean;
   readonly isList: boolean;
   readonly isKey: boolean;
   /** Of a `choice`. */
@@ -48,6 +50,7 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
         path,
         title: titles.get(name) ?? name,
         kind: kindOf(each),
+        isDecimal: isDecimal(each),
         isList,
         isKey: key.includes(path),
         choices: listOf(each.enum).filter((choice) => choice !== null),
@@ -108,6 +111,15 @@ function kindOf(schema: Keywords): RecordField["kind"] {
   if (type === "number" || type === "integer") return "number";
   if (type === "boolean") return "boolean";
   return type === "object" && isObject(schema.properties) ? "group" : "any";
+}
+
+/** pydantic describes a `Decimal` as a number, or a string with a pattern. */
+function isDecimal({ format, anyOf }: Keywords): boolean {
+  const choices = listOf(anyOf).filter(isObject);
+  const hasPattern = choices.some(({ type, pattern }) => type === "string" && pattern !== undefined);
+  return (
+    format === "decimal" || choices.some((one) => one.format === "decimal" || (one.type === "number" && hasPattern))
+  );
 }
 
 function listOf(value: unknown): readonly unknown[] {

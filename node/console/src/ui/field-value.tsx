@@ -3,7 +3,7 @@
 import { type api, visible } from "minidlt/browser";
 import { Fragment } from "preact";
 
-import { decimalOf, isNumber, writeDecimal } from "../formats/decimal.js";
+import { type Decimal, amountOf, isNumber, writeDecimal } from "../formats/decimal.js";
 import { clipped, isObject, textOf } from "../formats/json.js";
 import { type RecordField, membersIn } from "../formats/record-fields.js";
 import { useKnownTypes } from "../registry/record-types.js";
@@ -47,16 +47,27 @@ export function FieldValue(given: FieldValueProps) {
 /** One value as the reader writes it. A number that names something has no separators. */
 export function wordsOf(field: RecordField | undefined, value: unknown, places?: number): string {
   if (typeof value === "boolean") return value ? "Yes" : "No";
-  if (isNumber(value) && isQuantity(field)) return writeDecimal(decimalOf(value), places);
+  const quantity = quantityOf(field, value);
+  if (quantity) return writeDecimal(quantity, places);
   const format = field?.kind === "date" ? DAY : field?.kind === "time" && TIME;
-  // Records from before a change of the schema may hold anything.
-  const ms = format && typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : NaN;
+  const ms = format ? instantOf(value) : NaN;
   return format && !Number.isNaN(ms) ? format.format(ms) : textOf(value);
+}
+
+/** Milliseconds since 1970, or `NaN`: records from before a change of the schema may hold anything. */
+export function instantOf(value: unknown): number {
+  return typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : NaN;
 }
 
 /** Whether it holds numbers that count something, and so are aligned and added up. */
 export function isQuantity(field: RecordField | undefined): boolean {
-  return field?.kind === "number" && !field.isKey && field.reference === undefined;
+  return (
+    field !== undefined && (field.kind === "number" || field.isDecimal) && !field.isKey && field.reference === undefined
+  );
+}
+
+export function quantityOf(field: RecordField | undefined, value: unknown): Decimal | undefined {
+  return isQuantity(field) && (isNumber(value) || field?.isDecimal) ? amountOf(value) : undefined;
 }
 
 function Items({ value, ...rest }: FieldValueProps & { readonly value: readonly unknown[] }) {
@@ -76,7 +87,7 @@ function Items({ value, ...rest }: FieldValueProps & { readonly value: readonly 
     <>
       {shown.map((item, at) => (
         <Fragment key={at}>
-          {at > 0 && (isObject(item) || isNumber(item) ? "; " : ", ")}
+          {at > 0 && (isObject(item) || isNumber(item) || rest.field?.isDecimal ? "; " : ", ")}
           <FieldValue {...rest} value={item} />
         </Fragment>
       ))}

@@ -1,7 +1,8 @@
 /** Which new transactions a search would find. This is only counted here: the node finds them when they are to be shown. */
 
-import type { Condition, Transaction } from "minidlt/browser";
+import type { Transaction } from "minidlt/browser";
 
+import { meets } from "../../formats/comparison.js";
 import { valuesAt } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 import type { BlockFeed } from "../../ledger/feed.js";
@@ -42,14 +43,4 @@ function finds(query: Query, { author, operation, records, result }: Transaction
     [undefined, operation.invoke?.contract, name].includes(contract) &&
     (where.length === 0 || contents.some(meetsAll))
   );
-}
-
-export function meets(value: unknown, [, test, wanted]: Condition): boolean {
-  if (value === undefined || (typeof value === "object" && value !== null)) return false;
-  const isNumber = (one: unknown) => typeof one === "number" || typeof one === "bigint";
-  // A number and a bigint of the same value are equal only so.
-  if (test === "eq") return isNumber(value) === isNumber(wanted) ? value == wanted : value === String(wanted);
-  const [one, other] = isNumber(wanted) ? [value, wanted] : [value, String(wanted)];
-  if (isNumber(one) !== isNumber(other) || one === null || other === null) return false;
-  return { ge: one >= other, gt: one > other, le: one <= other, lt: one < other }[test];
 }

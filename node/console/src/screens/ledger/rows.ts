@@ -2,6 +2,8 @@
 
 import { type Found, type api, csv } from "minidlt/browser";
 
+import { inUtc } from "../../formats/comparison.js";
+import { amountOf, compareDecimals } from "../../formats/decimal.js";
 import { isObject } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 
@@ -87,26 +89,24 @@ export interface Order {
   readonly isFalling: boolean;
 }
 
-/** Sorts numbers by value, then texts. Records without the field come last. */
+/** Sorts amounts by value, then texts, with times as instants. Records without the field come last. */
 export function sorted(rows: readonly Row[], { column, isFalling }: Order): readonly Row[] {
   const keyed = rows.map((row) => {
     const value = column === AUTHOR ? nameOf(row.found.transaction.author) : valueAt(row.record, column);
-    return { row, value: value ?? undefined };
+    // Without the offset, whose sign a collation puts after the point of a fraction.
+    const text = inUtc(csv.cellOf(value)).replace(/\+00:00$/, "");
+    return { row, value: value ?? undefined, amount: amountOf(value), text };
   });
-  const compare = (one: unknown, other: unknown) => {
-    if (typeof one === "string" || typeof other === "string" || typeof one === "object" || typeof other === "object") {
-      return rank(one) - rank(other) || csv.cellOf(one).localeCompare(csv.cellOf(other));
-    }
-    return (one as number) < (other as number) ? -1 : Number((one as number) > (other as number));
-  };
+  type Keyed = (typeof keyed)[number];
+  const rank = ({ amount, value }: Keyed) => (amount ? -1 : ["boolean", "string", "object"].indexOf(typeof value));
+  const compare = (one: Keyed, other: Keyed) =>
+    one.amount && other.amount
+      ? compareDecimals(one.amount, other.amount)
+      : rank(one) - rank(other) || one.text.localeCompare(other.text);
   return keyed
-    .sort(({ value: one }, { value: other }) => {
-      if (one === undefined || other === undefined) return Number(one === undefined) - Number(other === undefined);
-      return isFalling ? compare(other, one) : compare(one, other);
+    .sort((one, other) => {
+      const missing = Number(one.value === undefined) - Number(other.value === undefined);
+      return missing || (isFalling ? compare(other, one) : compare(one, other));
     })
     .map(({ row }) => row);
-}
-
-function rank(value: unknown): number {
-  return ["string", "object"].indexOf(typeof value) + 1;
 }

@@ -37,6 +37,7 @@ export function unknownField(path: string): RecordField {
     path,
     title: path,
     kind: "any",
+    isDecimal: false,
     isList: false,
     isKey: false,
     choices: [],

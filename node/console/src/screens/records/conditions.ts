@@ -2,10 +2,10 @@
 
 import type { Condition } from "minidlt/browser";
 
+import { meets } from "../../formats/comparison.js";
 import { textOf, valuesAt } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { LAST } from "../../ledger/queries.js";
-import { meets } from "../ledger/new-matches.js";
 import { MOST_CONDITIONS, valueFor, valueOf } from "../ledger/query.js";
 import { unknownField } from "./columns.js";
 import type { Filter } from "./view.js";
@@ -22,9 +22,8 @@ export function conditionsOf(
   fields: readonly RecordField[],
   most = MOST_CONDITIONS,
 ): Conditions {
-  const all = filters.flatMap((filter) =>
-    meaningOf(filter, fields.find(({ path }) => path === filter.field) ?? unknownField(filter.field)),
-  );
+  const fieldOf = (name: string) => fields.find(({ path }) => path === name) ?? unknownField(name);
+  const all = filters.flatMap((filter) => meaningOf(filter, fieldOf(filter.field)));
   // Only the node knows which record a reference names.
   all.sort(([, one], [, other]) => Number(other === "eq") - Number(one === "eq"));
   const has = (content: unknown, { field, text }: Filter) =>
@@ -33,12 +32,15 @@ export function conditionsOf(
   return {
     where: all.slice(0, most),
     keeps: (content) =>
-      rest.every((one) => valuesAt(content, one[0]).some((value) => meets(value, one))) &&
+      rest.every((one) => valuesAt(content, one[0]).some((value) => meets(value, one, fieldOf(one[0]).isDecimal))) &&
       parts.every((filter) => has(content, filter)),
   };
 }
 
-function meaningOf({ field, test, text }: Filter, { kind, choices, reference }: RecordField): readonly Condition[] {
+function meaningOf(
+  { field, test, text }: Filter,
+  { kind, isDecimal, choices, reference }: RecordField,
+): readonly Condition[] {
   if (test === "contains") return [];
   if (test === "begins") {
     return [
@@ -46,7 +48,22 @@ function meaningOf({ field, test, text }: Filter, { kind, choices, reference }: 
       [field, "le", text + LAST],
     ];
   }
-  if (kind === "time") return [[field, test, test === "le" ? text + LAST : text]];
-  const isText = kind === "text" || kind === "date" || choices.includes(text);
+  const day = kind === "time" && dayOf(text);
+  if (day) {
+    const [from, before] = [
+      [field, "ge", day[0]],
+      [field, "lt", day[1]],
+    ] as const;
+    return { ge: [from], le: [before], eq: [from, before] }[test];
+  }
+  const isText = isDecimal || kind === "time" || kind === "text" || kind === "date" || choices.includes(text);
   return [[field, test, isText ? text : kind === "number" && !reference ? valueOf(text) : valueFor(test, text)]];
+}
+
+/** When a day begins on the reader's clock, on which the table shows times, and when the next one does. */
+function dayOf(text: string): readonly [string, string] | undefined {
+  const first = new Date(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00` : NaN);
+  if (Number.isNaN(first.getTime())) return undefined;
+  const next = new Date(new Date(first).setHours(24));
+  return [first.toISOString(), next.getUTCFullYear() > 9999 ? LAST : next.toISOString()];
 }

@@ -4,6 +4,7 @@ import { visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
+import { amountOf } from "../../formats/decimal.js";
 import { clipped, textOf } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { useSession } from "../../ledger/session.js";
@@ -141,6 +142,7 @@ export function Filters({ fields, isKeyed, view, show }: FiltersProps) {
 
 function choiceOf(field: RecordField, view: View): Choice {
   const { path, title, kind, reference } = field;
+  const isNumeric = kind === "number" || field.isDecimal;
   const own = view.filters.filter((filter) => filter.field === path);
   const textFor = (test: Filter["test"]) => own.find((filter) => filter.test === test)?.text;
   const wordsFor = (text: string) => {
@@ -154,7 +156,7 @@ function choiceOf(field: RecordField, view: View): Choice {
     apply: (given: (name: string) => string) => {
       const filters = (Object.keys(TESTS) as Filter["test"][]).map((test) => {
         const text = given(given("test") === test ? "text" : test).trim();
-        return { field: path, test, text: kind === "number" && text !== "" && !reference ? plainNumber(text) : text };
+        return { field: path, test, text: isNumeric && text !== "" && !reference ? plainNumber(text) : text };
       });
       return withFilters(
         view,
@@ -175,8 +177,8 @@ function choiceOf(field: RecordField, view: View): Choice {
       inputs: <Select title={title} name="eq" chosen={textFor("eq")} options={[["", "Any"], ...options]} />,
     };
   }
-  if (kind === "number" || isDated(field)) {
-    const type = kind === "number" ? "number" : "date";
+  if (isNumeric || isDated(field)) {
+    const type = isNumeric ? "number" : "date";
     const inputs = (
       <>
         <Input title="From" name="ge" type={type} text={textFor("ge") ?? textFor("eq")} />
@@ -202,6 +204,7 @@ function choiceOf(field: RecordField, view: View): Choice {
 
 /** An input of numbers also takes `007` and `.5`. */
 function plainNumber(text: string): string {
+  if (amountOf(text)) return text;
   return String(/^-?\d+$/.test(text) ? BigInt(text) : Number(text));
 }
 

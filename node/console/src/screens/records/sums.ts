@@ -1,8 +1,9 @@
 /** The exact totals of records, all together and in groups. */
 
-import { type Decimal, ZERO, add, decimalOf, isNumber } from "../../formats/decimal.js";
+import { type Decimal, ZERO, add } from "../../formats/decimal.js";
 import { textOf } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
+import { instantOf, quantityOf } from "../../ui/field-value.js";
 import { valueAt } from "../ledger/rows.js";
 import { isDated } from "./columns.js";
 import type { Row } from "./source.js";
@@ -43,17 +44,20 @@ export class Sums {
   add(rows: readonly Row[]): void {
     for (const row of rows) {
       const values = this.fields.map(({ path }) => valueAt(row.content, path));
-      this.skipped += values.filter((value) => !isNumber(value) && (value ?? "") !== "").length;
-      const numbers = values.map((value) => (isNumber(value) ? decimalOf(value) : ZERO));
+      const numbers = values.map((value, at) => quantityOf(this.fields[at], value));
+      this.skipped += values.filter((value, at) => !numbers[at] && (value ?? "") !== "").length;
       for (const total of this.by === undefined ? [this.all] : [this.all, this.#groupOf(row, this.by)]) {
         total.count++;
-        numbers.forEach((number, at) => (total.sums[at] = add(total.sums[at] ?? ZERO, number)));
+        numbers.forEach((number, at) => (total.sums[at] = add(total.sums[at] ?? ZERO, number ?? ZERO)));
       }
     }
   }
 
   #groupOf({ content, created }: Row, by: RecordField | typeof COMMIT): Total {
-    const own = by === COMMIT ? localTime(created).toISOString() : (valueAt(content, by.path) ?? undefined);
+    const written = by === COMMIT ? undefined : (valueAt(content, by.path) ?? undefined);
+    // The table shows times on the reader's clock.
+    const ms = by === COMMIT ? created : by.kind === "time" ? instantOf(written) : NaN;
+    const own = Number.isNaN(ms) ? written : localTime(ms).toISOString();
     const value = this.isByMonth ? /^\d{4}-(?:0[1-9]|1[0-2])/.exec(textOf(own))?.[0] : own === "" ? undefined : own;
     const key = `${typeof value} ${textOf(value)}`;
     if (!this.groups.has(key) && this.groups.size < MAX_GROUPS) this.groups.set(key, { value, ...this.#nothing() });

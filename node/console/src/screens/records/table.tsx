@@ -2,9 +2,8 @@ import { visible } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
 import { go, href } from "../../browser/router.js";
-import { decimalOf, isNumber } from "../../formats/decimal.js";
 import type { RecordField } from "../../formats/record-fields.js";
-import { FieldValue, isQuantity } from "../../ui/field-value.js";
+import { FieldValue, isQuantity, quantityOf } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { valueAt } from "../ledger/rows.js";
@@ -74,9 +73,9 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
   }, [columns, rows, count]);
 }
 
-function placesOf(rows: readonly Row[], { path }: RecordField): number {
-  const numbers = rows.map(({ content }) => valueAt(content, path)).filter(isNumber);
-  return Math.max(0, ...numbers.map((number) => decimalOf(number).places).filter((places) => places <= MOST_PLACES));
+function placesOf(rows: readonly Row[], field: RecordField): number {
+  const all = rows.map(({ content }) => quantityOf(field, valueAt(content, field.path))?.places ?? 0);
+  return Math.max(0, ...all.filter((places) => places <= MOST_PLACES));
 }
 
 /** Neither on a link, nor the end of selecting a text. */

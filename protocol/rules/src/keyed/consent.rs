@@ -182,8 +182,12 @@ pub fn demands(
     Ok(all)
 }
 
-/// The steps behind a record whose policies name other organisations in its new content, each with that policy.
+/// The steps behind a record whose policies name other organisations in its new content, each with that policy. None if
+/// it starts over.
 fn steps_with_other_parties(states: &States, before: &Value, content: &Value) -> Vec<(String, Policy)> {
+    if check_first(states, content).is_ok() {
+        return vec![];
+    }
     let state = before.get(&states.field).and_then(Value::as_str).unwrap_or_default();
     let changed = |step: &Step| {
         let policy = step.policy.as_ref().filter(|policy| policy.looks_into_records())?;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     edit::{Edit, in_place, keyed_type},
+    entry::Entry,
     id::{KeyError, RecordId, check_key, text_of},
     refusal::EditRefusal,
     table::{Lookup, RecordTable, split_name},
@@ -70,7 +71,7 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
         match table.find_entry((record_type, rules), &name, owner, registry)? {
             Lookup::Found(id, found) if !found.is_cancelled() => {
                 if is_recent.is_some_and(|is_recent| is_recent(&id, found.moment().created))
-                    && table.entries_of(&RecordId { owner: None, ..id.clone() })?.len() > 1
+                    && has_rival(table, &id, &found)?
                 {
                     return Ok(Err(EditRefusal::RecentTarget { field: field(), target: target(), name: id.name() }));
                 }
@@ -85,6 +86,16 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
         };
     }
     Ok(Ok(links.into_iter().collect()))
+}
+
+/// Whether another organisation may have had the key before this record did.
+fn has_rival<R: StateReader + ?Sized>(
+    table: &RecordTable<'_, R>,
+    id: &RecordId,
+    entry: &Entry,
+) -> Result<bool, StateError> {
+    let all = table.entries_of(&RecordId { owner: None, ..id.clone() })?;
+    Ok(all.iter().any(|(other, rival)| other != id && (rival.revision() > 1 || rival.moment() <= entry.moment())))
 }
 
 /// What an amended record named before. These links stay what they were, even if their records have been cancelled since,

@@ -1,7 +1,7 @@
 //! Which records the signers of a transaction can have seen.
 //!
 //! A key without an owner changes its meaning only when a record with that key is created. So it still means what the
-//! signers saw if nobody else has the key, or if its record is older than the transaction. The state has only the time of
+//! signers saw if nobody had the key before, or if its record is older than the transaction. The state has only the time of
 //! the current revision at hand, which errs on the safe side.
 
 use std::{cell::OnceCell, collections::BTreeSet};

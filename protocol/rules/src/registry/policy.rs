@@ -188,12 +188,20 @@ impl Policy {
         }
     }
 
-    /// If it cannot be met without the parts whose pointers found no name: the same with `substitute` in their place.
+    /// The same with `substitute` for as few of the parts whose pointers found no name as it takes to meet it. With more,
+    /// the substitute could outvote a party that is named.
     pub fn with_substitute(self, substitute: &Self) -> Self {
-        if !self.looks_into_records() || self.without_pointers().is_some() {
+        if !self.looks_into_records() {
             return self;
         }
-        let each = |parts: Vec<Self>| parts.into_iter().map(|part| part.with_substitute(substitute)).collect();
+        let is_named = |part: &Self| part.without_pointers().is_some();
+        let lacking = self.least().saturating_sub(self.parts().iter().filter(|part| is_named(part)).count());
+        let each = |mut parts: Vec<Self>| {
+            for part in parts.iter_mut().filter(|part| !is_named(part)).take(lacking) {
+                *part = part.clone().with_substitute(substitute);
+            }
+            parts
+        };
         match self {
             Self::Any { any } => Self::Any { any: each(any) },
             Self::All { all } => Self::All { all: each(all) },

@@ -69,6 +69,15 @@ fn key_alone_names_what_all_signers_can_have_seen() {
 }
 
 #[test]
+fn later_record_of_another_owner_spoils_no_offer() {
+    let mut food = market(RulesVersion::FOURTH);
+    food.commit(FARM, vec![lot("L-2", 1)]);
+    let signed = offer(&food, vec![order("Org02", "L-2")]);
+    assert_eq!(food.commit(SHOP, vec![lot("L-2", 2)]), "ok");
+    assert_eq!(outcome(food, &signed), "L-2@Org01");
+}
+
+#[test]
 fn edits_that_are_dated_ahead_are_not_endorsed() {
     let food = market(RulesVersion::FOURTH);
     let draft = Draft::of((&offer(&food, vec![order("Org02", "L-1")])).into(), &food.network.id).unwrap();

@@ -44,6 +44,7 @@ fn nobody_is_named_for_a_step_that_another_took() {
         {"from": "open", "to": "received", "policy": party("/to")},
         {"from": "received", "to": "open", "policy": party("/to")},
         {"from": "received", "to": "closed", "policy": party("/from"), "fields": ["to"]},
+        {"from": "closed", "to": "open", "policy": party("/from"), "fields": ["to"]},
     ]));
     for (rules, alone) in [(THIRD, true), (FOURTH, false)] {
         let mut food = ordered(rules, &keyed, json!("Org01"));
@@ -55,6 +56,7 @@ fn nobody_is_named_for_a_step_that_another_took() {
             assert_eq!(set(&food, json!({"to": "Org02", "status": "closed"})), [alone, false, true]);
             assert_eq!(set(&food, json!({"note": "late"})), [true, false, true]);
         }
+        assert_eq!(set(&food, json!({"to": "Org02", "status": "open"})), [true, false, true], "it starts over");
     }
 }
 
@@ -114,6 +116,8 @@ fn owner_signs_for_a_party_that_a_record_does_not_name() {
         let or_registrar = json!({"any": [party("/to"), {"organisation": "Org02", "role": "submitter"}]});
         assert_eq!(repairs(FOURTH, or_registrar, &to), [[false, true, true]; 2], "the owner gains nothing");
     }
+    let two_of_three = json!({"at_least": 2, "of": [party("/to"), party("/bank"), party("/insurer")]});
+    assert_eq!(repairs(FOURTH, two_of_three, &json!("Org02"))[1], [false, false, true], "the owner counts once");
     let food = ordered(FOURTH, &amended_by(party("/to")), json!("Org02"));
     assert_eq!(allowed(&food, &food.set("order", ORDER, json!({"to": ""}))), [false; 3]);
 }

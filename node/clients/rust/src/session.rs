@@ -20,8 +20,7 @@ use crate::{
     lineage,
     notices::{Notice, Notices},
     transport::{
-        node::{Asker, NodeClient, http_client, http_client_through},
-        proxy::Proxy,
+        node::{Asker, NodeClient, http_client, proxied_http_client},
         tls::Tls,
         url::NodeUrl,
         verdict::Verdict,
@@ -223,12 +222,9 @@ impl Session {
 
 /// Each node has a client of its own, so that a refused certificate is reported for the right node.
 fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
-    let (verdict, proxy) = (Verdict::default(), Proxy::of(&url)?);
+    let verdict = Verdict::default();
     let (tls, at, seen) = (tls.clone(), url.clone(), verdict.clone());
-    let client = |connector| match proxy {
-        Some(proxy) => http_client_through(proxy, connector),
-        None => http_client(connector),
-    };
+    let client = if url.is_proxied()? { proxied_http_client } else { http_client };
     Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(client)).with_verdict(verdict))
 }
 

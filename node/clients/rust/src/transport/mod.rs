@@ -2,7 +2,6 @@
 
 pub mod claims;
 pub mod node;
-pub mod proxy;
 pub mod tls;
 pub mod url;
 pub mod verdict;

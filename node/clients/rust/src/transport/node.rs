@@ -7,13 +7,11 @@ use std::{
     time::Duration,
 };
 
-use actix_service::fn_service;
-use actix_tls::connect::{ConnectError as TunnelError, ConnectInfo, Connection};
 use awc::{
     Client, ClientRequest, ClientResponse, Connector,
     error::PayloadError,
     http::{
-        StatusCode, Uri,
+        StatusCode,
         header::{ACCEPT, CONTENT_TYPE, DATE, RETRY_AFTER},
     },
 };
@@ -22,13 +20,13 @@ use minidlt_protocol::{
     genesis::Genesis,
     types::{Identity, Name},
 };
+use minidlt_proxy::TUNNEL_TIMEOUT;
 use minidlt_wire::{Problem, Status, limits::BLOCKS_ANSWER_BYTES};
 use openssl::{error::ErrorStack, ssl::SslConnector};
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
 use super::{
-    proxy::{Proxy, TUNNEL_TIMEOUT},
     url::NodeUrl,
     verdict::{Distrust, Verdict},
     waiting::{on_commit, with_notice},
@@ -54,13 +52,9 @@ pub fn http_client(tls: SslConnector) -> Client {
 }
 
 /// The same, for a node behind a proxy.
-pub fn http_client_through(proxy: Proxy, tls: SslConnector) -> Client {
-    let tunnels = fn_service(move |to: ConnectInfo<Uri>| {
-        let proxy = proxy.clone();
-        async move { Ok(Connection::new(to.request().clone(), proxy.tunnel().await.map_err(TunnelError::Io)?)) }
-    });
+pub fn proxied_http_client(tls: SslConnector) -> Client {
     // The tunnel's own limit comes first, because its error names the proxy.
-    let connector = Connector::new().connector(tunnels).openssl(tls).timeout(TUNNEL_TIMEOUT + CONNECT_TIMEOUT);
+    let connector = minidlt_proxy::connector().openssl(tls).timeout(TUNNEL_TIMEOUT + CONNECT_TIMEOUT);
     Client::builder().connector(connector).timeout(ANSWER_TIMEOUT).disable_redirects().finish()
 }
 

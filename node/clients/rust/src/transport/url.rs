@@ -5,6 +5,7 @@ use std::{fmt, rc::Rc, slice, str::FromStr};
 use awc::http::Uri;
 use minidlt_config::user::is_node_url;
 use minidlt_protocol::types::Name;
+use minidlt_proxy::Proxy;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -13,6 +14,15 @@ use crate::error::ClientError;
 /// The root of a node's API, `https://HOST:PORT`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeUrl(Rc<str>);
+
+impl NodeUrl {
+    /// Whether the environment names a proxy for this node.
+    pub(crate) fn is_proxied(&self) -> Result<bool, ClientError> {
+        let uri: Uri = self.0.parse().map_err(|_| ClientError::Url(self.to_string()))?;
+        let proxy = Proxy::of(uri.host().unwrap_or_default(), uri.port_u16().unwrap_or_default());
+        Ok(proxy.map_err(|error| ClientError::Usage(error.to_string()))?.is_some())
+    }
+}
 
 impl FromStr for NodeUrl {
     type Err = ClientError;

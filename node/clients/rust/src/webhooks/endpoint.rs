@@ -4,10 +4,10 @@
 use std::{cell::RefCell, path::Path, time::Duration};
 
 use awc::{
-    Client, Connector,
+    Client, ClientRequest,
     http::{
         StatusCode, Uri,
-        header::{CONTENT_TYPE, RETRY_AFTER},
+        header::{CONTENT_TYPE, RETRY_AFTER, USER_AGENT},
     },
 };
 use openssl::{
@@ -19,7 +19,12 @@ use openssl::{
 };
 use tokio::time::timeout;
 
-use super::{secrets::Secrets, settings::Settings, status::Setback};
+use super::{
+    headers::{self, Headers},
+    secrets::Secrets,
+    settings::Settings,
+    status::Setback,
+};
 use crate::{
     error::ClientError,
     files,
@@ -40,6 +45,7 @@ pub struct Endpoint {
     tls: SslConnector,
     url: Uri,
     secrets: Secrets,
+    headers: Headers,
     timeout: Duration,
 }
 
@@ -51,14 +57,15 @@ pub enum Answer {
 }
 
 impl Endpoint {
-    pub fn new(Settings { url, secrets, ca, timeout, .. }: &Settings) -> Result<Self, ClientError> {
+    pub fn new(Settings { url, secrets, headers, ca, timeout, .. }: &Settings) -> Result<Self, ClientError> {
         let mut tls = SslConnector::builder(SslMethod::tls_client())?;
         if let Some(ca) = ca {
             tls.set_cert_store(authorities(ca)?);
         }
         let tls = tls.build();
         let http = RefCell::new(client(&tls, *timeout));
-        Ok(Self { http, tls, url: url.clone(), secrets: Secrets::load(secrets)?, timeout: *timeout })
+        let headers = headers.as_deref().map(headers::load).transpose()?.unwrap_or_default();
+        Ok(Self { http, tls, url: url.clone(), secrets: Secrets::load(secrets)?, headers, timeout: *timeout })
     }
 
     /// An error if it should be sent again as it is.
@@ -68,10 +75,12 @@ impl Endpoint {
             .http
             .borrow()
             .post(&self.url)
+            .insert_header((USER_AGENT, minidlt_proxy::USER_AGENT))
             .insert_header((CONTENT_TYPE, media_type))
             .insert_header(("webhook-id", id))
             .insert_header(("webhook-timestamp", seconds.to_string()))
             .insert_header(("webhook-signature", self.secrets.sign(id, seconds, body).map_err(Setback::of)?));
+        let request = self.headers.iter().cloned().fold(request, ClientRequest::insert_header);
         let answer = timeout(self.timeout, request.send_body(body.to_owned())).await;
         let answer = answer.map_err(|_| Setback::of(format_args!("no answer within {:?}", self.timeout)))?;
         let mut answer = answer.map_err(|error| match error.to_string() {
@@ -96,6 +105,7 @@ impl Endpoint {
                 self.http.replace(client(&self.tls, self.timeout));
                 (" before its final status, which is not read: turn interim answers off", Duration::ZERO)
             }
+            StatusCode::UNAUTHORIZED => (": check its secrets and headers", asked.unwrap_or_default()),
             StatusCode::GONE => (", so it gets nothing more until the sender is restarted", Duration::MAX),
             status if status.is_redirection() => (", and redirects are not followed: correct its url", Duration::ZERO),
             _ => ("", asked.unwrap_or_default()),
@@ -109,7 +119,7 @@ fn setback(status: StatusCode, advice: &str, wait: Duration) -> Setback {
 }
 
 fn client(tls: &SslConnector, timeout: Duration) -> Client {
-    let connector = Connector::new().openssl(tls.clone()).timeout(timeout).handshake_timeout(timeout);
+    let connector = minidlt_proxy::connector().openssl(tls.clone()).timeout(timeout).handshake_timeout(timeout);
     Client::builder().connector(connector).disable_timeout().disable_redirects().finish()
 }
 

@@ -7,6 +7,7 @@
 mod endpoint;
 mod event;
 mod feed;
+mod headers;
 mod positions;
 mod proposals;
 mod receiver;

@@ -36,6 +36,8 @@ pub struct Settings {
     #[serde(deserialize_with = "address")]
     pub url: Uri,
     pub secrets: PathBuf,
+    #[serde(default, deserialize_with = "headers_file")]
+    pub headers: Option<PathBuf>,
     /// Trusted in place of the system's CAs.
     pub ca: Option<PathBuf>,
     pub events: Vec<Subscription>,
@@ -64,8 +66,18 @@ fn duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::E
 fn address<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Uri, D::Error> {
     let url = Url::parse(&String::deserialize(deserializer)?).ok();
     let url = url.filter(|url| matches!(url.scheme(), "http" | "https") && !url.authority().contains('@'));
-    let wrong = || D::Error::custom("url: write one such as https://HOST/PATH, without user and password");
+    let wrong = || {
+        D::Error::custom("url: write one such as https://HOST/PATH, without user and password; use 'headers' for those")
+    };
     url.and_then(|url| url.as_str().parse().ok()).ok_or_else(wrong)
+}
+
+/// Refuses a header in place of the path, before an error about the file repeats it.
+fn headers_file<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<PathBuf>, D::Error> {
+    match String::deserialize(deserializer) {
+        Ok(path) if !path.contains([':', ' ']) => Ok(Some(path.into())),
+        _ => Err(D::Error::custom("headers: put them into a file, and give its path, without spaces or colons")),
+    }
 }
 
 pub fn load(path: &Path) -> Result<BTreeMap<Name, Settings>, ClientError> {
@@ -103,7 +115,8 @@ impl Settings {
         if self.timeout.is_zero() || self.timeout > MAX_TIMEOUT {
             return Err(format!("timeout: from 1ms to {}s", MAX_TIMEOUT.as_secs()));
         }
-        Ok(Self { secrets: directory.join(self.secrets), ca: self.ca.map(|ca| directory.join(ca)), ..self })
+        let [headers, ca] = [self.headers, self.ca].map(|path| Some(directory.join(path?)));
+        Ok(Self { secrets: directory.join(self.secrets), headers, ca, ..self })
     }
 }
 
@@ -119,6 +132,8 @@ mod tests {
             ("https://h/", "ftp://h/", "receiver erp: url: write"),
             ("https://h/", "https://u:hidden@h/", "without user and password"),
             ("secrets: s", "secrets: whsec_hidden", "it holds a secret"),
+            ("secrets: s", "secrets: s, headers: {X-Key: hidden}", "headers: put them into a file"),
+            ("secrets: s", "secrets: s, headers: 'X-Key: hidden'", "headers: put them into a file"),
             ("secrets: s", "secret: s", "unknown field `secret`"),
             ("secrets: s", "secrets: s, batch: 0", "batch: from 1 to 1000"),
             ("secrets: s", "secrets: s, timeout: 1h", "timeout: from 1ms to 300s"),

@@ -1,9 +1,13 @@
-//! Reaches nodes through the proxy that `HTTPS_PROXY` names, by `CONNECT` (RFC 9110, 9.3.6). TLS runs through the tunnel,
-//! so the proxy sees only the node's address.
+//! Reaches servers through the proxy that `HTTPS_PROXY` names, by `CONNECT` (RFC 9110, 9.3.6). TLS runs through the
+//! tunnel, so the proxy sees only the server's address.
+
+#![forbid(unsafe_code)]
 
 use std::{env, io, net::IpAddr, time::Duration};
 
-use awc::http::Uri;
+use actix_service::{Service, fn_service};
+use actix_tls::connect::{ConnectError, ConnectInfo, Connection, ConnectorService};
+use awc::{Connector, http::Uri};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use percent_encoding::percent_decode_str;
 use tokio::{
@@ -13,52 +17,66 @@ use tokio::{
 };
 use url::Url;
 
-use super::url::NodeUrl;
-use crate::error::ClientError;
+/// Web application firewalls block requests without a `User-Agent`.
+pub const USER_AGENT: &str = concat!("minidlt/", env!("CARGO_PKG_VERSION"));
 
 /// Limit for connecting to the proxy, and for its answer.
 pub const TUNNEL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit for the status line and the headers of that answer.
 const MAX_HEAD_BYTES: usize = 16 << 10;
 
-/// The way to one node. Not `Debug`, because it has a password.
+/// A connector for HTTP clients. It uses the proxy, if any, for addresses with TLS, and connects directly to all others.
+pub fn connector()
+-> Connector<impl Service<ConnectInfo<Uri>, Response = Connection<Uri, TcpStream>, Error = ConnectError> + Clone> {
+    Connector::new().connector(fn_service(|to: ConnectInfo<Uri>| async move {
+        let has_tls = matches!(to.request().scheme_str(), Some("https" | "wss"));
+        let proxy = if has_tls { Proxy::of(to.hostname(), to.port()) } else { Ok(None) };
+        match proxy.map_err(|error| ConnectError::Io(io::Error::other(error)))? {
+            Some(proxy) => Ok(Connection::new(to.request().clone(), proxy.tunnel().await.map_err(ConnectError::Io)?)),
+            None => ConnectorService::default().call(to).await,
+        }
+    }))
+}
+
+/// The variable's value is not shown: it may have a password.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{variable} is not a proxy's address with http://; write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with \
+     special characters as %XX, or name the server's host in NO_PROXY"
+)]
+pub struct InvalidProxy {
+    variable: &'static str,
+}
+
+/// The way to one server. Not `Debug`, because it has a password.
 #[derive(Clone)]
 pub struct Proxy {
-    /// `HOST:PORT` of the proxy, and of the node.
+    /// `HOST:PORT` of the proxy, and of the server.
     address: String,
-    node: String,
+    server: String,
     /// For the header `Proxy-Authorization`, in base64.
     credentials: Option<String>,
 }
 
 impl Proxy {
-    /// The proxy that the environment names for this node, if any.
-    pub fn of(node: &NodeUrl) -> Result<Option<Self>, ClientError> {
-        Self::by(node, |name| env::var(name).ok())
+    /// The proxy that the environment names for this server, if any. An IPv6 address is in brackets.
+    pub fn of(host: &str, port: u16) -> Result<Option<Self>, InvalidProxy> {
+        Self::by(host, port, |name| env::var(name).ok())
     }
 
-    fn by(node: &NodeUrl, environment: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, ClientError> {
+    fn by(host: &str, port: u16, environment: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, InvalidProxy> {
         let variable = |names: [&'static str; 2]| {
             names.into_iter().find_map(|name| Some((name, environment(name).filter(|value| !value.is_empty())?)))
         };
         let Some((name, proxy)) = variable(["https_proxy", "HTTPS_PROXY"]) else { return Ok(None) };
-        let uri: Uri = node.to_string().parse().map_err(|_| ClientError::Url(node.to_string()))?;
-        let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or_default());
         let (_, exceptions) = variable(["no_proxy", "NO_PROXY"]).unwrap_or_default();
         if is_direct(host, port, &exceptions) {
             return Ok(None);
         }
-        // The value is not shown: it may have a password.
-        let wrong = || {
-            ClientError::Usage(format!(
-                "{name} is not a proxy's address with http://; write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special \
-                 characters as %XX, or name {host} in NO_PROXY"
-            ))
-        };
-        Self::parse(&proxy, format!("{host}:{port}")).map(Some).ok_or_else(wrong)
+        Self::parse(&proxy, format!("{host}:{port}")).map(Some).ok_or(InvalidProxy { variable: name })
     }
 
-    fn parse(text: &str, node: String) -> Option<Self> {
+    fn parse(text: &str, server: String) -> Option<Self> {
         let url = Url::parse(&if text.contains("://") { text.into() } else { format!("http://{text}") }).ok()?;
         // With a `/`, `?` or `#` in the password, its beginning would pass for the port.
         if url.scheme() != "http" || url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
@@ -67,10 +85,10 @@ impl Proxy {
         let credentials = format!("{}:{}", url.username(), url.password().unwrap_or_default());
         let encoded = || STANDARD.encode(percent_decode_str(&credentials).collect::<Vec<u8>>());
         let address = format!("{}:{}", url.host_str()?, url.port_or_known_default()?);
-        Some(Self { address, node, credentials: (credentials != ":").then(encoded) })
+        Some(Self { address, server, credentials: (credentials != ":").then(encoded) })
     }
 
-    /// Opens a connection that leads to the node.
+    /// Opens a connection that leads to the server.
     pub async fn tunnel(&self) -> io::Result<TcpStream> {
         let late = || io::Error::other(format!("no answer within {} s", TUNNEL_TIMEOUT.as_secs()));
         let opened = timeout(TUNNEL_TIMEOUT, self.connect()).await.unwrap_or_else(|_| Err(late()));
@@ -78,17 +96,21 @@ impl Proxy {
     }
 
     async fn connect(&self) -> io::Result<TcpStream> {
-        let Self { address, node, credentials } = self;
+        let Self { address, server, credentials } = self;
         let mut stream = TcpStream::connect(address).await?;
         let authorisation = credentials.as_ref().map(|basic| format!("Proxy-Authorization: Basic {basic}\r\n"));
-        let request = format!("CONNECT {node} HTTP/1.1\r\nHost: {node}\r\n{}\r\n", authorisation.unwrap_or_default());
+        let request =
+            format!("CONNECT {server} HTTP/1.1\r\nHost: {server}\r\n{}\r\n", authorisation.unwrap_or_default());
         stream.write_all(request.as_bytes()).await?;
         // Nothing else of its answer is shown: it may repeat the request.
         match status(&mut stream).await? {
             200..300 => Ok(stream),
-            407 => Err(io::Error::other("it asks for a user and a password, or refuses these (status 407)")),
+            // Tinyproxy answers a wrong password with 401.
+            status @ (401 | 407) => {
+                Err(io::Error::other(format!("it asks for a user and a password, or refuses these (status {status})")))
+            }
             status => Err(io::Error::other(format!(
-                "it does not connect to the node (status {status}); to go without it, name the node's host in NO_PROXY"
+                "it does not connect to the server (status {status}); to go without it, name the server's host in NO_PROXY"
             ))),
         }
     }
@@ -143,9 +165,9 @@ fn is_in(address: IpAddr, range: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn proxy(environment: &[(&str, &str)]) -> Result<Option<Proxy>, ClientError> {
+    fn proxy(environment: &[(&str, &str)]) -> Result<Option<Proxy>, InvalidProxy> {
         let value = |name: &str| environment.iter().find(|(one, _)| *one == name).map(|(_, value)| (*value).to_owned());
-        Proxy::by(&"https://node.example:3401".parse().unwrap(), value)
+        Proxy::by("node.example", 3401, value)
     }
 
     #[test]
@@ -156,7 +178,7 @@ mod tests {
             direct: Vec<String>,
             proxied: Vec<String>,
         }
-        let cases: Vec<Case> = serde_json::from_str(include_str!("../../../proxy-cases.json")).unwrap();
+        let cases: Vec<Case> = serde_json::from_str(include_str!("../../../node/clients/proxy-cases.json")).unwrap();
         for Case { no_proxy, direct, proxied } in cases {
             for exceptions in no_proxy {
                 let mut found = [direct.clone(), proxied.clone()].concat();

@@ -80,6 +80,9 @@ test_tools() {
     command -v softhsm2-util >/dev/null || tools+=(softhsm2)
     command -v pkcs11-tool >/dev/null || tools+=(opensc)
     command -v jq >/dev/null || tools+=(jq)
+    # A proxy, without its service, and host names that only it knows.
+    command -v tinyproxy >/dev/null || tools+=(tinyproxy-bin)
+    [ -z "$(LD_PRELOAD=libnss_wrapper.so env true 2>&1)" ] || tools+=(libnss-wrapper)
     # For the page on which auditors check proofs.
     command -v chromium >/dev/null || tools+=(chromium)
     # For the mirror. Tests start servers of their own.

@@ -102,6 +102,8 @@ pub struct RawProvider {
     pub secret_file: Option<String>,
     /// What programs' bearer tokens have in `aud`. By default the client id.
     pub audience: Option<String>,
+    /// Another `iss` that bearer tokens may have, such as `https://sts.windows.net/TENANT/` for version 1 tokens of Entra ID.
+    pub access_token_issuer: Option<String>,
     /// Subjects that need no invitation, such as those of programs, each with the name of its user.
     pub users: Option<BTreeMap<String, String>>,
 }

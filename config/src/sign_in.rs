@@ -38,6 +38,7 @@ pub struct Provider {
     pub client: String,
     pub secret: Option<String>,
     pub audience: String,
+    pub access_token_issuer: Option<String>,
     /// The users of subjects who need no invitation.
     pub users: BTreeMap<String, Name>,
 }
@@ -101,7 +102,7 @@ impl RawSignIn {
 impl RawProvider {
     fn check(self, path: impl Fn(&str, &str) -> PathBuf) -> Result<Provider, Fault> {
         const SECRET: &str = "sign_in.provider.secret_file";
-        let Self { issuer, client, secret_file, audience, users } = self;
+        let Self { issuer, client, secret_file, audience, access_token_issuer, users } = self;
         if !Url::parse(&issuer).is_ok_and(|url| is_protected(&url)) {
             return Err(wrong("sign_in.provider.issuer", "it is no address with https; http is only for localhost"));
         }
@@ -112,6 +113,7 @@ impl RawProvider {
             issuer,
             secret: secret.map_err(|problem| (SECRET, problem))?,
             audience: audience.unwrap_or_else(|| client.clone()),
+            access_token_issuer,
             client,
             users: users.map_err(|problem| ("sign_in.provider.users", problem))?,
         })

@@ -56,8 +56,8 @@ First steps:
 ///
 /// With HTTPS_PROXY=`http://HOST:PORT` or `http://USER:PASSWORD@HOST:PORT`, commands reach nodes through this proxy, by
 /// CONNECT. They connect directly to this machine, and to what NO_PROXY lists with commas: hosts, domains, addresses
-/// and ranges such as 10.0.0.0/8, each with or without a port, or `*`. `https_proxy` and `no_proxy` come first. Nodes
-/// use no proxy.
+/// and ranges such as 10.0.0.0/8, each with or without a port, or `*`. `https_proxy` and `no_proxy` come first. Webhooks
+/// and a node's requests to its sign-in provider use the proxy, too. Links between nodes do not.
 ///
 /// `minidlt manual DIR` writes manual pages, and completions for bash, zsh and fish. The Debian package has them.
 #[derive(Debug, Parser)]

@@ -313,6 +313,8 @@ macro_rules! tuned {
             .keep_alive(actix_web::http::KeepAlive::Timeout($limits.keep_alive))
             // Otherwise the end of a large answer waits for the caller to acknowledge what came before: 40 ms.
             .tcp_nodelay(true)
+            // No port speaks HTTP/2: `minidlt_services::tls` says why.
+            .auto_h2c(false)
             .shutdown_timeout($crate::STOP_SECONDS)
             .disable_signals()
     };

@@ -68,7 +68,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .variable::<String>("The login's `id`.")
             .answers_nothing(204, "It is removed."),
         Endpoint::new("listInvitations", "GET /v1/invitations", "The invitations that are open or wait to be confirmed")
-            .details("This and the next two are for admins and userinvokers of the node's organisation.")
+            .details("This and the next two are for admins and userinvokers of the node's organisation. Only admins make \
+                 or withdraw an invitation whose user has or gets another role than `submitter` and `auditor`.")
             .answers::<Invitations>(200, "The oldest first.")
             .problems([NotFound]),
         confirmed("invite", "POST /v1/invitations", "Invite a new user, or one who has lost the key")
@@ -95,6 +96,9 @@ pub struct SignIn {
     pub challenge: String,
     /// Null if the request has none.
     pub session: Option<Session>,
+    /// Where the browser ends the person's session at the provider; null if there is none, or the provider cannot.
+    #[serde(default)]
+    pub sign_out_url: Option<String>,
 }
 
 /// Who has signed in.
@@ -175,6 +179,9 @@ pub struct NewLogin {
     pub passkey: Option<NewPasskey>,
     /// The signing key, encrypted under a secret that only the passkey gives.
     pub sealed_key: Option<String>,
+    /// The id of one of the user's passkeys that has sealed it. That passkey is carried over to this key, too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sealed_by: Option<String>,
     /// What the person knows it by, such as `Chrome on Windows`.
     pub device: String,
 }
@@ -227,6 +234,6 @@ pub struct Invitation {
     pub expires: Timestamp,
     /// The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it.
     pub public_key: Option<PublicKey>,
-    /// The account at the provider with which it was accepted: its e-mail address, or else its subject.
+    /// The account at the provider with which it was accepted: its e-mail address, user name or subject.
     pub account: Option<String>,
 }

@@ -6,7 +6,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Cluster, Load, Mode, Plan, Random, checker, figures::knob, peer::Credentials};
+use minidlt_integration::{
+    Cluster, Load, Mode, Plan, Random, checker, figures::knob, free_base_port, peer::Credentials,
+};
 
 use super::{
     assert_unharmed,
@@ -202,10 +204,14 @@ impl Attack {
 
 #[test]
 fn no_port_speaks_http2() {
-    let cluster = Cluster::start(1, Mode::Bft);
-    let mut health = Wire::plain(cluster.health_port(0), 2);
-    assert!(health.send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
-    assert_eq!(health.status(), Some(400));
+    let (mut cluster, sign_in) = (Cluster::init(1, Mode::Bft), free_base_port(1));
+    cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{sign_in}'}}\n"));
+    cluster.start_all();
+    for port in [cluster.health_port(0), sign_in] {
+        let mut wire = Wire::plain(port, 2);
+        assert!(wire.send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
+        assert_eq!(wire.status(), Some(400));
+    }
     let answer = cluster.ask(0, "admin", "/v1/me", &["--http2"]);
     assert!(format!("{answer:?}").contains("HTTP/1.1 200"), "{answer:?}");
 }

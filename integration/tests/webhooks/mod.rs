@@ -11,11 +11,12 @@ use serde_json::{Value, json};
 use crate::{generated_clients::node_modules, manual::blocks, websocket::python};
 
 /// The sender signs with both. The receiver in Python has the first, the one in JavaScript the second.
-const SECRETS: [&str; 2] = ["whsec_dGhlIG9sZCBzZWNyZXQgb2YgdGhlIHRlc3Rz", "whsec_dGhlIG5ldyBzZWNyZXQgb2YgdGhlIHRlc3Rz"];
+pub const SECRETS: [&str; 2] =
+    ["whsec_dGhlIG9sZCBzZWNyZXQgb2YgdGhlIHRlc3Rz", "whsec_dGhlIG5ldyBzZWNyZXQgb2YgdGhlIHRlc3Rz"];
 
 /// A program that receives webhooks.
-struct Receiver {
-    port: u16,
+pub struct Receiver {
+    pub port: u16,
     process: Foreground,
     requests: Vec<Value>,
 }
@@ -29,7 +30,7 @@ impl Receiver {
     }
 
     /// It has the certificate of node 0.
-    fn in_javascript(cluster: &Cluster) -> Self {
+    pub fn in_javascript(cluster: &Cluster) -> Self {
         let (mut command, port) = (Command::new("node"), free_base_port(1));
         command.env("NODE_PATH", node_modules()).arg(root().join("integration/clients/receiver.cjs"));
         command.args([&port.to_string(), SECRETS[1], "tls.crt", "tls.key"]).current_dir(cluster.node(0));
@@ -42,7 +43,7 @@ impl Receiver {
         Self { port, process, requests: Vec::new() }
     }
 
-    fn next(&mut self) -> &Value {
+    pub fn next(&mut self) -> &Value {
         self.process.wait_for("", PATIENCE);
         let line = self.process.seen.last().unwrap();
         self.requests.push(serde_json::from_str(line).unwrap_or_else(|_| panic!("the receiver says: {line}")));

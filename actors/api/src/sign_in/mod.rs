@@ -11,6 +11,7 @@
 
 mod certificate;
 pub mod challenges;
+mod claims;
 mod expiry;
 pub mod listener;
 pub mod logins;
@@ -18,7 +19,11 @@ pub mod passkey;
 pub mod provider;
 pub mod sessions;
 
-use std::{io, path::Path};
+use std::{
+    io,
+    path::Path,
+    sync::{Mutex, PoisonError},
+};
 
 use actix_web::{HttpRequest, http::header};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
@@ -27,7 +32,7 @@ use minidlt_protocol::{
     registry::Registry,
     types::{Hash, Identity, Name, Timestamp},
 };
-use minidlt_services::clock;
+use minidlt_services::{clock, log_limit::LogLimit};
 use minidlt_wire::{self as wire, CONFIRMATION_HEADER, ProblemKind, SessionState};
 use openssl::{rand::rand_bytes, sha::sha256};
 
@@ -46,6 +51,7 @@ pub struct SignIn {
     pub logins: LoginStore,
     pub sessions: Sessions,
     pub provider: Option<Provider>,
+    log: Mutex<LogLimit>,
 }
 
 /// By what a request without a certificate names its sender.
@@ -64,6 +70,7 @@ impl SignIn {
             logins: LoginStore::open(data_dir)?,
             sessions: Sessions::default(),
             provider: settings.provider.clone().map(|provider| Provider::new(provider, &settings.url)),
+            log: Mutex::default(),
             settings,
             organisation,
         })
@@ -108,7 +115,8 @@ impl SignIn {
             wire::Session { state: SessionState::Unknown, user: None, public_key: None, passkey, detail: None };
         let admin = format!("an administrator of {}", self.organisation);
         let Some((user, keys)) = self.user_and_keys(holder, registry) else {
-            let detail = format!("this node knows no user by this sign-in; ask {admin} for an invitation");
+            let subject = subject_of(holder).map(|subject| format!(" (subject {subject:?})")).unwrap_or_default();
+            let detail = format!("this node knows no user by this sign-in{subject}; ask {admin} for an invitation");
             return wire::Session { detail: Some(detail), ..nobody };
         };
         let (identity, on_ledger) = (self.identity(&user), self.key_of(&user, registry));
@@ -150,7 +158,15 @@ impl SignIn {
     /// The user of a ticket, if it may use the API now.
     pub fn user(&self, ticket: &Ticket, registry: &Registry) -> Result<Identity, Problem> {
         let session = self.session(ticket).ok_or_else(|| required("the session has ended; sign in again"))?;
-        match self.person(&session.holder, registry) {
+        let person = self.person(&session.holder, registry);
+        if person.state == SessionState::Unknown
+            && let Some(subject) = subject_of(&session.holder)
+            && let Some(more) = self.log.lock().unwrap_or_else(PoisonError::into_inner).allow()
+        {
+            let advice = "invite the person, or list it in sign_in.provider.users";
+            log::info!(subject, held_back = more; "sign-in: no user has the subject {subject:?}; {advice}{more}");
+        }
+        match person {
             wire::Session { state: SessionState::Active, user: Some(user), .. } => Ok(user),
             wire::Session { state: SessionState::Refused, detail, .. } => {
                 Err(Problem::forbidden(detail.unwrap_or_default()))
@@ -213,6 +229,12 @@ impl SignIn {
     pub fn authority(&self) -> &str {
         self.settings.url.split_once("://").map_or("", |(_, authority)| authority)
     }
+}
+
+/// The subject of an account, for messages. A valid one has at most 255 characters.
+fn subject_of(holder: &Holder) -> Option<String> {
+    let Holder::Credential(Credential::Account { subject, .. }) = holder else { return None };
+    Some(format!("{subject:.255}"))
 }
 
 pub const SESSION_COOKIE: &str = "session";

@@ -9,21 +9,28 @@ use std::{
 };
 
 use minidlt_protocol::types::Timestamp;
-use minidlt_services::{clock, log_limit::LogLimit};
+use minidlt_services::log_limit::LogLimit;
 use openidconnect::{
-    AdditionalClaims, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet,
-    EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IdToken, IdTokenClaims, IssuerUrl, JsonWebTokenType, Nonce,
-    NonceVerifier, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, RequestTokenError, Scope,
+    AdditionalProviderMetadata, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken,
+    EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IdToken, IssuerUrl, JsonWebTokenType,
+    Nonce, NonceVerifier, PkceCodeChallenge, PkceCodeVerifier, ProviderMetadata, RedirectUrl, RequestTokenError, Scope,
     SignatureVerificationError, TokenResponse as _,
     core::{
-        CoreAuthenticationFlow, CoreClient, CoreGenderClaim, CoreIdTokenVerifier, CoreJweContentEncryptionAlgorithm,
-        CoreJwsSigningAlgorithm as Algorithm, CoreProviderMetadata,
+        self, CoreAuthenticationFlow, CoreClient, CoreGenderClaim, CoreIdTokenVerifier,
+        CoreJweContentEncryptionAlgorithm, CoreJwsSigningAlgorithm as Algorithm,
     },
+    url::Url,
 };
 use serde::{Deserialize, Serialize};
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{challenges::Challenges, logins::Credential, refused, required, sessions::Session};
+use super::{
+    challenges::Challenges,
+    claims::{Claims, ExtraClaims, account_name, is_ahead, is_issued_to},
+    logins::Credential,
+    refused, required,
+    sessions::Session,
+};
 use crate::server::problem::Problem;
 
 /// Limit: the time for each answer of the provider. Beyond it: 503.
@@ -36,8 +43,11 @@ const REDEMPTIONS: usize = 16;
 const PROVIDER_KEYS_TIME: Duration = Duration::from_secs(60);
 /// Limit: the least time between two questions for the provider's keys, whatever callers send.
 const PROVIDER_PAUSE: Duration = Duration::from_secs(1);
-/// Limit: how far the provider's clock may be ahead. A token that begins later than that is refused.
-const PROVIDER_CLOCK: Duration = Duration::from_secs(60);
+/// Limit: the longest ID token that a session keeps for signing out. Without it, the provider may ask, or refuse.
+const ID_TOKEN_BYTES: usize = 4 << 10;
+
+/// Marks the ID tokens of sessions. Signing out leaves one in the browser's history, so they are no bearer tokens.
+const NONCE_PREFIX: &str = "minidlt-";
 
 const ALGORITHMS: [Algorithm; 4] =
     [Algorithm::RsaSsaPkcs1V15Sha256, Algorithm::RsaSsaPssSha256, Algorithm::EcdsaP256Sha256, Algorithm::EdDsa];
@@ -45,30 +55,38 @@ const ALGORITHMS: [Algorithm; 4] =
 type Client =
     CoreClient<EndpointSet, EndpointNotSet, EndpointNotSet, EndpointNotSet, EndpointMaybeSet, EndpointMaybeSet>;
 
-type Token = IdToken<NotBefore, CoreGenderClaim, CoreJweContentEncryptionAlgorithm, Algorithm>;
-type Claims = IdTokenClaims<NotBefore, CoreGenderClaim>;
+type Token = IdToken<ExtraClaims, CoreGenderClaim, CoreJweContentEncryptionAlgorithm, Algorithm>;
 
-/// The library does not check this claim, since ID tokens need not have it.
+type Metadata = ProviderMetadata<
+    ExtraMetadata,
+    core::CoreAuthDisplay,
+    core::CoreClientAuthMethod,
+    core::CoreClaimName,
+    core::CoreClaimType,
+    core::CoreGrantType,
+    CoreJweContentEncryptionAlgorithm,
+    core::CoreJweKeyManagementAlgorithm,
+    core::CoreJsonWebKey,
+    core::CoreResponseMode,
+    core::CoreResponseType,
+    core::CoreSubjectIdentifierType,
+>;
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct NotBefore {
-    /// In seconds since 1970.
-    nbf: Option<f64>,
+struct ExtraMetadata {
+    /// From OpenID Connect RP-Initiated Logout.
+    end_session_endpoint: Option<String>,
+    /// From AD FS, whose access tokens have another issuer than its ID tokens.
+    access_token_issuer: Option<String>,
 }
 
-impl AdditionalClaims for NotBefore {}
-
-impl NotBefore {
-    fn is_ahead(&self) -> bool {
-        let latest = Duration::from_millis(clock::now().millis()) + PROVIDER_CLOCK;
-        self.nbf.is_some_and(|begin| begin > latest.as_secs_f64())
-    }
-}
+impl AdditionalProviderMetadata for ExtraMetadata {}
 
 pub struct Provider {
     settings: minidlt_config::Provider,
     callback: String,
     /// What the provider said of itself last, and when.
-    described: Mutex<Option<(Instant, Arc<CoreProviderMetadata>)>>,
+    described: Mutex<Option<(Instant, Arc<Metadata>)>>,
     /// Held while it is asked for that. When that failed last.
     asking: tokio::sync::Mutex<Option<Instant>>,
     redeeming: Semaphore,
@@ -104,27 +122,44 @@ impl Provider {
         let ((verifier, nonce), client) = (secrets(state, challenges), self.client().await?);
         let request = client.exchange_code(AuthorizationCode::new(code)).map_err(|error| self.down(&error))?;
         let tokens = request.set_pkce_verifier(verifier).request_async(&send).await.map_err(|error| match error {
-            RequestTokenError::ServerResponse(said) => refused(format!(
-                "the provider refused the code ({}); sign in again, and if that fails, have the node's setting \
-                 sign_in.provider checked",
-                said.error()
-            )),
+            RequestTokenError::ServerResponse(said) => {
+                // The description may be about the node's own credentials, so only the operator gets it.
+                self.warn(
+                    "refused a code",
+                    &error_text(said.error().as_ref(), said.error_description().map(String::as_str)),
+                );
+                refused(format!(
+                    "the provider refused the code ({}); sign in again, and if that fails, ask the node's operator, \
+                     whose log says more",
+                    said.error()
+                ))
+            }
             error => self.down(&error),
         })?;
         let token = tokens.id_token().ok_or_else(|| refused("the provider gave no ID token; it must allow openid"))?;
-        let claims = self.verify(&token.to_string(), false, &nonce).await?;
+        let token = token.to_string();
+        let claims = self.verify(&token, false, &nonce).await?;
         let claims = claims.map_err(|why| refused(format!("the provider's token {why}; sign in again")))?;
-        // At some providers, people can enter any address.
-        let doubt = if claims.email_verified() == Some(true) { "" } else { " (not verified)" };
-        let account = claims.email().map_or(claims.subject().as_str(), |email| email.as_str()).chars().take(256);
-        let account = account.chain(doubt.chars().filter(|_| claims.email().is_some())).collect();
-        Ok(Session { account: Some(account), ..self.session(&claims) })
+        let sign_out_url = self.sign_out_url(&*self.description(PROVIDER_KEYS_TIME).await?, &token);
+        Ok(Session { account: Some(account_name(&claims)), sign_out_url, ..self.session(&claims) })
+    }
+
+    /// It has no `post_logout_redirect_uri`: providers refuse to sign out with one that is not registered.
+    fn sign_out_url(&self, provider: &Metadata, token: &str) -> Option<String> {
+        let endpoint = provider.additional_metadata().end_session_endpoint.as_ref()?;
+        let mut url = Url::parse(endpoint).ok().filter(minidlt_config::is_protected)?;
+        let hint = (token.len() <= ID_TOKEN_BYTES).then_some(("id_token_hint", token));
+        url.query_pairs_mut().append_pair("client_id", &self.settings.client).extend_pairs(hint);
+        Some(url.into())
     }
 
     /// The session that a program's token stands for.
     pub async fn bearer(&self, token: &str) -> Result<Session, Problem> {
         let wrong = |why: &str| required(format!("the token {why}; get a new one from the provider"));
         let claims = self.verify(token, true, |_: Option<&Nonce>| Ok(())).await?.map_err(|why| wrong(&why))?;
+        if claims.nonce().is_some_and(|nonce| nonce.secret().starts_with(NONCE_PREFIX)) {
+            return Err(wrong("is the ID token of a session, not an access token"));
+        }
         let expires = Timestamp::from_millis(claims.expiration().timestamp_millis().try_into().unwrap_or_default());
         let session = self.session(&claims);
         Ok(Session { expires: expires.min(session.expires), ..session })
@@ -146,20 +181,32 @@ impl Provider {
         };
         let audience = if is_bearer { &self.settings.audience } else { &self.settings.client };
         let types = ["JWT", "at+jwt"].map(|name| JsonWebTokenType::new(name.into()).normalize());
-        let judge = |provider: &CoreProviderMetadata| {
+        let judge = |provider: &Metadata| {
             let (issuer, keys) = (provider.issuer().clone(), provider.jwks().clone());
             let verifier = CoreIdTokenVerifier::new_public_client(ClientId::new(audience.clone()), issuer, keys)
                 .set_allowed_algs(ALGORITHMS)
                 .set_allowed_jose_types(types.iter().flatten().cloned())
-                .set_other_audience_verifier_fn(move |_| is_bearer);
-            token.claims(&verifier, nonce).cloned()
+                // Both are checked below.
+                .require_issuer_match(false)
+                .set_other_audience_verifier_fn(|_| true);
+            let claims = token.claims(&verifier, nonce)?;
+            let others = [&self.settings.access_token_issuer, &provider.additional_metadata().access_token_issuer];
+            let is_other = others.into_iter().flatten().any(|other| other == claims.issuer().as_str());
+            let is_trusted = claims.issuer() == provider.issuer() || is_bearer && is_other;
+            if !is_trusted {
+                return Err(ClaimsVerificationError::InvalidIssuer(String::new()));
+            }
+            Ok(claims.clone())
         };
         let mut judged = judge(&*self.description(PROVIDER_KEYS_TIME).await?);
         if let Err(ClaimsVerificationError::SignatureVerification(SignatureVerificationError::NoMatchingKey)) = judged {
             judged = judge(&*self.description(PROVIDER_PAUSE).await?);
         }
-        if judged.as_ref().is_ok_and(|claims| claims.additional_claims().is_ahead()) {
+        if judged.as_ref().is_ok_and(is_ahead) {
             return Ok(Err("is not valid yet, by the node's clock".into()));
+        }
+        if !is_bearer && judged.as_ref().is_ok_and(|claims| !is_issued_to(claims, audience)) {
+            return Ok(Err(format!("has several audiences, and does not name {audience} in azp")));
         }
         // The library's own words would repeat what the token claims.
         Ok(judged.map_err(|error| match error {
@@ -168,8 +215,9 @@ impl Provider {
                 format!("is not for the audience {audience}, which the node's setting sign_in.provider names")
             }
             ClaimsVerificationError::InvalidIssuer(_) => format!(
-                "is not from the issuer {}, which the node's setting sign_in.provider names",
-                self.settings.issuer
+                "is not from the issuer {}, which the node's setting sign_in.provider names{}",
+                self.settings.issuer,
+                if is_bearer { ", nor from its access_token_issuer" } else { "" }
             ),
             ClaimsVerificationError::SignatureVerification(_) => "is not signed by a key that the provider has".into(),
             _ => "is not for this sign-in".into(),
@@ -178,7 +226,7 @@ impl Provider {
 
     /// Asks the provider first, so that nobody is sent to one that is down.
     async fn client(&self) -> Result<Client, Problem> {
-        let description = CoreProviderMetadata::clone(&*self.description(PROVIDER_PAUSE).await?);
+        let description = Metadata::clone(&*self.description(PROVIDER_PAUSE).await?);
         let (id, secret) = (ClientId::new(self.settings.client.clone()), self.settings.secret.clone());
         let callback = RedirectUrl::new(self.callback.clone()).map_err(|error| self.down(&error))?;
         Ok(CoreClient::from_provider_metadata(description, id, secret.map(ClientSecret::new))
@@ -186,7 +234,7 @@ impl Provider {
     }
 
     /// The provider's addresses and keys, at most so old. One caller asks, and the others wait for that answer.
-    async fn description(&self, age: Duration) -> Result<Arc<CoreProviderMetadata>, Problem> {
+    async fn description(&self, age: Duration) -> Result<Arc<Metadata>, Problem> {
         let described = || self.described.lock().unwrap_or_else(PoisonError::into_inner);
         let known = || described().clone().filter(|(at, _)| at.elapsed() < age).map(|(_, description)| description);
         if let Some(description) = known() {
@@ -199,7 +247,7 @@ impl Provider {
             None => {}
         }
         let issuer = IssuerUrl::new(self.settings.issuer.clone()).map_err(|error| self.down(&error))?;
-        let answer = CoreProviderMetadata::discover_async(issuer, &send).await;
+        let answer = Metadata::discover_async(issuer, &send).await;
         *failed = answer.is_err().then(Instant::now);
         let description = Arc::new(answer.map_err(|error| self.down(&error))?);
         *described() = Some((Instant::now(), description.clone()));
@@ -209,11 +257,15 @@ impl Provider {
     fn down(&self, error: &dyn Error) -> Problem {
         let causes: Vec<_> =
             std::iter::successors(Some(error), |&error| error.source()).map(ToString::to_string).collect();
-        let (issuer, error) = (&self.settings.issuer, causes.join(": "));
-        if let Some(more) = self.log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
-            log::warn!(error, held_back = more; "sign-in: the provider {issuer} cannot be used: {error}{more}");
-        }
+        self.warn("cannot be used", &causes.join(": "));
         self.unavailable()
+    }
+
+    fn warn(&self, what: &str, error: &str) {
+        let issuer = &self.settings.issuer;
+        if let Some(more) = self.log.lock().unwrap_or_else(PoisonError::into_inner).allow() {
+            log::warn!(error, held_back = more; "sign-in: the provider {issuer} {what}: {error}{more}");
+        }
     }
 
     fn unavailable(&self) -> Problem {
@@ -224,14 +276,23 @@ impl Provider {
     }
 }
 
+/// A provider's `error` and `error_description` (RFC 6749, 4.1.2.1 and 5.2), as one line of limited length.
+pub fn error_text(error: &str, description: Option<&str>) -> String {
+    let description = description.map(|text| format!(": {text:.512}")).unwrap_or_default();
+    format!("{error:.64}{description}").replace(char::is_control, " ")
+}
+
 /// The verifier of PKCE and the nonce of one sign-in. They follow from its state, so nothing is kept meanwhile.
 fn secrets(state: &str, challenges: &Challenges) -> (PkceCodeVerifier, Nonce) {
-    (PkceCodeVerifier::new(challenges.derive("verifier", state)), Nonce::new(challenges.derive("nonce", state)))
+    let nonce = format!("{NONCE_PREFIX}{}", challenges.derive("nonce", state));
+    (PkceCodeVerifier::new(challenges.derive("verifier", state)), Nonce::new(nonce))
 }
 
 thread_local! {
     // HTTP/2 would use h2 0.3, which gets no more fixes.
     static HTTP: awc::Client = awc::Client::builder()
+        .connector(minidlt_proxy::connector())
+        .add_default_header((awc::http::header::USER_AGENT, minidlt_proxy::USER_AGENT))
         .disable_redirects()
         .disable_timeout()
         .max_http_version(awc::http::Version::HTTP_11)

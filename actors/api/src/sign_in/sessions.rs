@@ -41,11 +41,13 @@ pub struct Session {
     pub expires: Timestamp,
     /// What the provider calls the person.
     pub account: Option<String>,
+    /// Where the browser ends the person's session at the provider.
+    pub sign_out_url: Option<String>,
 }
 
 impl Session {
     pub fn of(credential: Credential) -> Self {
-        Self { holder: Holder::Credential(credential), expires: after(SESSION_TIME), account: None }
+        Self { holder: Holder::Credential(credential), expires: after(SESSION_TIME), account: None, sign_out_url: None }
     }
 }
 

@@ -163,7 +163,7 @@ impl Change {
     /// Whether only an admin may make this change, because it concerns a user with more than the roles `submitter` and
     /// `auditor`. Otherwise, a user with the role `userinvoker` could give itself any role.
     fn is_about_power(&self, registry: &Registry) -> bool {
-        let power = |roles: &BTreeSet<Role>| roles.iter().any(|role| !matches!(role, Role::Submitter | Role::Auditor));
+        let power = |roles: &BTreeSet<Role>| roles.iter().any(Role::is_privileged);
         match self {
             Self::EnrolUser(enrol) => power(&enrol.roles),
             Self::ChangeUser(change) => {

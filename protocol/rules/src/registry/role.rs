@@ -81,6 +81,11 @@ impl Role {
         }
     }
 
+    /// Whether only an admin may give this role, or change a user who has it.
+    pub fn is_privileged(&self) -> bool {
+        !matches!(self, Self::Submitter | Self::Auditor)
+    }
+
     pub fn is_own(&self) -> bool {
         matches!(self, Self::Own(_))
     }

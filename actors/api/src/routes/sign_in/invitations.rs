@@ -1,10 +1,12 @@
 //! Invitations. Accepting one grants nothing: its login counts once somebody who may has put its key on the ledger.
 
+use std::collections::BTreeSet;
+
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     display_names::DisplayName,
     registry::{MemberStatus, Registry, Role},
-    types::Name,
+    types::{Identity, Name},
 };
 use minidlt_wire::{self as wire, Acceptance, Invitations, Link, LinkToken, NewInvitation};
 
@@ -20,7 +22,7 @@ use crate::{
     },
     sign_in::{
         SignIn, after, digest,
-        logins::{Credential, INVITATION_TIME, Invitation},
+        logins::{Credential, INVITATION_TIME, Invitation, Logins},
         refused,
         sessions::{Holder, Session},
         token,
@@ -31,6 +33,24 @@ fn inviting<'a>(state: &'a State, caller: &Caller) -> Result<&'a SignIn, Problem
     let sign_in = at_home(state, caller)?;
     caller.require(Role::UserInvoker).or_else(|_| caller.require(Role::Admin))?;
     Ok(sign_in)
+}
+
+/// As on the ledger, only an admin manages a user who has a privileged role, is invited with one, or is to get one.
+fn may_manage(
+    caller: &Caller,
+    user: &Identity,
+    roles: &BTreeSet<Role>,
+    registry: &Registry,
+    logins: &Logins,
+) -> Result<(), Problem> {
+    let held = registry.users.get(user).map(|user| &user.roles);
+    let offered = logins.invitations.get(&user.name).map(|invitation| &invitation.roles);
+    match held.into_iter().chain(offered).flatten().chain(roles).find(|role| role.is_privileged()) {
+        Some(role) if !caller.roles.contains(&Role::Admin) => Err(Problem::forbidden(format!(
+            "{user} has or would get the role '{role}', so only an admin can make or withdraw this invitation; ask one"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Those that are open or wait to be confirmed.
@@ -79,7 +99,12 @@ pub async fn invite(
         public_key: None,
         account: None,
     };
-    change(&state, |logins| logins.invite(user, invitation)).await?;
+    let (by, invited) = (caller.clone(), identity.clone());
+    change(&state, move |logins| {
+        may_manage(&by, &invited, &invitation.roles, &registry, logins)?;
+        logins.invite(user, invitation)
+    })
+    .await?;
     audit::note(&caller.identity, format_args!("has invited {identity}"));
     Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/invitation/{token}", sign_in.settings.url), expires }))
 }
@@ -94,7 +119,12 @@ pub async fn withdraw(
     caller.confirms(&state, &request)?;
     let identity = sign_in.identity(&user);
     let none = Problem::not_found(format!("{identity} has no open invitation"));
-    change(&state, move |logins| logins.withdraw(&user).then_some(()).ok_or(none)).await?;
+    let (by, invited, registry) = (caller.clone(), identity.clone(), state.api.members.registry());
+    change(&state, move |logins| {
+        may_manage(&by, &invited, &BTreeSet::new(), &registry, logins)?;
+        logins.withdraw(&user).then_some(()).ok_or(none)
+    })
+    .await?;
     audit::note(&caller.identity, format_args!("has withdrawn the invitation of {identity}"));
     Ok(HttpResponse::NoContent().finish())
 }
@@ -128,7 +158,7 @@ pub async fn accept(visit: Visit, payload: web::Payload) -> Result<HttpResponse,
         _ => None,
     });
     let (account, session) = at_provider.unzip();
-    let additions = Additions::new(sign_in, &user, account, login)?;
+    let additions = Additions::new(sign_in, &user, None, account, login)?;
     let session = match sign_in.provider {
         Some(_) => session.ok_or_else(|| refused("sign in with the company's account first"))?,
         None => Session::of(additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?),

@@ -1,7 +1,7 @@
 //! A person's own ways to sign in.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::types::Name;
+use minidlt_protocol::{crypto::PublicKey, types::Name};
 use minidlt_services::clock;
 use minidlt_wire::{self as wire, NewLogin, NewPasskey};
 
@@ -33,15 +33,23 @@ pub fn check_size(member: &str, text: Option<&str>) -> Result<(), Problem> {
     }
 }
 
-/// The logins that a request asks for: one for the credential of its session, one for a new passkey, or both.
+/// The logins that a request asks for: for the credential of its session, a new passkey, and a known one that seals the key.
 pub struct Additions {
     held: Option<Login>,
     passkey: Option<Login>,
+    sealing: Option<Login>,
 }
 
 impl Additions {
-    pub fn new(sign_in: &SignIn, user: &Name, held: Option<Credential>, new: NewLogin) -> Result<Self, Problem> {
-        let NewLogin { public_key, passkey, mut sealed_key, device } = new;
+    /// `current` is the user's key on the ledger, if it has confirmed the request.
+    pub fn new(
+        sign_in: &SignIn,
+        user: &Name,
+        current: Option<PublicKey>,
+        held: Option<Credential>,
+        new: NewLogin,
+    ) -> Result<Self, Problem> {
+        let NewLogin { public_key, passkey, mut sealed_key, sealed_by, device } = new;
         check_size("sealed_key", sealed_key.as_deref())?;
         check_size("device", Some(&device))?;
         if let Some(NewPasskey { id, public_key }) = &passkey {
@@ -56,6 +64,16 @@ impl Additions {
         }
         // Its line in the settings is its login, so that removing the line ends it.
         let held = held.clone().filter(|_| listed.is_none());
+        if sealed_by.is_some() && (sealed_key.is_none() || passkey.is_some()) {
+            return Err(Problem::bad_request("sealed_by: send it with sealed_key, and without passkey"));
+        }
+        let all = sign_in.logins.now();
+        let own_passkey = |id: String| {
+            let mut own = all.logins.iter().filter(|login| login.user == *user && Some(login.public_key) == current);
+            let found = own.find(|login| login.credential.passkey() == Some(&id)).map(|login| login.credential.clone());
+            found.ok_or_else(|| Problem::bad_request("sealed_by: name one of the passkeys that /v1/logins lists"))
+        };
+        let sealing = sealed_by.map(own_passkey).transpose()?;
         let mut login = |credential| Login {
             id: token(),
             credential,
@@ -66,7 +84,7 @@ impl Additions {
             created: clock::now(),
         };
         let passkey = passkey.map(|NewPasskey { id, public_key }| login(Credential::Passkey { id, public_key }));
-        Ok(Self { passkey, held: held.map(login) })
+        Ok(Self { passkey, sealing: sealing.map(&mut login), held: held.map(login) })
     }
 
     pub fn passkey(&self) -> Option<Credential> {
@@ -82,7 +100,7 @@ impl Additions {
             logins.with(&new.credential).any(|login| (&login.user, login.public_key) == (&new.user, new.public_key))
         };
         let held = self.held.filter(|held| held.sealed_key.is_some() || !is_known(held));
-        held.into_iter().chain(self.passkey).try_for_each(|login| logins.add(login))
+        held.into_iter().chain(self.passkey).chain(self.sealing).try_for_each(|login| logins.add(login))
     }
 }
 
@@ -119,7 +137,7 @@ pub async fn add(
     if on_ledger != Some(key) {
         sign_in.confirm(&request, &state.network, &caller.identity, &key)?;
     }
-    let (is_by_link, additions) = (held.is_none(), Additions::new(sign_in, &user, held, new)?);
+    let (is_by_link, additions) = (held.is_none(), Additions::new(sign_in, &user, on_ledger, held, new)?);
     // From now on it signs the person in, so a later key must be carried over to it.
     let passkey = additions.passkey().filter(|_| sign_in.provider.is_none() && on_ledger == Some(key));
     change(&state, |logins| additions.add_to(logins)).await?;

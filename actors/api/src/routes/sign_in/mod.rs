@@ -34,7 +34,7 @@ use crate::{
         listener::shown,
         logins::{Credential, Login, Logins},
         passkey,
-        provider::Provider,
+        provider::{Provider, error_text},
         refused,
         sessions::{Holder, SESSION_TIME, Session},
     },
@@ -112,6 +112,7 @@ impl Visit {
 
 pub async fn get(state: web::Data<State>, visit: Option<Visit>) -> HttpResponse {
     let sign_in = state.sign_in.as_deref();
+    let sign_out_url = visit.as_ref().and_then(|visit| visit.session()?.sign_out_url);
     let session = visit.and_then(|visit| Some(visit.person(&visit.session()?)));
     HttpResponse::Ok().json(wire::SignIn {
         url: sign_in.map(|sign_in| sign_in.settings.url.clone()),
@@ -121,6 +122,7 @@ pub async fn get(state: web::Data<State>, visit: Option<Visit>) -> HttpResponse 
         challenge: sign_in.map(|sign_in| sign_in.challenges.issue()).unwrap_or_default(),
         // Its passkey was removed.
         session: session.filter(|session| session.user.is_some() || session.passkey.is_none()),
+        sign_out_url,
     })
 }
 
@@ -172,9 +174,11 @@ pub struct Callback {
     code: Option<String>,
     state: Option<String>,
     error: Option<String>,
+    error_description: Option<String>,
 }
 
-pub async fn from_provider(visit: Visit, Query(Callback { code, state, error }): Query<Callback>) -> HttpResponse {
+pub async fn from_provider(visit: Visit, Query(callback): Query<Callback>) -> HttpResponse {
+    let Callback { code, state, error, error_description } = callback;
     let (sign_in, challenges) = (&visit.sign_in, &visit.sign_in.challenges);
     let answer = async {
         let provider = visit.provider()?;
@@ -182,7 +186,7 @@ pub async fn from_provider(visit: Visit, Query(Callback { code, state, error }):
         let state = state.filter(|state| Some(state.as_str()) == own && challenges.is_open(state));
         let stale = "this sign-in was used before, took too long, or began in another browser; sign in again";
         let state = state.ok_or_else(|| refused(stale))?;
-        let said: String = error.unwrap_or_default().chars().take(64).collect();
+        let said = error_text(&error.unwrap_or_default(), error_description.as_deref());
         let denied = format!("the provider has not signed you in ({said}); try again, or ask those who run it");
         let session = provider.redeem(code.ok_or_else(|| refused(denied))?, &state, challenges).await?;
         challenges.spend(&state, session.account.as_deref().unwrap_or_default()).map_err(refused)?;
@@ -217,7 +221,8 @@ pub async fn make_link(
         Proof::Ticket(ticket) => sign_in.session(ticket).map(|session| session.expires).unwrap_or_default(),
     };
     let keys = sign_in.key_of(&user, &state.api.members.registry()).into_iter().collect();
-    let session = Session { holder: Holder::Link { user: user.clone(), keys }, expires, account: None };
+    let session =
+        Session { holder: Holder::Link { user: user.clone(), keys }, expires, account: None, sign_out_url: None };
     let (token, expires) = sign_in.sessions.link(session, user, sealed_key)?;
     audit::note(&caller.identity, format_args!("has made a link to sign in"));
     Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))

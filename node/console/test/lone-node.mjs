@@ -40,6 +40,8 @@ export async function until(what, isSo, seconds = 60) {
 }
 
 let node;
+/** The end of the node's log. */
+export let log = "";
 
 /** Makes the network, with the record type `delivery`. `provider` are its settings, with the `secret` itself. */
 export async function found(provider) {
@@ -62,7 +64,7 @@ export async function configure(settings) {
 
 async function start() {
   node = spawn(program, ["start", join(network, "node0")], { stdio: ["ignore", "ignore", "pipe"] });
-  let log = "";
+  log = "";
   node.stderr.on("data", (more) => (log = (log + more).slice(-4000)));
   const isReady = async () => (await ask(`http://127.0.0.1:${port(2)}/readyz`)).status === 200;
   await until("the node is ready", isReady).catch((cause) => Promise.reject(new Error(log, { cause })));

@@ -14,8 +14,12 @@ export const SETTINGS = {
   client: "console",
   secret: randomUUID(),
   audience: "ledger",
+  access_token_issuer: "https://sts.company.example/tenant/",
   users: { robot: "trader", boss: "admin" },
 };
+
+/** The issuer of access tokens that it publishes, as AD FS does. */
+export const PUBLISHED_ISSUER = "http://company.example/adfs/services/trust";
 
 export function newKey() {
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -64,7 +68,15 @@ export class Company {
       claims: { openid: ["sub"], email: ["email"] },
       conformIdTokenClaims: false,
       findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, email: `${sub}@company.example` }) }),
+      discovery: { access_token_issuer: PUBLISHED_ISSUER },
       features: {
+        // Its own pages load fonts from the internet.
+        rpInitiatedLogout: {
+          logoutSource: (context, form) => {
+            context.body = `<!doctype html>${form}<button form="op.logoutForm" name="logout" value="yes">Leave</button>`;
+          },
+          postLogoutSuccessSource: (context) => void (context.body = "<!doctype html><h1>Goodbye</h1>"),
+        },
         devInteractions: { enabled: false },
         clientCredentials: { enabled: true },
         resourceIndicators: { getResourceServerInfo: () => api },

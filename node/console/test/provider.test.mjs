@@ -18,12 +18,13 @@ import {
   invite,
   isIn,
   putAway,
+  signDialog,
   storedKeys,
   wipe,
 } from "./devices.mjs";
-import { ADMIN, API, DOOR, TRADER, change, dissolve, found, restart, setStanding, until } from "./lone-node.mjs";
+import { ADMIN, API, DOOR, TRADER, change, dissolve, found, log, restart, setStanding, until } from "./lone-node.mjs";
 import { look } from "./people.mjs";
-import { Company, SETTINGS, newKey, tokenOf, wayBack } from "./provider.mjs";
+import { Company, PUBLISHED_ISSUER, SETTINGS, newKey, tokenOf, wayBack } from "./provider.mjs";
 import { ask } from "./requests.mjs";
 
 const HEADER = "minidlt-confirmation";
@@ -79,6 +80,13 @@ describe("the company's provider", { skip }, () => {
     await button(page, "Continue").click();
   }
 
+  /** Confirms the sign-out at the provider, and opens the console again. */
+  async function leaveProvider(page) {
+    await button(page, "Leave").click();
+    await heading(page, "Goodbye").waitFor();
+    await page.goto(DOOR);
+  }
+
   /** Makers of tokens that are wrong in one way each. */
   const badTokens = () => ({
     "not valid yet": (claims) => tokenOf({ ...claims, nbf: now() + 300 }, company.key),
@@ -89,13 +97,19 @@ describe("the company's provider", { skip }, () => {
     "signed by another key": (claims) => tokenOf(claims, { ...newKey(), kid: company.key.kid }),
   });
 
-  test("an invited person comes in by it, and a passkey unlocks the key", async () => {
+  test("an invited person comes in by it, and a passkey unlocks the key, also a new one", async () => {
     const page = await device(browser, await invite(admin, "clerk"));
     await signIn(page, "4711");
     await button(page, "Accept the invitation").click();
     await admin.getByText("signs in as 4711@company.example").waitFor();
     await confirm(admin, page, "clerk");
     await deliver(page, "clerk");
+
+    await goTo(page, "key");
+    await button(page, "Make a new key").click();
+    await signDialog(page);
+    await page.getByText("The new key is in force.").waitFor();
+    assert.deepEqual(await storedKeys(page), []);
 
     await wipe(page);
     await page.goto(`${DOOR}/#/policies`);
@@ -106,30 +120,69 @@ describe("the company's provider", { skip }, () => {
     await heading(page, "Policies").waitFor();
     await deliver(page, "clerk");
     assert.deepEqual([page.touches, await storedKeys(page)], [1, []]);
+
+    // Nobody else carries that passkey over to a key.
+    const { logins } = await page.evaluate(async () => (await fetch("/v1/logins")).json());
+    const [{ key }, { passkey }] = [await readUser(ADMIN), logins.find((login) => login.passkey)];
+    const headers = { cookie: await cookieBy(await wayBack("boss")), ...(await confirmation(key, "POST /v1/logins")) };
+    const { public_key } = (await ask(`${API}/v1/me`, { as: ADMIN })).json.user;
+    const body = { public_key, sealed_key: "any", sealed_by: passkey, device: "any" };
+    assert.match((await ask(`${DOOR}/v1/logins`, { body, headers })).json.detail, /^sealed_by: name one/);
   });
 
-  test("without a passkey the key is kept unreadable", async () => {
+  test("without a passkey the key is kept unreadable, and signing out can leave neither key nor session", async () => {
     const page = await device(browser, await invite(admin, "packer"), { isUserVerified: false });
+    await page.addInitScript(() => {
+      navigator.storage.persist = async () => {
+        globalThis.wasAskedToPersist = true;
+        return false;
+      };
+    });
     await signIn(page, "4712");
     await button(page, "Accept the invitation").click();
+    await heading(page, "Almost there").waitFor();
+    assert.ok(await page.evaluate(() => globalThis.wasAskedToPersist));
     await confirm(admin, page, "packer");
     await page.reload();
     await deliver(page, "packer");
     assert.deepEqual(await storedKeys(page), ["unreadable"]);
+    await goTo(page, "key");
+    await page.getByText("This browser may delete the key").waitFor();
+
+    await button(page, "Sign out").click();
+    await button(page, "Cancel").click();
+    await button(page, "Sign out").click();
+    await page.getByRole("dialog").waitFor();
+    await look(page, "sign-out");
+    await button(page, "Remove it and sign out").click();
+    await leaveProvider(page);
+    assert.deepEqual(await storedKeys(page), []);
+    await button(page, BY_PROVIDER).click();
+    await page.getByLabel("Account").waitFor();
   });
 
   test("whom the node does not know, or has suspended, is told so", async () => {
-    const [stranger, robot] = [await device(browser, DOOR), await device(browser, DOOR)];
-    await signIn(stranger, "nobody");
-    await stranger.getByRole("status").getByText(/invit/).waitFor();
-    await look(stranger, "unknown");
-    await signIn(robot, "robot");
-    await isIn(robot, "trader");
+    const page = await device(browser, DOOR);
+    await signIn(page, "nobody");
+    await page
+      .getByRole("status")
+      .getByText(/subject "nobody".*invit/)
+      .waitFor();
+    await look(page, "unknown");
+    // The log has at most one such line a second.
+    const stray = tokenOf(claimsOf("stray"), company.key);
+    await until("the subject is shown and logged", async () =>
+      [(await me(stray)).json.detail, log].every((text) => text.includes('subject "stray"')),
+    );
+    await button(page, "Sign out").click();
+    await leaveProvider(page);
+    await signIn(page, "robot");
+    await isIn(page, "trader");
     const token = await company.accessToken();
     assert.equal((await me(token)).json.identity.name, "trader");
     await setStanding("trader", "suspended");
     assert.equal((await me(token)).status, 403);
-    await robot
+    await page
       .getByRole("status")
       .getByText(/suspended/)
       .waitFor();
@@ -204,6 +257,47 @@ describe("the company's provider", { skip }, () => {
     await signIn(page, "robot");
     await page.getByText(/again/).first().waitFor();
     await look(page, "refused-token");
+  });
+
+  test("further audiences need azp, and other issuers count for access tokens only", async () => {
+    const userWith = async (more) => {
+      company.forge = (claims) => tokenOf({ ...claims, ...more }, company.key);
+      return comeBack(await wayBack("robot"));
+    };
+    const aud = [SETTINGS.client, "project"];
+    assert.equal(await userWith({ aud, azp: SETTINGS.client }), "trader");
+    for (const more of [{ aud }, { aud, azp: "project" }, { aud: ["a", "b"], azp: SETTINGS.client }]) {
+      assert.equal(await userWith(more), undefined);
+    }
+    for (const iss of [SETTINGS.access_token_issuer, PUBLISHED_ISSUER]) {
+      assert.equal((await me(tokenOf({ ...claimsOf("robot"), iss }, company.key))).status, 200, iss);
+      assert.equal(await userWith({ iss }), undefined, iss);
+    }
+  });
+
+  test("the ID token in the address for signing out is bounded, and is no bearer token", async () => {
+    const hintWith = async (more) => {
+      company.forge = (claims) => tokenOf({ ...claims, ...more }, company.key);
+      const { json } = await ask(`${DOOR}/v1/sign-in`, { headers: { cookie: await cookieBy(await wayBack("robot")) } });
+      return new URL(json.sign_out_url).searchParams.get("id_token_hint");
+    };
+    const { status, json } = await me(
+      await hintWith({ aud: [SETTINGS.client, SETTINGS.audience], azp: SETTINGS.client }),
+    );
+    assert.deepEqual([status, /ID token of a session/.test(json.detail)], [401, true]);
+    assert.equal(await hintWith({ groups: "a".repeat(40_000) }), null);
+  });
+
+  test("its reason for a refusal is passed on", async () => {
+    const { url, cookie } = await wayBack("robot");
+    const back = (query, cookie) => ask(url.replace(/code=[^&]+/, query), { headers: { cookie, accept: "text/html" } });
+    const denied = `error=access_denied&error_description=${encodeURIComponent("<b>not\nassigned")}`;
+    assert.match((await back(denied, cookie)).text, /access_denied: &lt;b>not assigned/);
+    assert.doesNotMatch((await back(denied, "")).text, /assigned/);
+    await until("the reason is logged", async () => {
+      await back("code=wrong", cookie);
+      return log.includes("invalid_grant: grant request is invalid");
+    });
   });
 
   test("a code or a state counts once, and only in the browser that asked for it", async () => {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { dirname } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 
 import { faultsOf, launch, open, openBeside, openByLink, shut, skip } from "./browser.mjs";
@@ -69,8 +70,9 @@ describe("signing in", { skip }, () => {
     return page;
   }
 
-  async function signOutAndIn(page, name) {
+  async function signOutAndIn(page, name, answer) {
     await button(page, "Sign out").click();
+    if (answer) await button(page, answer).click();
     await button(page, BY_PASSKEY).click();
     await isIn(page, name);
   }
@@ -119,6 +121,14 @@ describe("signing in", { skip }, () => {
 
     await wipe(page);
     await button(page, BY_PASSKEY).waitFor();
+    // As 1Password does, the passkey now gives its secret as a plain array.
+    await page.evaluate(() => {
+      const { getClientExtensionResults } = PublicKeyCredential.prototype;
+      PublicKeyCredential.prototype.getClientExtensionResults = function () {
+        const { first } = getClientExtensionResults.call(this).prf.results;
+        return { prf: { results: { first: [...new Uint8Array(first)] } } };
+      };
+    });
     await look(page, "door");
     page.touches = 0;
     await button(page, BY_PASSKEY).click();
@@ -146,7 +156,7 @@ describe("signing in", { skip }, () => {
     await button(page, FOR_ANOTHER).click();
     await signDialog(page);
     await deliver(await device(browser, await linkOn(page)), "packer");
-    await signOutAndIn(page, "packer");
+    await signOutAndIn(page, "packer", "Keep it and sign out");
     await deliver(page, "packer");
     assert.deepEqual([await storedKeys(page), faultsOf(page)], [["unreadable"], []]);
   });
@@ -254,6 +264,26 @@ describe("signing in", { skip }, () => {
     await page.getByText("Your invitation was withdrawn").waitFor();
     await button(page, BY_PASSKEY).click();
     await page.getByRole("alert").waitFor();
+  });
+
+  test("a userinvoker manages only the invitations of submitters and auditors", async () => {
+    const manager = `${dirname(ADMIN)}/manager`;
+    const rights = ["--roles", "userinvoker", "--gateways", "node0@Org01"];
+    await minidlt("user", "enrol", "manager@Org01", "--new", manager, ...rights, "--as", ADMIN);
+    await minidlt("renew", manager, "--ca", `${dirname(ADMIN)}/../organisations/Org01`);
+    const offer = async (as, user, ...roles) =>
+      (await ask(`${API}/v1/invitations`, { as, body: { user, roles } })).status;
+    const withdraw = async (as, user) =>
+      (await ask(`${API}/v1/invitations/${user}/withdraw`, { as, method: "POST" })).status;
+    // A new admin, and a new key for one who is enrolled.
+    for (const [user, ...roles] of [["deputy", "admin"], ["admin"]]) {
+      assert.equal(await offer(manager, user, ...roles), 403);
+      assert.equal(await offer(ADMIN, user, ...roles), 200);
+      assert.deepEqual([await offer(manager, user, "submitter"), await withdraw(manager, user)], [403, 403]);
+      assert.equal(await withdraw(ADMIN, user), 204);
+    }
+    assert.equal(await offer(ADMIN, "intern", "auditor"), 200);
+    assert.deepEqual([await offer(manager, "intern", "submitter"), await withdraw(manager, "intern")], [200, 204]);
   });
 
   test("a suspension ends session and stream at once, and the person comes back to the same address", async (t) => {

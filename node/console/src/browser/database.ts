@@ -29,6 +29,18 @@ export async function using<Result>(
   }
 }
 
+/**
+ * Asks the browser not to evict what it stores, as Safari does after a week without a visit. Resolves to whether it agrees.
+ * That can take long: Firefox asks the person.
+ */
+export async function persist(): Promise<boolean> {
+  try {
+    return await navigator.storage.persist();
+  } catch {
+    return false;
+  }
+}
+
 /** All keys that begin with these parts. */
 export function rangeOf(place: readonly (string | number)[]): IDBKeyRange {
   return IDBKeyRange.bound([...place], [...place, []]);

@@ -83,8 +83,10 @@ async function ask(failure: string, question: () => Promise<Credential | null>):
 }
 
 async function secretOf(credential: PublicKeyCredential): Promise<Secret | undefined> {
-  const output = credential.getClientExtensionResults().prf?.results?.first;
-  if (output === undefined) return undefined;
+  const first = credential.getClientExtensionResults().prf?.results?.first;
+  // 1Password gives a plain array.
+  const output = Array.isArray(first) ? Uint8Array.from(first) : first;
+  if (!output?.byteLength) return undefined;
   const material = await crypto.subtle.importKey("raw", output, "HKDF", false, ["deriveBits"]);
   const algorithm = { name: "HKDF", hash: "SHA-256", salt: new Uint8Array(), info: PURPOSE };
   return new Uint8Array(await crypto.subtle.deriveBits(algorithm, material, 256));

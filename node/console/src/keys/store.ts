@@ -1,16 +1,20 @@
 /** The keys that this browser keeps. It signs with them, but gives them to nobody, not even to this page. */
 
-import { rangeOf, using } from "../browser/database.js";
+import { persist, rangeOf, using } from "../browser/database.js";
 
 const KEYS = { database: "minidlt", store: "keys" };
 
 /** Returns the key of a user that belongs to this public key. */
-export function keptKey(user: string, publicKey: string): Promise<CryptoKey | undefined> {
-  return using(KEYS, "readonly", (keys) => keys.get([user, publicKey]) as IDBRequest<CryptoKey | undefined>);
+export async function keptKey(user: string, publicKey: string): Promise<CryptoKey | undefined> {
+  const key = await using(KEYS, "readonly", (keys) => keys.get([user, publicKey]) as IDBRequest<CryptoKey | undefined>);
+  // Browsers that have refused may agree once a site is used often.
+  if (key) void persist();
+  return key;
 }
 
 export async function keepKey(user: string, publicKey: string, key: CryptoKey): Promise<void> {
   await using(KEYS, "readwrite", (keys) => keys.put(key, [user, publicKey]));
+  void persist();
 }
 
 /** Notes which key was made for a user, to take the place of the old one. */

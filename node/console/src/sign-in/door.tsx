@@ -9,7 +9,7 @@ import { send } from "../ledger/requests.js";
 import { Action } from "../ui/action.js";
 import { Notice } from "../ui/notice.js";
 import { getSignIn } from "./confirmation.js";
-import { type Arrival, type Outside, goToProvider } from "./entrance.js";
+import { type Arrival, type Outside, endSession, goToProvider } from "./entrance.js";
 import { Invitation, Waiting } from "./invitation.js";
 import { listLogins, unsealLogin } from "./logins.js";
 import "./sign-in.css";
@@ -66,6 +66,11 @@ function SignIn({ stage: { signIn, refusal, farewell }, arrive }: DoorProps<"doo
       ) : (
         <Action class="main" working="Waiting for your passkey …" run={async () => arrive(await signInByPasskey())}>
           Sign in with a passkey
+        </Action>
+      )}
+      {!user && signIn.sign_out_url && (
+        <Action class="plain" run={() => endSession(signIn)}>
+          Sign out
         </Action>
       )}
       {!refusal && (

@@ -36,6 +36,9 @@ export type Outside = { readonly signIn: api.SignIn } & (
 /** A link or an invitation: its kind, its token, and the secret of a link. */
 const LINK = /^#\/(link|invitation)\/([^/]+)(?:\/(.*))?$/;
 
+/** The end of the session is then expected. */
+let isSigningOut = false;
+
 /** Returns where the person is, a function that looks again, and one to call when the person has signed in. */
 export function useEntrance(): [Resource<Stage>, () => void, (arrival: Arrival) => void] {
   const [arrival, arrive] = useState(takeArrival);
@@ -47,9 +50,24 @@ export function useEntrance(): [Resource<Stage>, () => void, (arrival: Arrival) 
 }
 
 /** Goes to the door. The page is loaded anew, so that the next person finds nothing that this one has read or typed. */
-export function leave(farewell: string): void {
+function leave(farewell: string): void {
   keepInTab("farewell", farewell);
   location.reload();
+}
+
+/** Ends the session at the node, and then the one at the provider, which would let the next person in. */
+export async function endSession({ provider, sign_out_url }: api.SignIn): Promise<void> {
+  isSigningOut = true;
+  try {
+    await send("POST", "/v1/sign-in/end");
+  } catch (error) {
+    isSigningOut = false;
+    throw error;
+  }
+  // The page goes there after its reload, so that the Back button finds nothing either.
+  const endsBoth = sign_out_url && keepInTab("sign-out", sign_out_url);
+  const advice = provider && !endsBoth ? " If others use this computer, sign out of your company’s account, too." : "";
+  leave(`You have signed out.${advice}`);
 }
 
 /** Read before the address is taken. */
@@ -77,6 +95,9 @@ function takeArrival(): Arrival {
 }
 
 async function admit({ link, isWanted, unsealed, farewell }: Arrival): Promise<Stage> {
+  const signOutUrl = fromTab("sign-out");
+  keepInTab("sign-out", undefined);
+  if (signOutUrl) location.assign(signOutUrl);
   const token = fromTab("invitation");
   if (link ?? token) dropPrefetched();
   try {
@@ -129,6 +150,7 @@ function watch(session: Session): () => void {
   const end = new AbortController();
   const check = async () => {
     const now = (await getSignIn(end.signal)).session;
+    if (isSigningOut) return;
     if (now?.state === "active" && now.user && nameOf(now.user) === session.keys.owner) return;
     end.abort();
     leave("Your session has ended. Sign in again to go on where you were.");

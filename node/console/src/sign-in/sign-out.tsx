@@ -1,26 +1,47 @@
+import { useState } from "preact/hooks";
+
 import { fromTab } from "../browser/tab-storage.js";
-import { send } from "../ledger/requests.js";
 import { useSession } from "../ledger/session.js";
 import { Action } from "../ui/action.js";
+import { Question } from "../ui/question.js";
 import { getSignIn } from "./confirmation.js";
-import { leave } from "./entrance.js";
+import { endSession } from "./entrance.js";
+
+type Choice = "keep" | "remove" | "cancel";
 
 export function SignOut() {
-  const session = useSession();
-  if (!session.isSignedIn) return null;
+  const { isSignedIn, keys, journal } = useSession();
+  const [question, setQuestion] = useState<{ readonly choose: (choice: Choice) => void }>();
+  if (!isSignedIn) return null;
+  const ask = () => new Promise<Choice>((choose) => setQuestion({ choose })).finally(() => setQuestion(undefined));
   const signOut = async () => {
-    const { keys, journal } = session;
-    const { provider, session: ending } = await getSignIn();
+    const signIn = await getSignIn();
     // Who cannot come back to this browser leaves nothing in it. For others, it may hold the only copy of their key.
-    if (fromTab("guest") === keys.owner && !provider && !ending?.passkey)
-      await Promise.allSettled([journal.forget(), keys.forget()]);
+    const isGuest = fromTab("guest") === keys.owner && !signIn.provider && !signIn.session?.passkey;
+    const choice = keys.isKept && !isGuest ? await ask() : "keep";
+    if (choice === "cancel") return;
+    if (choice === "remove") await Promise.all([journal.forget(), keys.forget()]);
+    if (isGuest) await Promise.allSettled([journal.forget(), keys.forget()]);
     keys.closeAll();
-    await send("POST", "/v1/sign-in/end");
-    leave("You have signed out.");
+    await endSession(signIn);
   };
   return (
-    <Action class="plain sign-out" run={signOut}>
-      Sign out
-    </Action>
+    <>
+      <Action class="plain sign-out" run={signOut}>
+        Sign out
+      </Action>
+      {question && (
+        <Question
+          title="Keep your signing key in this browser?"
+          text="No passkey locks it, so remove it if others use this browser. Unless another device has the key, you then need a new invitation to sign."
+          button="Keep it and sign out"
+          answer={(isYes) => question.choose(isYes ? "keep" : "cancel")}
+        >
+          <button class="danger" onClick={() => question.choose("remove")}>
+            Remove it and sign out
+          </button>
+        </Question>
+      )}
+    </>
   );
 }

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
 
 interface QuestionProps {
@@ -9,10 +10,12 @@ interface QuestionProps {
   /** It ends something. */
   readonly isGrave?: boolean;
   readonly answer: (isYes: boolean) => void;
+  /** Buttons for further answers. */
+  readonly children?: ComponentChildren;
 }
 
 /** Asks once more before something is done. */
-export function Question({ title, text, button, isGrave = false, answer }: QuestionProps) {
+export function Question({ title, text, button, isGrave = false, answer, children }: QuestionProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const heading = useId();
   useLayoutEffect(() => {
@@ -29,6 +32,7 @@ export function Question({ title, text, button, isGrave = false, answer }: Quest
         <button class={isGrave ? "danger" : "main"} onClick={() => answer(true)}>
           {button}
         </button>
+        {children}
         <button onClick={() => answer(false)}>Cancel</button>
       </div>
     </dialog>

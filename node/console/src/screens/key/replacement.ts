@@ -11,8 +11,8 @@ import type { SignRequest, SignResult } from "../../signing/draft.js";
 const WARNING = "This device keeps the new key. Your other devices then need a new link, and programs the new key.";
 
 /**
- * Gives a person who has signed in a new key, and returns it as PEM once it is in force. The session's login is carried
- * over first, since all others end with the old key.
+ * Gives a person who has signed in a new key, and returns it as PEM once it is in force. The session's login and the
+ * passkey that seals the key are carried over first, since all others end with the old key.
  */
 export async function replaceKey(
   session: Session,
@@ -24,8 +24,13 @@ export async function replaceKey(
   if (!before.provider && !before.session?.passkey) await addPasskey(session);
   const [now, logins, { user }] = await Promise.all([getSignIn(), listLogins(), get<api.Caller>("/v1/me")]);
   await keys.unlock();
-  const own = logins.find(({ passkey, sealed_key }) => sealed_key && passkey === now.session?.passkey)?.passkey;
-  const secret = own ? (await touch([own])).secret : undefined;
+  const sealing = logins.flatMap(({ passkey, sealed_key }) => (passkey && sealed_key ? [passkey] : []));
+  const own = sealing.filter((passkey) => passkey === now.session?.passkey);
+  // A session from the provider has no passkey of its own.
+  const passkeys = own.length === 0 && keys.isSealed ? sealing : own;
+  const { assertion, secret } = passkeys.length > 0 ? await touch(passkeys) : {};
+  if (keys.isSealed && !secret)
+    throw new Error("This passkey cannot lock a new key here. Use the one that unlocks your key.");
   const pem = await keys.make({ isSealed: secret !== undefined });
   const made = parseKey(pem);
   const public_key = made.publicKey;
@@ -33,6 +38,7 @@ export async function replaceKey(
   await sendConfirmed(me.identity, [keys, made], "POST", "/v1/logins", {
     public_key,
     sealed_key,
+    ...(secret && assertion && { sealed_by: assertion.id }),
     device: thisDevice(),
   });
   const change_user = { user: me.identity, revision: user?.revision ?? 0, public_key };

@@ -2,11 +2,12 @@
 
 import { useState } from "preact/hooks";
 
+import { persist } from "../../browser/database.js";
 import { counted } from "../../formats/words.js";
 import type { Keyring } from "../../keys/keyring.js";
 import { useSession } from "../../ledger/session.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
-import { asError } from "../../ui/load.js";
+import { asError, useResource } from "../../ui/load.js";
 import { Mark, Notice } from "../../ui/notice.js";
 import { Question } from "../../ui/question.js";
 import { Devices } from "./devices.js";
@@ -35,6 +36,7 @@ export function YourKey() {
           <dt>public key</dt>
           <dd class="mono">{keys.publicKey}</dd>
         </dl>
+        {isSignedIn && keys.isKept && <EvictionWarning />}
         {keys.isOpen && !keys.isSealed && <Forget fail={(reason) => setError(asError(reason))} />}
         {!isHere && keys.isAtHome && <KeyChoice />}
         {error && <Notice tone="bad">{error.message}</Notice>}
@@ -50,6 +52,17 @@ function placeOf({ isSealed, isKept, isOpen }: Keyring, isSignedIn: boolean): st
   if (isKept) return "kept in this browser";
   if (isOpen) return "for this visit only";
   return isSignedIn ? "not here" : "not chosen";
+}
+
+function EvictionWarning() {
+  const [isPersistent] = useResource(persist, []);
+  if (isPersistent.state !== "ready" || isPersistent.value) return null;
+  return (
+    <p class="quiet small">
+      This browser may delete the key if you stay away for a week, or its disk fills up. Unless another device has the
+      key, you then need a new invitation.
+    </p>
+  );
 }
 
 /** Has the browser forget the key, and what it keeps of submissions: somebody else may use it next. */

@@ -20,7 +20,7 @@ import { Mark, Notice } from "../../ui/notice.js";
 import { Table } from "../../ui/table.js";
 import { Time } from "../../ui/time.js";
 import { setDisplayName } from "./display-name.js";
-import { rolesToGive } from "./rights.js";
+import { mayChangeUser, rolesToGive } from "./rights.js";
 
 /** No block tells that somebody has accepted. */
 const PAUSE_MS = 2000;
@@ -98,6 +98,8 @@ export function Invitations({ list = [], again }: InvitationList) {
   const rowOf = (invitation: api.Invitation) => {
     const { user, roles, display_name, public_key, account, expires } = invitation;
     const withdraw = () => run(session.change("POST", `/v1/invitations/${user.name}/withdraw`));
+    const held = memberOf(registry.users, user)?.roles ?? [];
+    const mayManage = mayChangeUser(session, { ...user, roles: [...held, ...roles] });
     const cells = [
       <>
         {display_name && <bdi>{display_name} </bdi>}
@@ -118,16 +120,24 @@ export function Invitations({ list = [], again }: InvitationList) {
           open until <Time ms={expires} short />
         </span>
       ),
-      <div class="row">
-        {public_key && (
-          <button class="main" aria-label={`Confirm ${user.name}`} onClick={() => run(confirm(invitation, public_key))}>
-            Confirm
+      mayManage ? (
+        <div class="row">
+          {public_key && (
+            <button
+              class="main"
+              aria-label={`Confirm ${user.name}`}
+              onClick={() => run(confirm(invitation, public_key))}
+            >
+              Confirm
+            </button>
+          )}
+          <button class="plain" aria-label={`Withdraw the invitation of ${user.name}`} onClick={withdraw}>
+            Withdraw
           </button>
-        )}
-        <button class="plain" aria-label={`Withdraw the invitation of ${user.name}`} onClick={withdraw}>
-          Withdraw
-        </button>
-      </div>,
+        </div>
+      ) : (
+        <span class="quiet">needs an admin</span>
+      ),
     ];
     return { key: user.name, cells };
   };

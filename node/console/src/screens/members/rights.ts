@@ -13,7 +13,10 @@ export function rolesToGive(session: Session): readonly api.UserRole[] {
   return [...PLAIN, "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "admin"];
 }
 
-export function mayChangeUser(session: Session, { organisation, roles }: api.User): boolean {
+export function mayChangeUser(
+  session: Session,
+  { organisation, roles }: Pick<api.User, "organisation" | "roles">,
+): boolean {
   if (organisation !== session.me.identity.organisation) return false;
   return hasRole(session, "admin") || (hasRole(session, "userinvoker") && roles.every((role) => PLAIN.includes(role)));
 }

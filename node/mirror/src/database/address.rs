@@ -12,14 +12,14 @@ use std::{
 
 use openssl::{
     error::ErrorStack,
-    ssl::{SslConnector, SslFiletype, SslMethod, SslVerifyMode},
+    ssl::{SslConnector, SslFiletype, SslMethod, SslVerifyMode, SslVersion},
     x509::store::X509StoreBuilder,
 };
 use percent_encoding::percent_decode_str;
 use postgres_openssl::MakeTlsConnector;
 use tokio_postgres::{Config, config::LoadBalanceHosts};
 
-const VARIABLES: [(&str, &str); 17] = [
+const VARIABLES: [(&str, &str); 18] = [
     ("host", "PGHOST"),
     ("hostaddr", "PGHOSTADDR"),
     ("port", "PGPORT"),
@@ -37,6 +37,21 @@ const VARIABLES: [(&str, &str); 17] = [
     ("sslrootcert", "PGSSLROOTCERT"),
     ("sslcert", "PGSSLCERT"),
     ("sslkey", "PGSSLKEY"),
+    ("sslnegotiation", "PGSSLNEGOTIATION"),
+];
+/// Settings of libpq that restrict connections and that the driver lacks, each with the values that ask for nothing.
+const UNSUPPORTED: [(&str, &str, &[&str]); 11] = [
+    ("gssencmode", "PGGSSENCMODE", &["disable", "prefer"]),
+    ("min_protocol_version", "PGMINPROTOCOLVERSION", &["3.0"]),
+    ("require_auth", "PGREQUIREAUTH", &[]),
+    ("requirepeer", "PGREQUIREPEER", &[]),
+    ("requiressl", "PGREQUIRESSL", &["0"]),
+    ("ssl_max_protocol_version", "PGSSLMAXPROTOCOLVERSION", &["TLSv1.3"]),
+    ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION", &["TLSv1.2"]),
+    ("sslcertmode", "PGSSLCERTMODE", &["allow"]),
+    ("sslcrl", "PGSSLCRL", &[]),
+    ("sslcrldir", "PGSSLCRLDIR", &[]),
+    ("sslsni", "PGSSLSNI", &["1"]),
 ];
 /// A server that is gone without a word is noticed within a minute. `tcp_user_timeout` is in milliseconds.
 const DEFAULTS: [(&str, &str); 6] = [
@@ -86,7 +101,15 @@ impl Address {
         if variable("PGSERVICE").is_some() {
             return Err("PGSERVICE is set, and files of services are not read; unset it".into());
         }
-        translate(&mut all)?;
+        for (key, name, harmless) in UNSUPPORTED {
+            let (source, value) = all.remove(key).map_or_else(|| (name, variable(name)), |value| (key, Some(value)));
+            if value.is_some_and(|value| !harmless.contains(&value.as_str())) {
+                return Err(format!(
+                    "{source} is set, and the mirror cannot enforce it; remove it, and rely on sslmode=verify-full"
+                ));
+            }
+        }
+        translate(&mut all);
         let mut add =
             |key: &str, value: Option<String>| value.map(|value| all.entry(key.into()).or_insert(value).clone());
         VARIABLES.iter().for_each(|(key, name)| drop(add(key, variable(name))));
@@ -138,18 +161,16 @@ impl Server {
 }
 
 /// Replaces the parameters of libpq that the driver knows by another name, or does not need.
-fn translate(all: &mut Parameters) -> Result<(), String> {
+fn translate(all: &mut Parameters) {
     for (key, value) in std::mem::take(all) {
         match (key.as_str(), value.as_str()) {
-            ("gssencmode", "require") => return Err("encryption by GSSAPI is not supported; use sslmode".into()),
-            ("client_encoding" | "fallback_application_name" | "gssencmode" | "sslcompression", _) => None,
+            ("client_encoding" | "fallback_application_name" | "sslcompression", _) => None,
             ("keepalives_count", _) => all.insert("keepalives_retries".into(), value),
             // An explicit `sslmode` sorts later, and replaces this.
             ("ssl", "true") => all.insert("sslmode".into(), "require".into()),
             _ => all.insert(key, value),
         };
     }
-    Ok(())
 }
 
 /// The parameters for each item of the lists `host`, `hostaddr` and `port`. An empty item means the default.
@@ -241,6 +262,11 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
         "require" | "verify-ca" | "verify-full" => "require",
         _ => return Err("sslmode is one of disable, allow, prefer, require, verify-ca and verify-full".into()),
     };
+    if known != "disable" && roots.is_some() && !of_system && usual.join("root.crl").exists() {
+        return Err(
+            "the mirror cannot enforce the revocation list ~/.postgresql/root.crl; run it without that file".into()
+        );
+    }
     all.insert("sslmode".into(), known.into());
     let unread = |key: &'static str| {
         move |error: ErrorStack| {
@@ -251,6 +277,7 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
         }
     };
     let mut builder = SslConnector::builder(SslMethod::tls_client()).map_err(unread("TLS"))?;
+    builder.set_min_proto_version(Some(SslVersion::TLS1_2)).map_err(unread("TLS"))?;
     match roots {
         None => builder.set_verify(SslVerifyMode::NONE),
         Some(_) if of_system => {}
@@ -318,6 +345,23 @@ mod tests {
         for url in ["a,b?port=1,2,3", "a,b?hostaddr=127.0.0.1", "a?target_session_attrs=main", "a?gssencmode=require"] {
             assert!(parse(url, &[]).is_err(), "{url}");
         }
+    }
+
+    #[test]
+    fn restriction_that_cannot_be_enforced_is_refused() {
+        for (key, name, _) in UNSUPPORTED {
+            assert!(parse("db", &[(name, "require")]).is_err_and(|said| said.starts_with(name)), "{name}");
+            assert!(parse(&format!("db?{key}=require"), &[]).is_err_and(|said| said.starts_with(key)), "{key}");
+        }
+        let harmless = [("PGGSSENCMODE", "require"), ("PGSSLCRL", ""), ("PGSSLMINPROTOCOLVERSION", "TLSv1.2")];
+        assert!(parse("db?gssencmode=disable", &harmless).is_ok());
+
+        let home = tempfile::tempdir().unwrap();
+        fs::create_dir(home.path().join(".postgresql")).unwrap();
+        fs::write(home.path().join(".postgresql/root.crl"), "").unwrap();
+        let variables = [("HOME", home.path().to_str().unwrap())];
+        assert!(parse("db?sslrootcert=ca.crt", &variables).is_err_and(|said| said.contains("root.crl")));
+        assert!(parse("db", &variables).is_ok());
     }
 
     #[test]

@@ -172,6 +172,20 @@ describe("forms", { skip }, () => {
     await faultAt(page.getByRole("group", { name: "Made from" }), `There is no ${LOT} L-9@Org01.`);
   });
 
+  test("a suspicious key is taken once it is confirmed", async () => {
+    await lots.load([{ number: "7", product: "rye", kg: 1, made: "2026-08-10" }]);
+    const page = await people.show("trader", `submit/${LOT}`);
+    const written = { Number: "007", Product: "rye", "Weight (kg)": "2", "Made on": "2026-08-10", "Made from 1": "7" };
+    for (const [name, text] of Object.entries(written)) await input(page, name).fill(text);
+    await page.keyboard.press("Escape");
+    await check(page);
+    await page.getByLabel("The key is correct").check();
+    await check(page);
+    await agree(page);
+    await page.getByRole("button", { name: "Submit others" }).click();
+    assert.equal((await lots.get("007")).content.kg, 2);
+  });
+
   test("times have the browser's zone, groups are whole, and numbers are found by their first digits", async () => {
     await ledger.records(SAMPLE).load([12, 13, 125, 1200].map((number) => ({ number })));
     const page = await open(browser, directory, `submit/${SAMPLE}`, { timezoneId: "Europe/Oslo" });

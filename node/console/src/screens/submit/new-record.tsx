@@ -41,6 +41,8 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   const [written, setWritten] = useState(begun.get(type) ?? usualOf(shape));
   /** The address of the record that has this key already. */
   const [taken, setTaken] = useState<string>();
+  /** The name of a record whose key the node doubts, and whether the person has confirmed it. */
+  const [doubt, setDoubt] = useState<{ name: string | null; isConfirmed: boolean }>();
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
   const planOf = usePlanner(terms, chosen);
   const [sendPlain, sendKeyed] = [usePlainSubmission(), useKeyedSubmission()];
@@ -54,11 +56,16 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
     begun.delete(type);
     begin(runs);
   };
-  const submitKeyed = async (type: RecordType, value: unknown) => {
+  const submitKeyed = async (type: RecordType, value: unknown, insist = false): Promise<void> => {
     if (terms.keepForMs !== undefined) throw new Error(NO_SET_TIME);
-    const sheet = { type: type.name, privateTo: terms.privateTo, columns: [], insist: false };
+    const sheet = { type: type.name, privateTo: terms.privateTo, columns: [], insist };
     const [verdict] = (await compare(ledger, sheet, [{ place: "", value, fault: null }])) as [Verdict];
-    const { status, changes = [], name } = verdict;
+    const { status, changes = [], name, refusal } = verdict;
+    if (refusal?.kind === "suspicious-key") {
+      // Only after this refusal, because insisting would also publish a private record.
+      if (!insist && doubt?.isConfirmed && doubt.name === name) return submitKeyed(type, value, true);
+      setDoubt({ name, isConfirmed: false });
+    }
     if (name !== null && (status === "refused" ? changes.length > 0 : status !== "new")) {
       setTaken(href("record", type.name, name, ...holdersOf(sheet, owner)));
       throw new BadFields(new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record has this key already."]]));
@@ -81,6 +88,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
           begun.set(type, written);
           setWritten(written);
           setTaken(undefined);
+          setDoubt(undefined);
         }}
         action="Check and sign"
         submit={async () => {
@@ -89,6 +97,16 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
         }}
         beside={taken && <a href={taken}>Open the record that has this key</a>}
       >
+        {doubt && (
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={doubt.isConfirmed}
+              onChange={() => setDoubt({ ...doubt, isConfirmed: !doubt.isConfirmed })}
+            />
+            The key is correct: make a new record
+          </label>
+        )}
         {type?.policy && (
           <More title="If others must sign">
             {() => (

@@ -178,11 +178,14 @@ fn private_record_is_found_and_exported_by_members_of_its_holders() {
     done(&cluster, holder, &["export", "records", "--format", "csv", "--columns", "note", "--out", &out]);
     assert!(fs::read_to_string(&out).expect("a file").contains(SECRET));
     assert_eq!(fs::metadata(&out).expect("a file").permissions().mode() & 0o777, 0o600);
-    for what in ["blocks", "transactions"] {
+    for what in ["blocks", "transactions", "records"] {
         let out = cluster.directory.path().join(what).display().to_string();
         done(&cluster, holder, &["export", what, "--out", &out]);
         assert!(fs::read_to_string(&out).expect("a file").contains(SECRET));
         assert_eq!(fs::metadata(&out).expect("a file").permissions().mode() & 0o777, 0o600, "{what}");
+        let user = cluster.user(holder).display().to_string();
+        let said = cluster.minidlt(&["submit", &out, "--format", "jsonl", "--check", "--as", &user]).stderr;
+        assert!(String::from_utf8_lossy(&said).contains("export of a private record"), "{what}");
     }
     let watch = |cluster: &Cluster, user: &str| {
         let mut watching = Command::new(binary());

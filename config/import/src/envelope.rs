@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::{CONTENT, Note, OWNER, PLACE, REVISION};
+use crate::{CONTENT, Note, OWNER, PLACE, REVISION, Record, RecordError};
 
 /// The members of what `record list --json` and `record show --json` print, besides the content.
 const OF_REVISION: [&str; 8] = ["type", "key", "name", "owner", "revision", "cancelled", "links", "transaction"];
@@ -19,6 +19,25 @@ pub fn opened(mut line: Value) -> Value {
         members.extend([(REVISION.into(), line["revision"].take()), (OWNER.into(), line["owner"].take())]);
     }
     record
+}
+
+/// Refuses a row that shows itself to be an export of private content.
+pub fn check_public(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {
+    if !is_private(value) {
+        return Ok(());
+    }
+    let what = "it is an export of a private record, and all members would see it for ever; name its holders with \
+                --private-to, or remove it from the file";
+    Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
+}
+
+/// Looks at an exported record, a row of a view or a statement, a transaction, or a block.
+fn is_private(line: &Value) -> bool {
+    (line["holders"].is_array() && has_record(line))
+        || (!line["_holders"].is_null() && line["_holders"] != "")
+        || (line["operation"]["private"]["holders"].is_array() && !line[CONTENT].is_null())
+        || line.get("transaction").is_some_and(is_private)
+        || line["transactions"].as_array().is_some_and(|all| all.iter().any(is_private))
 }
 
 /// What to say about a file that begins with this value.
@@ -47,6 +66,31 @@ mod tests {
     use crate::{Format, Options, look, stream};
 
     #[test]
+    fn private_export_is_read_only_if_that_is_allowed() {
+        let mut record = json!({"author": {"organisation": "O"}, "content": {"kg": 4}, "holders": ["O"]});
+        PLACE.into_iter().filter(|name| *name != "author").for_each(|name| record[name] = json!(1));
+        let transaction = json!({"operation": {"private": {"holders": ["O"]}}, "content": 4});
+        let lines = [
+            record,
+            json!({"transactions": [transaction]}),
+            json!({"transaction": transaction}),
+            json!({"_holders": ["O"]}),
+        ];
+        let files = lines.map(|line| (Format::JsonLines, format!("{}\n{line}", json!({"holders": ["Ann"]}))));
+        for (format, text) in files.into_iter().chain([(Format::Table, "kg,_holders\n3,\n4,O\n".into())]) {
+            for allows_private in [false, true] {
+                let (mut file, options) = (Cursor::new(text.clone()), Options { allows_private, ..Options::default() });
+                let (layout, _) = look(&mut file, "f", format, &options).unwrap();
+                file.set_position(0);
+                let piped = (format == Format::JsonLines).then(|| stream(file.clone(), "f", format, allows_private));
+                for records in piped.into_iter().chain([layout.records(file)]) {
+                    assert_eq!(Vec::from_iter(records.map(|record| record.is_ok())), [true, allows_private], "{text}");
+                }
+            }
+        }
+    }
+
+    #[test]
     fn exported_json_is_read_as_its_records() {
         let line = |names: &[&str]| {
             let own = [("author", json!({"organisation": "O"})), (CONTENT, json!({"kg": 4}))];
@@ -61,7 +105,7 @@ mod tests {
             let mut file = Cursor::new(line(names).to_string());
             let (layout, notes) = look(&mut file, "f", Format::JsonLines, &Options::default()).unwrap();
             assert_eq!(notes, Vec::from_iter(note));
-            for mut records in [layout.records(file.clone()), stream(file, "f", Format::JsonLines)] {
+            for mut records in [layout.records(file.clone()), stream(file, "f", Format::JsonLines, false)] {
                 assert_eq!(records.next().unwrap().unwrap().value, record);
             }
         }

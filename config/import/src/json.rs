@@ -11,9 +11,14 @@ use crate::{
     exact::{self, ExactError},
 };
 
-pub fn records(text: impl Read + Send + 'static, file: &str, format: Format) -> Records {
-    let open = |record: Result<Record, _>| {
-        record.map(|Record { place, value }| Record { place, value: envelope::opened(value) })
+pub fn records(text: impl Read + Send + 'static, file: &str, format: Format, allows_private: bool) -> Records {
+    let name = file.to_owned();
+    let open = move |record: Result<Record, RecordError>| {
+        let record = record?;
+        if !allows_private {
+            envelope::check_public(&record, &name)?;
+        }
+        Ok(Record { place: record.place, value: envelope::opened(record.value) })
     };
     match format {
         Format::JsonLines => Box::new(Lines::new(text, file.into()).map(open)),

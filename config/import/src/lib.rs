@@ -334,6 +334,7 @@ pub type SiftedRecords = Box<dyn Iterator<Item = Result<PartialRecord, RecordErr
 pub struct Layout {
     file: String,
     plan: Plan,
+    allows_private: bool,
 }
 
 #[derive(Clone)]
@@ -360,17 +361,19 @@ pub fn look(
             (Plan::Json { format, encoding: found.encoding }, found.note().into_iter().chain(export).collect())
         }
     };
-    Ok((Layout { file: file.into(), plan }, notes))
+    Ok((Layout { file: file.into(), plan, allows_private: options.allows_private }, notes))
 }
 
 impl Layout {
     /// Reads the records. `source` is the same file, at its start.
     pub fn records(&self, source: impl Read + Send + 'static) -> Records {
         match &self.plan {
-            Plan::Json { format, encoding } => json::records(Utf8Reader::new(source, encoding), &self.file, *format),
-            Plan::Table(plan) => {
+            Plan::Json { format, encoding } => {
+                json::records(Utf8Reader::new(source, encoding), &self.file, *format, self.allows_private)
+            }
+            Plan::Table(_) => {
                 let file = self.file.clone();
-                Box::new(plan.sifted(source, &file).map(move |sifted| sifted?.into_record(&file)))
+                Box::new(self.sifted(source).map(move |sifted| sifted?.into_record(&file)))
             }
         }
     }
@@ -381,7 +384,13 @@ impl Layout {
             Plan::Json { .. } => {
                 Box::new(self.records(source).map(|record| Ok(PartialRecord { record: record?, refused: Vec::new() })))
             }
-            Plan::Table(plan) => plan.sifted(source, &self.file),
+            Plan::Table(plan) if self.allows_private => plan.sifted(source, &self.file),
+            Plan::Table(plan) => {
+                let (rows, file) = (plan.sifted(source, &self.file), self.file.clone());
+                Box::new(
+                    rows.map(move |row| row.and_then(|row| envelope::check_public(&row.record, &file).map(|()| row))),
+                )
+            }
         }
     }
 
@@ -434,6 +443,6 @@ fn complete(row: &mut Value, current: &Value, paths: &[&[String]]) {
 }
 
 /// Reads JSON or JSON lines from a stream, without looking at the whole first.
-pub fn stream(source: impl Read + Send + 'static, file: &str, format: Format) -> Records {
-    json::records(Utf8Reader::by_its_beginning(source), file, format)
+pub fn stream(source: impl Read + Send + 'static, file: &str, format: Format, allows_private: bool) -> Records {
+    json::records(Utf8Reader::by_its_beginning(source), file, format, allows_private)
 }

@@ -32,4 +32,7 @@ test("a record without the fields of the table is exported whole", () => {
   assert.ok(heading.endsWith(",result,price,content\n"), heading);
   assert.ok(line.endsWith(`,ok,,"{""Datum"":""2026-12-23"",""Menge"":5}"\n`), line);
   assert.ok(lines(false)[0].endsWith(",result,price\n"), "who chose the columns gets these");
+  transaction.operation = { private: { holders: ["Org01"] } };
+  const [held] = new Writer("records", "jsonl", [], true).lines(found);
+  assert.deepEqual(JSON.parse(held).holders, ["Org01"], "so that it is not published by mistake");
 });

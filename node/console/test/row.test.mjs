@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { bundled } from "./bundled.mjs";
 
 const { textAt, withCells } = await bundled(`export { textAt, withCells } from "./screens/submit/row.js"`);
+const { completed } = await bundled(`export { completed } from "./screens/submit/sheet.js"`);
 
 const columns = [
   { name: "lot", kind: "number" },
@@ -24,6 +25,14 @@ test("a cell that no record can hold leaves the others as they were", () => {
   assert.deepEqual([textAt(refused, columns[0]), textAt(refused, columns[1])], ["12345678901234567890123", "Beta"]);
   const corrected = withCells(reader, columns, refused, new Map([["lot", "8"]]));
   assert.deepEqual([corrected.value, corrected.fault], [{ lot: 8, buyer: "Beta" }, null]);
+});
+
+test("an empty cell is no change to an empty text, but a written null is", () => {
+  const nullable = ["kept", "cleared", "lab.town"].map((name) => ({ path: name.split("."), hasEmptyNulls: true }));
+  const columns = [...nullable, { name: "written" }, { path: ["lab", "room"] }];
+  const record = { kept: "", cleared: "x", written: "", lab: { town: "", room: "", street: "High" } };
+  const row = { kept: null, cleared: null, written: null, lab: { town: null } };
+  assert.deepEqual(completed(row, record, columns), { ...record, cleared: null, written: null });
 });
 
 test("a number that people read in two ways is refused", () => {

@@ -67,7 +67,7 @@ type Rows = (u64, Option<u64>);
 
 impl InputFlags {
     /// The options, with the schema of the record type.
-    pub fn options(&self, schema: Option<&Value>) -> Result<Options, ClientError> {
+    pub fn options(&self, schema: Option<&Value>, allows_private: bool) -> Result<Options, ClientError> {
         let (text, number) = (self.text.concat(), self.number.concat());
         if let Some(both) = text.iter().find(|name| number.contains(name)) {
             return Err(ClientError::Usage(format!("column {both:?} is named by --text and by --number; say which")));
@@ -85,6 +85,7 @@ impl InputFlags {
             dates: self.dates,
             offset: self.utc_offset.clone(),
             schema: schema.map(Fields::of),
+            allows_private,
         })
     }
 }
@@ -107,7 +108,7 @@ pub fn check(file: &InputFile, looked: &Layout, wanted: &Requirements) -> Result
 pub fn checked(path: &Path) -> Result<Records, ClientError> {
     let file = match input::open(path, None)? {
         Input::File(file) => file,
-        Input::Stream(pipe) => return Ok(pipe.records()),
+        Input::Stream(pipe) => return Ok(pipe.records(false)),
     };
     let looked = look(&file, &Options::default())?;
     check(&file, &looked, &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() })?;

@@ -69,6 +69,8 @@ pub struct Options {
     pub offset: Option<Offset>,
     /// The fields of the record type. Their columns may be missing.
     pub schema: Option<Fields>,
+    /// Whether exports of private records are read: they stay private, or the user insists.
+    pub allows_private: bool,
 }
 
 /// A column of a table that is read.
@@ -78,6 +80,8 @@ pub struct ReadColumn {
     /// The field, after the objects that it is within.
     pub path: Vec<String>,
     pub kind: Kind,
+    /// Whether an empty cell is read as `null`.
+    pub has_empty_nulls: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -194,8 +198,13 @@ pub fn look_at_sheet(
 impl Plan {
     pub fn columns(&self) -> Vec<ReadColumn> {
         let read = self.layout.columns.iter().filter(|column| column.is_read());
-        read.map(|one| ReadColumn { heading: one.heading.clone(), path: one.target.path.clone(), kind: one.kind })
-            .collect()
+        read.map(|one| ReadColumn {
+            heading: one.heading.clone(),
+            path: one.target.path.clone(),
+            kind: one.kind,
+            has_empty_nulls: one.has_empty_nulls(),
+        })
+        .collect()
     }
 
     /// An empty cell that was read as `null` is no change to an empty text.

@@ -49,10 +49,10 @@ impl Submit {
             Input::Stream(_) if !attached.is_empty() => {
                 return Err(ClientError::Usage("--attach takes a record from a file, not from a pipe".into()).into());
             }
-            Input::Stream(pipe) => return Ok(Some((pipe.records(), None))),
+            Input::Stream(pipe) => return Ok(Some((pipe.records(self.allows_private()), None))),
         };
         let content = schema.as_ref().and_then(|schema| schema.content().to_json().ok());
-        let mut options = self.reading.options(content.as_ref())?;
+        let mut options = self.reading.options(content.as_ref(), self.allows_private())?;
         options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
         let looked = look(&opened, &options)?;
         let is_small = self.group() == 1 && self.private_to.is_empty();

@@ -134,6 +134,11 @@ impl Submit {
         self.wait || self.blocks || self.receipts.is_some() || self.propose
     }
 
+    /// Whether the input may be an export of private records.
+    pub fn allows_private(&self) -> bool {
+        self.insist || !self.private_to.is_empty()
+    }
+
     /// How many records without a key share a transaction.
     pub fn group(&self) -> usize {
         self.records_per_transaction.unwrap_or(1)

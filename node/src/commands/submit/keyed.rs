@@ -70,7 +70,8 @@ impl Submit {
     ) -> Result<(), Failure> {
         let (name, record_type) = of;
         self.check_flags(name)?;
-        let layout = look(file, &self.reading.options(record_type.schema.content().to_json().ok().as_ref())?)?;
+        let schema = record_type.schema.content().to_json().ok();
+        let layout = look(file, &self.reading.options(schema.as_ref(), self.allows_private())?)?;
         let holders = Holders { names: self.holders(&session.user.identity), attached };
         let holders = Some(&holders).filter(|holders| !holders.names.is_empty());
         if holders.is_some() {

@@ -27,8 +27,8 @@ pub struct Pipe {
 
 impl Pipe {
     /// Each record is taken as it arrives.
-    pub fn records(self) -> Records {
-        stream(self.source, &self.name, Format::JsonLines)
+    pub fn records(self, allows_private: bool) -> Records {
+        stream(self.source, &self.name, Format::JsonLines, allows_private)
     }
 }
 

@@ -31,7 +31,7 @@ pub struct ReadOptions {
 
 impl ReadOptions {
     /// The options, with the fields of the record type.
-    pub fn options(self, schema: Option<Fields>) -> Result<Options, String> {
+    pub fn options(self, schema: Option<Fields>, allows_private: bool) -> Result<Options, String> {
         let of = |names: Vec<String>, kind| names.into_iter().map(move |name| (name, kind));
         let encoding = self.encoding.map(|name| text::encoding(&name).ok_or(format!("no encoding is named {name:?}")));
         let separator =
@@ -48,6 +48,7 @@ impl ReadOptions {
             dates: self.dates.map(|order| order.parse()).transpose()?,
             offset: self.offset.map(|offset| offset.parse()).transpose()?,
             schema,
+            allows_private,
         })
     }
 }

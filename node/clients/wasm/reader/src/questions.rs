@@ -105,11 +105,13 @@ impl Reader {
     fn open(&mut self, name: &str, reading: ReadOptions) -> Result<Value, Refusal> {
         let file = self.file.clone().ok_or_else(|| "there is no file".to_owned())?;
         let schema = self.wanted.schema.as_ref().and_then(|schema| schema.content().to_json().ok());
-        let options = reading.options(schema.as_ref().map(Fields::of))?;
+        let options = reading.options(schema.as_ref().map(Fields::of), self.wanted.private.is_some())?;
         let (looked, notes) = look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;
         self.is_typed = options.schema.is_some() && looked.fields().is_some();
         self.records = Some(looked.sifted(Cursor::new(file)));
-        let columns = looked.columns().into_iter().map(|ReadColumn { heading, path, kind }| json!({ "name": path.join("."), "heading": heading, "kind": named(kind) }));
+        let columns = looked.columns().into_iter().map(|ReadColumn { heading, path, kind, has_empty_nulls }| {
+ json!({ "name": path.join("."), "heading": heading, "kind": named(kind), "hasEmptyNulls": has_empty_nulls })
+});
         let notes = notes.iter().map(ToString::to_string);
         Ok(json!({ "columns": columns.collect::<Vec<_>>(), "notes": notes.collect::<Vec<_>>() }))
     }

@@ -22,7 +22,10 @@ fn opened(name: &str, file: &str, schema: Value) -> (Reader, Value) {
 fn bad_rows_stand_among_the_good_ones() {
     let schema = json!({"properties": {"price": {"type": "number", "exclusiveMinimum": 0}}});
     let (mut reader, answer) = opened("trades.csv", "ISIN,price\nA,27.0\nB,-1\nC,much\n", schema);
-    assert_eq!(answer["columns"][1], json!({"name": "price", "heading": "price", "kind": "number"}));
+    assert_eq!(
+        answer["columns"][1],
+        json!({"name": "price", "heading": "price", "kind": "number", "hasEmptyNulls": false})
+    );
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
     assert_eq!(rows[0], json!({"place": "line 2", "value": {"ISIN": "A", "price": 27}, "cells": [], "fault": null}));
     assert_eq!(rows[1]["fault"], "at /price: must be > 0 but got -1");
@@ -38,9 +41,21 @@ fn tables_meet_their_type_as_in_submit() {
     assert!(answer["notes"][0].as_str().unwrap().contains(r#""WEIGHT" is "kg""#), "{answer}");
     let reading = json!({"map": [["Chargen", "lots"], ["x", ""]], "dates": "dmy", "offset": "Z"});
     let answer = ask(&mut reader, json!({"open": {"name": "lots.csv", "reading": reading}}));
-    assert_eq!(answer["columns"][1], json!({"name": "lots", "heading": "Chargen", "kind": "json"}));
+    assert_eq!(
+        answer["columns"][1],
+        json!({"name": "lots", "heading": "Chargen", "kind": "json", "hasEmptyNulls": false})
+    );
     let row = &ask(&mut reader, json!({"next": {"count": 2}}))[0];
     assert_eq!((&row["value"], &row["_revision"]), (&json!({"kg": 5, "lots": ["L-1", "L-2"]}), &json!(3)));
+}
+
+#[test]
+fn private_rows_and_empty_nulls_are_marked() {
+    let schema = json!({"properties": {"note": {"type": ["string", "null"]}}, "required": ["note"]});
+    let (mut reader, answer) = opened("deals.csv", "note,_holders\n,Org01\n", schema);
+    assert_eq!(answer["columns"][0]["hasEmptyNulls"], true);
+    let rows = ask(&mut reader, json!({"next": {"count": 1}}));
+    assert!(rows[0]["fault"].as_str().unwrap().contains("export of a private record"));
 }
 
 #[test]

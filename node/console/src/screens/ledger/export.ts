@@ -49,7 +49,8 @@ export class Writer {
       .filter(({ record }) => record !== undefined)
       .map(({ index, edit, record: content }) => {
         const type = (edit ?? operation.record ?? operation.private)?.type ?? null;
-        const row = { height, position, index, created, id, author, type, result, content };
+        const held = operation.private && { holders: operation.private.holders };
+        const row = { height, position, index, created, id, author, type, ...held, result, content };
         if (this.format === "jsonl") return `${writeJson(row)}\n`;
         const fields = this.columns.map((column) => valueAt(content, column));
         if (this.isWhole) fields.push(writeJson(content));

@@ -32,6 +32,8 @@ export interface Column {
   /** Where its field stands, if that is in another. */
   readonly path?: readonly string[];
   readonly kind: "text" | "number" | "boolean" | "json";
+  /** Whether an empty cell is read as `null`. */
+  readonly hasEmptyNulls?: boolean;
 }
 
 /** A record, as it would be signed. */

@@ -41,32 +41,35 @@ export function optionsOf({ columns, insist }: Sheet): { fields?: readonly strin
 export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly Row[]): Promise<readonly Verdict[]> {
   const records = recordsOf(ledger, sheet);
   const contents = rows.map(({ value }) => value as Fields);
-  const paths = sheet.columns.map(pathOf);
   const ask = (contents: readonly Fields[]) => {
     const asked = rows.map(({ _revision, _owner }, at) => ({ ...contents[at], _revision, _owner }));
     return records.compare(asked, optionsOf(sheet));
   };
   let verdicts = await ask(contents);
-  if (paths.some(({ length }) => length > 1)) {
-    // Nodes replace a group of fields whole. The table may have only some of them, such as `address.city`.
-    for (const [at, { changes = [] }] of verdicts.entries()) {
-      const groups = changes.filter(({ field }) => paths.some((path) => path.length > 1 && path[0] === field));
-      const before = Object.fromEntries(groups.map(({ field, from }) => [field, from]));
-      contents[at] = completed(contents[at], before, paths);
+  // Nodes replace a field whole. The table may have only a part of it, such as `address.city`, or `null` for an empty cell.
+  const columns = sheet.columns.filter((column) => pathOf(column).length > 1 || column.hasEmptyNulls);
+  const fields = fieldsOf(columns);
+  const changed = verdicts.map(({ changes = [] }) => changes.filter(({ field }) => fields.includes(field)));
+  if (changed.some(({ length }) => length > 0)) {
+    for (const [at, changes] of changed.entries()) {
+      const before = Object.fromEntries(changes.map(({ field, from }) => [field, from]));
+      contents[at] = completed(contents[at], before, sheet.columns);
     }
     verdicts = await ask(contents);
   }
   return verdicts.map((verdict, at) => ({ ...verdict, content: contents[at] ?? {} }));
 }
 
-/** A row, with what a record has that none of the paths leads to. */
-function completed(row: unknown, record: unknown, paths: readonly (readonly string[])[]): Fields {
+/** A row, with what a record has that no column leads to, and with its empty texts where cells are empty. */
+export function completed(row: unknown, record: unknown, columns: readonly Column[], depth = 0): Fields {
   const fields = new Map(isObject(row) ? Object.entries(row) : []);
   for (const [name, value] of isObject(record) ? Object.entries(record) : []) {
-    const within = paths.flatMap(([first, ...rest]) => (first === name ? [rest] : []));
-    if (within.length === 0 && !fields.has(name)) fields.set(name, value);
-    if (within.length === 0 || within.some(({ length }) => length === 0)) continue;
-    const group = completed(fields.get(name), value, within);
+    const within = columns.filter((column) => pathOf(column)[depth] === name);
+    const own = within.find((column) => pathOf(column).length === depth + 1);
+    const isEmpty = !fields.has(name) || (own?.hasEmptyNulls && fields.get(name) === null);
+    if (isEmpty && (within.length === 0 || value === "")) fields.set(name, value);
+    if (within.length === 0 || own) continue;
+    const group = completed(fields.get(name), value, within, depth + 1);
     if (Object.keys(group).length > 0) fields.set(name, group);
   }
   return Object.fromEntries(fields);

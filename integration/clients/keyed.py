@@ -85,8 +85,10 @@ class Keyed(unittest.TestCase):
         # Four fit into a transaction. The first and the last name each other.
         named = enumerate([5, 4, 0, 0, 3, 0])
         rows = [{"number": f"F-{at}", "after": f"F-{other}", "note": "x" * 60_000} for at, other in named]
+        self.third.records(SHIPMENT).load([{"number": "F-4"}])
         report = self.shipments.load(rows)
         self.assertEqual((report.new, len(report.transactions)), (6, 2))
+        self.assertEqual([link["owner"] for link in self.shipments.get("F-1")["links"]], ["Org01"])
         self.refusal(self.shipments, [{"number": "F-6", "after": "F-7"}], ["0 bad-reference"])
 
     def test_loser_of_a_race_does_not_amend_the_winner(self) -> None:

@@ -379,4 +379,18 @@ fn rows_load_in_any_order(chain: &Chain) {
     chain.run("farmer", "export records --type lot --out ./lots.jsonl", 0, &[]);
     chain.write("last.jsonl", chain.read("lots.jsonl").lines().last().expect("a record"));
     chain.run("farmer", "submit ./last.jsonl --type lot", 0, &["it is an export", "0 new, 1 unchanged"]);
+
+    let mut private: Value = serde_json::from_str(&chain.read("last.jsonl")).expect("JSON");
+    private["holders"] = json!(["Farm", "Mill"]);
+    chain.write("private.jsonl", private);
+    chain.run("farmer", "submit ./private.jsonl", 2, &["export of a private record"]);
+    chain.run("farmer", "submit ./private.jsonl --type lot", 2, &["export of a private record"]);
+    chain.run("farmer", "submit ./private.jsonl --private-to Mill --check", 0, &["1 record can be submitted"]);
+
+    // The farm has T-1 and T-2. The mill brings a T-1 of its own.
+    chain.write("own.csv", "number,product,kg,made,made_from\nU-1,rye,1,2026-08-03,T-1\nT-1,rye,1,2026-08-03,T-2\n");
+    chain.run("miller", "submit ./own.csv --type lot --records-per-transaction 1", 0, &["2 new"]);
+    for (name, owner) in [("lot U-1@Mill", "Mill"), ("lot T-1@Mill", "Farm")] {
+        assert_eq!(chain.record(name)["links"][0]["owner"], owner, "{name}");
+    }
 }

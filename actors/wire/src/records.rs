@@ -258,6 +258,10 @@ pub struct ComparedRow {
     /// `name` of a row of the sheet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaits: Vec<String>,
+    /// Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records.
+    /// If it has one, commit that before this row, or with it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub follows: Vec<String>,
     /// For `refused`: why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<Objection>,

@@ -130,6 +130,8 @@ pub struct Comparison {
     pub verdict: Verdict,
     /// The records of its own type that it names, and that are not there. Other rows must bring them.
     pub awaits: Vec<RecordId>,
+    /// Like `awaits`, but other organisations have these keys, so no row need bring them.
+    pub follows: Vec<RecordId>,
     /// About how many bytes were read for it.
     pub read: usize,
 }
@@ -148,6 +150,7 @@ impl<T: Revisions> Sheet<'_, T> {
                     kept: vec![],
                     verdict: Verdict::Refused(error),
                     awaits: vec![],
+                    follows: vec![],
                     read: 0,
                 });
             }
@@ -167,25 +170,31 @@ impl<T: Revisions> Sheet<'_, T> {
             verdict => verdict,
         };
         let is_open = matches!(verdict, Verdict::New(_) | Verdict::Changed(_)) && !self.cancel;
-        let awaits = if is_open { self.awaited(&creation, &row.content)? } else { vec![] };
+        let [awaits, follows] = if is_open { self.awaited(&creation, &row.content)? } else { Default::default() };
         let amended = current.as_ref().filter(|_| is_open);
         let kept = amended
             .map(|current| self.respelled(row, &json(&current.content), &json(&row.content)))
             .unwrap_or_default();
-        Ok(Comparison { id: Some(id), current, changes, kept, verdict, awaits, read: read.get() })
+        Ok(Comparison { id: Some(id), current, changes, kept, verdict, awaits, follows, read: read.get() })
     }
 
-    fn awaited(&self, edit: &Edit, content: &Content) -> Result<Vec<RecordId>, T::Error> {
+    /// The `awaits` and `follows` of a row.
+    fn awaited(&self, edit: &Edit, content: &Content) -> Result<[Vec<RecordId>; 2], T::Error> {
         let ((own_type, _, rules), owner) = (self.record_type, edit.owner(self.author));
-        let (named, mut awaited) = (references(rules, content).unwrap_or_default(), Vec::new());
-        for reference in named.into_iter().filter(|(_, target, _)| *target == own_type) {
-            let found = self.table.check_references(vec![reference.clone()], edit, (owner, &[]), self.registry)?;
-            if let Err(EditRefusal::NoTarget { .. }) = found {
-                let (key, named_owner) = split_name(&reference.2, rules, self.registry);
-                awaited.push(RecordId::new(own_type, rules, key.into(), named_owner.as_ref().unwrap_or(owner)));
+        let (named, mut awaits, mut follows) = (references(rules, content).unwrap_or_default(), Vec::new(), Vec::new());
+        for (field, _, name) in named.into_iter().filter(|(_, target, _)| *target == own_type) {
+            let is_missing = |name| {
+                let found =
+                    self.table.check_references(vec![(field, own_type, name)], edit, (owner, &[]), self.registry);
+                found.map(|found| matches!(found, Err(EditRefusal::NoTarget { .. })))
+            };
+            let (key, named_owner) = split_name(&name, rules, self.registry);
+            let id = RecordId::new(own_type, rules, key.into(), named_owner.as_ref().unwrap_or(owner));
+            if is_missing(id.name())? {
+                if is_missing(name)? { awaits.push(id) } else { follows.push(id) }
             }
         }
-        Ok(awaited)
+        Ok([awaits, follows])
     }
 
     fn cancellation(&self, row: &Row, current: &Revision) -> Verdict {

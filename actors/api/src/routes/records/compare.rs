@@ -190,7 +190,7 @@ struct Signers {
 type Signing = Result<Signers, Objection>;
 
 fn shown(
-    Comparison { id, current, changes, kept, verdict, awaits, .. }: Comparison,
+    Comparison { id, current, changes, kept, verdict, awaits, follows, .. }: Comparison,
     sign: impl Fn(&[Demand]) -> Signing,
 ) -> ComparedRow {
     let passed = |status| row_of(status, Ok(Signers::default()));
@@ -202,9 +202,18 @@ fn shown(
         Verdict::Cancelled => passed(RowStatus::Cancelled),
         Verdict::Refused(error) => row_of(RowStatus::Refused, Err(objection(error.kind(), &error))),
     };
-    let (name, awaits) = (id.as_ref().map(RecordId::name), awaits.iter().map(RecordId::name).collect());
+    let name = id.as_ref().map(RecordId::name);
+    let [awaits, follows] = [awaits, follows].map(|ids| ids.iter().map(RecordId::name).collect());
     let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
-    ComparedRow { name, current: current.map(|(id, current)| Record::new(id, current)), changes, kept, awaits, ..row }
+    ComparedRow {
+        name,
+        current: current.map(|(id, current)| Record::new(id, current)),
+        changes,
+        kept,
+        awaits,
+        follows,
+        ..row
+    }
 }
 
 fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
@@ -221,6 +230,7 @@ fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
         needs,
         waits_for,
         awaits: vec![],
+        follows: vec![],
         refusal,
         private,
     }

@@ -13,7 +13,8 @@ Group = list[Change]
 def batches_of(changes: Sequence[Change]) -> list[list[Group]]:
     """Put each row after those that it names, and rows that need the same signatures together."""
     by_name = {change.verdict["name"]: at for at, change in enumerate(changes)}
-    named = [[by_name[name] for name in change.verdict.get("awaits", []) if name in by_name] for change in changes]
+    targets = (change.verdict.get("awaits", []) + change.verdict.get("follows", []) for change in changes)
+    named = [[by_name[name] for name in names if name in by_name] for names in targets]
     batches: list[list[Group]] = []
     batch_of = [0] * len(changes)
     latest: dict[frozenset[str], int] = {}

@@ -216,6 +216,10 @@ impl<'a> Load<'a> {
                 conflict = conflict.or(outcome.conflict);
                 error.replace_with(|first| first.take().or(outcome.error));
                 progress.update(done, total, "loaded");
+                // Without the rows that failed, a key in a later row could mean another organisation's record.
+                if in_order && conflict.is_some() {
+                    break;
+                }
             }
             idle = if done == before { idle + 1 } else { 0 };
             match (error.take(), conflict) {
@@ -252,7 +256,7 @@ impl Sender<'_> {
             return self.send_private(holders, edits, (&rows, &verdicts), outcome).await;
         }
         batches.reverse();
-        while let Some(mut batch) = batches.pop() {
+        while let Some(mut batch) = batches.pop().filter(|_| !self.in_order || outcome.conflict.is_none()) {
             let members = || batch.iter().flatten().map(|nth| &edits[*nth]);
             match self.commit(members().map(|(_, one)| one.edit.clone()).collect(), batch.len() > 1).await? {
                 Some(fate) => {

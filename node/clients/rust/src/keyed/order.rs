@@ -35,7 +35,9 @@ pub fn groups(named: &[Vec<usize>]) -> Vec<Vec<usize>> {
 /// one organisation's node do not hold up the others.
 pub fn batches(rows: &[&ComparedRow]) -> Vec<Vec<Vec<usize>>> {
     let by_name: BTreeMap<_, _> = rows.iter().enumerate().map(|(at, row)| (row.name.as_ref(), at)).collect();
-    let named = |row: &&ComparedRow| row.awaits.iter().filter_map(|name| by_name.get(&Some(name)).copied()).collect();
+    let named = |row: &&ComparedRow| {
+        row.awaits.iter().chain(&row.follows).filter_map(|name| by_name.get(&Some(name)).copied()).collect()
+    };
     let named: Vec<Vec<usize>> = rows.iter().map(named).collect();
     let (mut batches, mut batch_of, mut latest) = (Vec::new(), vec![0; rows.len()], BTreeMap::new());
     for group in groups(&named) {
@@ -63,7 +65,8 @@ mod tests {
         let rows = [("c", "b", "X"), ("b", "a", "Y"), ("a", "a", "X"), ("d", "e", "X"), ("e", "d", "X")];
         let rows: [ComparedRow; 5] = rows.map(|(name, named, signer)| {
             let needs = json!([{"organisation": signer, "role": "peer"}]);
-            serde_json::from_value(json!({"status": "new", "name": name, "awaits": [named], "needs": needs})).unwrap()
+            let list = if name == "b" { "follows" } else { "awaits" };
+            serde_json::from_value(json!({"status": "new", "name": name, list: [named], "needs": needs})).unwrap()
         });
         assert_eq!(json!(batches(&rows.each_ref())), json!([[[2]], [[1]], [[0], [3, 4]]]));
         let chain: Vec<_> = (1..100_000).map(|next| vec![next]).chain([vec![]]).collect();

@@ -101,6 +101,7 @@ impl Sheet<'_> {
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
         let total = self.count()?;
         let (mut survey, mut names, mut awaited) = (Survey::default(), BTreeMap::new(), Vec::new());
+        let mut followed = Vec::new();
         let mut sizes: Vec<(Place, usize)> = Vec::new();
         let compare = async |page: Result<Vec<Row>, RecordError>| {
             let mut rows = page?;
@@ -120,6 +121,7 @@ impl Sheet<'_> {
                     survey.first.push(value);
                 }
                 awaited.extend(verdict.awaits.iter().map(|name| (number, name.clone())));
+                followed.extend(verdict.follows.iter().map(|name| (number, digest(name))));
                 let first = verdict.name.as_deref().map(|name| *names.entry(digest(name)).or_insert(number));
                 match first.filter(|first| *first != number) {
                     Some(first) => {
@@ -131,7 +133,7 @@ impl Sheet<'_> {
             }
             progress.update(survey.open.len() as u64, total, "compared");
         }
-        let mut links = Vec::new();
+        let mut links = Vec::from_iter(followed.iter().filter_map(|(number, name)| Some((*number, *names.get(name)?))));
         for (number, name) in awaited {
             if let Some(target) = names.get(&digest(&name)) {
                 links.push((number, *target));

@@ -8,7 +8,8 @@ type Group = Change[];
 /** Puts each row after those that it names, and rows that need the same signatures together. */
 export function batchesOf(changes: readonly Change[]): Group[][] {
   const byName = new Map(changes.map((change) => [change.verdict.name, change]));
-  const named = ({ verdict }: Change) => (verdict.awaits ?? []).flatMap((name) => byName.get(name) ?? []);
+  const named = ({ verdict: { awaits = [], follows = [] } }: Change) =>
+    [...awaits, ...follows].flatMap((name) => byName.get(name) ?? []);
   const batches: Group[][] = [];
   const [batchOf, latest] = [new Map<Change, number>(), new Map<string, number>()];
   for (const group of groupsOf(changes, named)) {

@@ -37,7 +37,7 @@ fn is_private(line: &Value) -> bool {
         || (!line["_holders"].is_null() && line["_holders"] != "")
         || (line["operation"]["private"]["holders"].is_array() && !line[CONTENT].is_null())
         || line.get("transaction").is_some_and(is_private)
-        || line["transactions"].as_array().is_some_and(|all| all.iter().any(is_private))
+        || line[CONTENT].as_array().is_some_and(|all| all.iter().any(is_private))
 }
 
 /// What to say about a file that begins with this value.
@@ -72,7 +72,7 @@ mod tests {
         let transaction = json!({"operation": {"private": {"holders": ["O"]}}, "content": 4});
         let lines = [
             record,
-            json!({"transactions": [transaction]}),
+            json!({"content": [transaction]}),
             json!({"transaction": transaction}),
             json!({"_holders": ["O"]}),
         ];

@@ -147,6 +147,9 @@ export class Load {
   }
 
   async #send(part: Part): Promise<void> {
+    // Without the rows that failed, a key could mean another organisation's record.
+    const mustWait = this.#again.length > 0 && part.some(({ verdict }) => verdict.follows);
+    if (mustWait) return this.#putOff(part, this.#conflict);
     const { endorsers = [], attachments } = this.options;
     const how = { endorsers: waitsFor(part) ? endorsers : [], ...(attachments && { attachments }) };
     try {

@@ -105,6 +105,10 @@ class AsyncLoad:
         await self._settle()
 
     async def _send(self, part: Part) -> None:
+        # Without the rows that failed, a key could mean another organisation's record.
+        if self._again and any(change.verdict.get("follows") for change in part):
+            self._again += [change.row for change in part]
+            return
         endorsers = self.endorsers if part[0].verdict.get("waits_for") else ()
         try:
             if self._is_proposed(part):

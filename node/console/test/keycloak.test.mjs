@@ -9,7 +9,7 @@ import { join as joinPath } from "node:path";
 import { test } from "node:test";
 
 import { launch, openByLink, skip } from "./browser.mjs";
-import { button, confirm, deliver, device, invite, putAway } from "./devices.mjs";
+import { button, confirm, deliver, device, heading, invite, putAway } from "./devices.mjs";
 import { ADMIN, DOOR, dissolve, found, place, port, until } from "./lone-node.mjs";
 import { ask } from "./requests.mjs";
 
@@ -81,7 +81,7 @@ test("a person comes in by Keycloak, and a program by its token", { skip }, asyn
   await deliver(page, "clerk");
   // Keycloak's session ends, too, so it asks for the password again.
   await button(page, "Sign out").click();
-  await page.getByText("You are logged out").waitFor();
+  await heading(page, "You are logged out").waitFor();
   await page.goto(DOOR);
   await signIn();
   await deliver(page, "clerk");

@@ -326,6 +326,7 @@ fn loser_of_a_race_leaves_the_winner_alone(chain: &Chain) {
             record_type,
             amend: true,
             insist: false,
+            accept_keys: false,
             holders: None,
             documents: &[],
         };
@@ -360,7 +361,10 @@ fn two_at_once_load_each_row_once(chain: &Chain) {
 fn suspicious_keys_are_created_only_on_purpose(chain: &Chain) {
     let odd = format!("{LOTS}Cafe\u{301},rye,1,2026-08-03\n4.01235E+12,rye,1,2026-08-03\n");
     chain.load(&odd, "", 2, &["NFC", "a spreadsheet has rounded", "2 records with a suspicious key"]);
-    chain.load(&odd, "--insist", 0, &["2 new"]);
+    let keys = (0..1_000).map(|number| format!("F-{number},rye,1,2026-08-03\n"));
+    let apart = format!("{LOTS}007,rye,1,2026-08-03\n{}7,rye,1,2026-08-03\n", String::from_iter(keys));
+    chain.load(&apart, "--check", 2, &["has a key that looks the same", "--accept-keys"]);
+    chain.load(&odd, "--accept-keys", 0, &["2 new"]);
     chain.load(&odd.replace(",1,", ",2,"), "--amend", 0, &["2 amended"]);
     let lot = json!({"number": "Café", "product": "rye", "kg": 1, "made": "2026-08-03"});
     chain.write("twin.json", json!([{"type": "lot", "create": lot}]));

@@ -174,7 +174,7 @@ kinds! {
     /// A row would be public, and its organisation holds a private record with its key.
     HeldPrivately("held-privately", 409, REFUSED) => "Name the holders. To publish it for ever, insist.",
     /// A row's new key looks like another key, or like one that a spreadsheet has damaged.
-    SuspiciousKey("suspicious-key", 409, REFUSED) => "Correct the key. If it is meant, insist.",
+    SuspiciousKey("suspicious-key", 409, REFUSED) => "Correct the key. If it is meant, set accept_keys.",
     /// An amendment changes a field that the type fixes.
     FixedField("fixed-field", 422, REFUSED) => "Leave it as it is, or cancel the record and make a new one.",
     /// The type's states do not allow this value, or this step.

@@ -202,6 +202,9 @@ pub struct Rows {
     /// A whole row with its `revision` is then taken exactly as it is written.
     #[serde(default)]
     pub insist: bool,
+    /// Allow suspicious keys, and nothing else that `insist` allows.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub accept_keys: bool,
     /// The rows name records that are to be cancelled. Those that can be are `changed`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub cancel: bool,
@@ -236,6 +239,10 @@ pub struct ComparedRow {
     pub status: RowStatus,
     /// The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet.
     pub name: Option<String>,
+    /// For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it
+    /// to find keys that look alike in different requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plain_name: Option<String>,
     /// For `changed`: the revision that an edit replaces.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current: Option<Record>,

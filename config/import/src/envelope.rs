@@ -21,6 +21,15 @@ pub fn opened(mut line: Value) -> Value {
     record
 }
 
+/// Refuses the export of a cancelled record.
+pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {
+    if value["cancelled"] != true || !has_record(value) {
+        return Ok(());
+    }
+    let what = "it is an export of a cancelled record, and would be loaded as a live one; remove it from the file";
+    Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
+}
+
 /// Refuses a row that shows itself to be an export of private content.
 pub fn check_public(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {
     if !is_private(value) {
@@ -88,6 +97,17 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn export_of_a_cancelled_record_is_refused() {
+        let is_read =
+            |line: &Value| stream(Cursor::new(line.to_string()), "f", Format::JsonLines, false).next().unwrap().is_ok();
+        let mut line = json!({"author": {"organisation": "O"}, "content": {"cancelled": true}});
+        OF_REVISION.into_iter().for_each(|name| line[name] = json!(false));
+        assert!(is_read(&line) && is_read(&line[CONTENT]));
+        line["cancelled"] = json!(true);
+        assert!(!is_read(&line));
     }
 
     #[test]

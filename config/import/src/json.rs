@@ -15,6 +15,7 @@ pub fn records(text: impl Read + Send + 'static, file: &str, format: Format, all
     let name = file.to_owned();
     let open = move |record: Result<Record, RecordError>| {
         let record = record?;
+        envelope::check_live(&record, &name)?;
         if !allows_private {
             envelope::check_public(&record, &name)?;
         }

@@ -115,7 +115,8 @@ fn decimal_texts_are_numbers(site: &Site) {
         site.query(database, "update ledger_columns set kind = 'text' where type = 'bill'");
     }
     site.mirror_both();
-    site.both_give("select amount from bill where amount_2 >= 20 order by amount_2", "25.25\n100.00");
+    assert_eq!(site.query(POSTGRES, "select amount from bill where amount_2 >= 20 order by amount_2"), "25.25\n100.00");
+    assert_eq!(site.query(SQLITE, "select code from bill where amount >= 20 order by amount"), "25.25\n100.00");
 }
 
 #[test]

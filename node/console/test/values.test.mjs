@@ -65,6 +65,8 @@ test("conditions hold as they do at a node", () => {
 
 test("columns sort amounts by value, and times as instants", () => {
   const times = ["2026-03-01T00:30:00+02:00", "2026-02-28T22:30:00.5Z", "2026-02-28T20:00:00-05:00"];
-  const rows = ["9.50", 20, "100.00", "007", ...times, undefined].map((value) => ({ record: { value } }));
-  assert.deepEqual(sorted(rows.toReversed(), { column: "value", isFalling: false }), rows);
+  for (const values of [["9.50", 20, "100.00", ""], [9, 20, "01067", "99998"], times]) {
+    const rows = [...values, undefined].map((value) => ({ record: { value } }));
+    assert.deepEqual(sorted(rows.toReversed(), { column: "value", isFalling: false }), rows);
+  }
 });

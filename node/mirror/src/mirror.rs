@@ -161,7 +161,7 @@ impl Writer {
                 coverage.lacking = contents.lacking();
             }
         }
-        views.update(database).await?;
+        views.update(database, &session.notices).await?;
         if views.are_current() && contents.as_ref().is_none_or(Contents::is_complete) {
             coverage.complete_at = coverage.complete_at.max(*current_at);
         }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
-    calendar::numbers,
+    calendar::{in_utc, numbers},
     keyed::{Moment, RecordId, RecordTable, Revision},
     state::{RECORDS, RecordReader},
     types::{Height, Name},
@@ -148,9 +148,13 @@ impl<'a> Listing<'a> {
         let [mut first, mut end] = [prefix.clone(), with("", &[u8::MAX])];
         for test in key.into_iter().flat_map(|key| bounds(&self.query.conditions, key)) {
             match test {
-                // Times among the keys are compared in UTC, which is not their order in the state.
-                Test::AtLeast { least: Scalar::Text(bound), .. } | Test::AtMost { most: Scalar::Text(bound), .. }
-                    if begins_with_date(bound) => {}
+                // Times among the keys are compared in UTC, where their date may differ by a day.
+                Test::AtLeast { least: Scalar::Text(least), .. } if begins_with_date(least) => {
+                    first = first.max(with(&days_around(least).unwrap_or_default()[0], &[]));
+                }
+                Test::AtMost { most: Scalar::Text(most), .. } if begins_with_date(most) => {
+                    end = end.min(with(&days_around(most).unwrap_or_default()[1], &[u8::MAX]));
+                }
                 Test::AtLeast { least: Scalar::Text(least), .. } => first = first.max(with(least, &[])),
                 // A key ends with a zero byte, which must not be taken for one in the bound.
                 Test::AtMost { most: Scalar::Text(most), .. } if !most.contains('\0') => {
@@ -255,6 +259,13 @@ fn begins_with_date(text: &str) -> bool {
     text.get(..10).and_then(|date| numbers(date, "0000-00-00")).is_some()
 }
 
+/// The days before and after the date with which a text begins. `None` if the calendar lacks one of the three.
+fn days_around(text: &str) -> Option<[String; 2]> {
+    let date = text.get(..10)?;
+    let day = |time: &str| in_utc(&format!("{date}T{time}")).map(|utc| utc[..10].to_owned());
+    Some([day("00:00+01:00")?, day("23:00-01:00")?])
+}
+
 /// The first key after this one.
 fn behind(mut key: Vec<u8>) -> Vec<u8> {
     key.push(0);
@@ -267,4 +278,16 @@ pub(super) fn size(revision: &Revision) -> usize {
     const NAMES_BYTES: usize = 32;
     let links: usize = revision.links.iter().map(|link| link.key.len() + NAMES_BYTES).sum();
     revision.content.as_bytes().len() + links + NAMES_BYTES
+}
+
+#[cfg(test)]
+mod tests {
+    use super::days_around;
+
+    #[test]
+    fn dated_bounds_are_widened_by_a_day() {
+        assert_eq!(days_around("2026-03-01-0001").unwrap(), ["2026-02-28", "2026-03-02"]);
+        assert_eq!(days_around("2026-12-31").unwrap(), ["2026-12-30", "2027-01-01"]);
+        assert_eq!(days_around("2026-02-30"), None);
+    }
 }

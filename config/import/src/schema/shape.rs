@@ -73,6 +73,8 @@ pub struct Shape {
     pub takes_null: bool,
     pub takes_empty_text: bool,
     pub moment: Option<Moment>,
+    /// Whether its texts are decimal numbers.
+    pub is_decimal: bool,
     /// All its values, if the schema lists them.
     pub choices: Vec<Value>,
 }
@@ -139,6 +141,7 @@ impl<'a, 'b> Shapes<'a, 'b> {
             takes_null: takes(&Type::Null),
             takes_empty_text: allowed & EMPTY_TEXT != 0,
             moment,
+            is_decimal: described.iter().any(|part| part["format"] == "decimal"),
             choices: choices.filter(|values| self.document.may_copy(values)).unwrap_or_default().to_vec(),
         }
     }

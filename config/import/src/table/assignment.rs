@@ -50,10 +50,12 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
         Some(Moment::Date) => Some("a date that has one reading, such as 2024-01-31"),
         Some(Moment::DateTime) => Some("a date and a time with its zone, such as 2024-01-31T09:30:00+01:00"),
         Some(Moment::Time) => Some("a time with its zone, such as 09:30:00+01:00"),
+        None if shape.is_decimal => Some("a decimal number such as 1250.00"),
         None => (shape.types == [Type::Number]).then_some("a number that is kept exactly, such as 1234.5"),
     };
     let column = Column {
         heading: name.into(),
+        has_decimals: shape.is_decimal,
         kind: Kind::of(&field.shape, true).unwrap_or(Kind::Json),
         target: Target { path: vec![name.into()], field: Some(field) },
         // Nobody could tell what `1,234` means.

@@ -63,6 +63,8 @@ pub struct Column {
     /// Whether the type was given. Then numbers may have thousands separators, signs and leading zeros.
     pub is_said: bool,
     pub is_exported: bool,
+    /// Whether its texts are read like numbers, and stored as plain decimal text.
+    pub has_decimals: bool,
     pub decimal: Option<Decimal>,
     pub calendar: Calendar,
 }
@@ -122,6 +124,7 @@ impl Column {
                     "reliable: a spreadsheet keeps only 15 digits of a number; format the column as text, and enter it again",
                 )
             }
+            (Kind::Text, ..) if self.has_decimals && !cell.is_blank() => self.decimal_text(cell),
             (Kind::Text, ..) => return Ok(text.into()),
             (Kind::Number, Cell::Number(number), _) => Ok(number.clone().into()),
             (Kind::Number, ..) => self.number(&text),
@@ -152,6 +155,21 @@ impl Column {
         })
     }
 
+    fn decimal_text(&self, cell: &Cell) -> Result<Value, &'static str> {
+        let text = cell.text();
+        let plain = match cell {
+            Cell::Number(number) => number.as_f64().map(|number| number.to_string()),
+            // An export has these texts as they are stored, whatever decimal sign its numbers have.
+            _ if self.is_exported && number::decimal_text(&text, Some(Decimal::Point)).as_ref() == Some(&text) => {
+                return Ok(text.into());
+            }
+            // An assignment has no table that tells what `1,234` means.
+            _ if self.is_exported && !self.is_said => None,
+            _ => number::decimal_text(&text, self.decimal),
+        };
+        plain.map(Value::from).ok_or("a decimal number such as 1250.00; --decimal says what stands before a fraction")
+    }
+
     fn list(&self, cell: &Cell, item: &Shape) -> Result<Value, String> {
         let (text, kind) = (cell.text(), Kind::of(item, false).unwrap_or(Kind::Json));
         let text = text.trim();
@@ -159,7 +177,7 @@ impl Column {
             return exact::parse(text.as_bytes())
                 .map_err(|error| format!("{text:?} in column {:?}: {error}", self.heading));
         }
-        let is_one = kind == Kind::Number && text.contains(',') && is_number(text);
+        let is_one = (kind == Kind::Number || self.has_decimals) && text.contains(',') && is_number(text);
         let items = match (cell, self.decimal) {
             (Cell::Number(_), _) => vec![cell.clone()],
             (_, Some(Decimal::Comma)) if is_one => vec![cell.clone()],
@@ -194,6 +212,7 @@ pub fn items<'a>(text: &'a str, item: &Shape) -> impl Iterator<Item = &'a str> +
     // Numbers may have a decimal comma, and a single object has commas of its own.
     let commas: &[&str] = match item.types[..] {
         [Type::Number] => &[", ", ","],
+        [Type::Text] if item.is_decimal => &[", ", ","],
         [Type::Object] => &[],
         _ => &[","],
     };
@@ -208,9 +227,10 @@ impl CellWriter {
     pub fn new(field: Field) -> Self {
         let field = own_field(&field.name).unwrap_or(field);
         let (heading, kind) = (field.name.clone(), Kind::of(&field.shape, true).unwrap_or(Kind::Json));
+        let has_decimals = field.shape.is_decimal || field.item.is_decimal;
         let target = Target { path: vec![heading.clone()], field: Some(field) };
         let calendar = Calendar::default();
-        Self(Column { heading, target, kind, is_said: true, is_exported: true, decimal: None, calendar })
+        Self(Column { heading, target, kind, is_said: true, is_exported: true, has_decimals, decimal: None, calendar })
     }
 
     pub fn kind(&self) -> Kind {

@@ -114,6 +114,16 @@ pub fn plain(text: &str, decimal: Decimal) -> Option<Number> {
 /// such as `$5`, and negative ones as accountants write them: `5.00-`, `(5.00)`. If `decimal` is `None`, refuses `1,234` and
 /// `1.234`, which have two meanings.
 pub fn known(text: &str, decimal: Option<Decimal>) -> Option<Number> {
+    exact::number(&normalised(text, decimal)?)
+}
+
+/// Like [`known`], but gives a text such as `-1250.00`, with all its digits. Refuses exponents.
+pub fn decimal_text(text: &str, decimal: Option<Decimal>) -> Option<String> {
+    normalised(text, decimal)
+        .filter(|text| Digits::of(text).is_some_and(|digits| digits.decimal() != Some(Decimal::Comma)))
+}
+
+fn normalised(text: &str, decimal: Option<Decimal>) -> Option<String> {
     let text = text.replace('\u{2212}', "-");
     let (sign, text) = unsigned(&text)?;
     let decimal = decimal.or_else(|| only_decimal(text))?;
@@ -122,7 +132,7 @@ pub fn known(text: &str, decimal: Option<Decimal>) -> Option<Number> {
     let digits = ungrouped(whole, decimal.group())?;
     let significant = digits.trim_start_matches('0');
     let zero = if significant.starts_with(|first: char| first.is_ascii_digit()) { "" } else { "0" };
-    exact::number(&format!("{sign}{zero}{significant}{}", rest.replacen(decimal.mark(), ".", 1)))
+    Some(format!("{sign}{zero}{significant}{}", rest.replacen(decimal.mark(), ".", 1)))
 }
 
 /// The sign of a number, and its digits without signs of currencies. `None` if it has no digits.

@@ -337,10 +337,14 @@ impl<'a> Survey<'a> {
         let calendar = calendar
             .map_err(|(line, cell, what)| self.at_line(line, format!("{cell:?} in column {heading:?} {what}")))?;
         let (kind, is_said) = (said.unwrap_or(found), said.is_some());
-        if kind == Kind::Number || target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number]) {
+        let has_decimals = self.has_decimals(at);
+        if kind == Kind::Number
+            || has_decimals
+            || target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number])
+        {
             self.check_currencies(at)?;
         }
-        Ok(Column { heading, target, kind, is_said, is_exported, decimal, calendar })
+        Ok(Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar })
     }
 
     /// Refuses amounts in several currencies, unless another column keeps these.
@@ -353,11 +357,20 @@ impl<'a> Survey<'a> {
         if is_kept { Ok(()) } else { Err(self.at_line(line, what)) }
     }
 
+    /// The type that the user gives to a column.
+    fn said(&self, at: usize) -> Option<&Kind> {
+        self.options.kinds.get(&self.names[at]).or_else(|| self.options.kinds.get(&self.matching.targets[at].name()))
+    }
+
+    fn has_decimals(&self, at: usize) -> bool {
+        let field = self.matching.targets[at].field.as_ref();
+        self.said(at).is_none() && field.is_some_and(|field| field.shape.is_decimal || field.item.is_decimal)
+    }
+
     /// The type that the user or the schema gives to a column. One that is left out has no say about others.
     fn kind(&self, at: usize) -> Option<Kind> {
         let (target, is_exported) = (&self.matching.targets[at], self.matching.mark.is_some());
-        let said = self.options.kinds.get(&self.names[at]).or_else(|| self.options.kinds.get(&target.name()));
-        match (said, &target.field) {
+        match (self.said(at), &target.field) {
             _ if target.path.is_empty() => Some(Kind::Text),
             (Some(said), _) => Some(*said),
             (None, Some(field)) => Kind::of(&field.shape, is_exported),
@@ -415,6 +428,9 @@ impl<'a> Survey<'a> {
         columns.filter_map(|(at, (name, evidence))| match self.kind(at) {
             None => Some((name.as_str(), evidence, false)),
             Some(Kind::Number) => Some((name.as_str(), evidence, true)),
+            Some(Kind::Text) if self.has_decimals(at) && self.matching.mark.is_none() => {
+                Some((name.as_str(), evidence, true))
+            }
             Some(_) => None,
         })
     }

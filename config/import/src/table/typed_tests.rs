@@ -217,3 +217,19 @@ fn export_with_chosen_columns_is_read_without_its_own() {
     let (_, notes) = read_with_notes(table("content", "{}"), &Options::default()).unwrap();
     assert_eq!(notes, [Note::WholeExport.to_string()]);
 }
+
+#[test]
+fn decimal_texts_are_read_like_numbers_and_keep_their_digits() {
+    let priced = of_type(json!({"price": {"type": "string", "format": "decimal"}}));
+    let prices = |one: &str, other: &str, options: &Options| {
+        read(&format!("item;price\nx;{one}\ny;{other}\n"), options)
+            .map(|rows| json!([rows[0]["price"], rows[1]["price"]]))
+    };
+    let long = "1.00000000000000000001";
+    assert_eq!(prices("1.250", "25,10", &priced), Ok(json!(["1250", "25.10"])));
+    assert_eq!(prices("(1,250.00)", long, &priced), Ok(json!(["-1250.00", long])));
+    assert!(prices("1.250", "3", &priced).unwrap_err().contains("two ways"));
+    assert!(prices("3", "soon", &priced).unwrap_err().contains("not a decimal number"));
+    let verbatim = Options { kinds: [("price".into(), Kind::Text)].into(), ..priced };
+    assert_eq!(prices("1.250", "25,10", &verbatim), Ok(json!(["1.250", "25,10"])));
+}

@@ -113,10 +113,12 @@ function kindOf(schema: Keywords): RecordField["kind"] {
   return type === "object" && isObject(schema.properties) ? "group" : "any";
 }
 
-/** pydantic describes a `Decimal` as a number, or a string with a pattern. */
+/** pydantic describes a `Decimal` as a number, or a string with a pattern that begins like this. */
 function isDecimal({ format, anyOf }: Keywords): boolean {
   const choices = listOf(anyOf).filter(isObject);
-  const hasPattern = choices.some(({ type, pattern }) => type === "string" && pattern !== undefined);
+  const hasPattern = choices.some(
+    ({ pattern }) => typeof pattern === "string" && pattern.startsWith("^(?!^[-+.]*$)[+-]?0*"),
+  );
   return (
     format === "decimal" || choices.some((one) => one.format === "decimal" || (one.type === "number" && hasPattern))
   );

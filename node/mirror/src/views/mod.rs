@@ -6,6 +6,7 @@ mod names;
 
 use std::{collections::BTreeSet, time::Duration};
 
+use minidlt_client::Notices;
 use minidlt_import::Fields;
 use minidlt_protocol::{
     types::Name,
@@ -77,6 +78,8 @@ struct Plan {
     /// So many columns come before those that all types have.
     initial: usize,
     is_keyed: bool,
+    /// Columns in which release 0.3.0 did not read decimals as numbers, each with the one just added for that.
+    superseded: Vec<(String, String)>,
 }
 
 impl Views {
@@ -93,7 +96,7 @@ impl Views {
         self.outdated.is_empty()
     }
 
-    pub async fn update(&mut self, database: &Database) -> Result<(), MirrorError> {
+    pub async fn update(&mut self, database: &Database, notices: &Notices) -> Result<(), MirrorError> {
         if self.next_try > Instant::now() {
             return Ok(());
         }
@@ -101,9 +104,15 @@ impl Views {
         for name in self.outdated.clone() {
             database.begin().await?;
             match self.define(database, &name).await {
-                Ok(()) => {
+                Ok(Plan { view, superseded, .. }) => {
                     database.execute("commit").await?;
                     self.outdated.remove(&name);
+                    for (old, new) in superseded {
+                        notices.warn(format_args!(
+                            "{view}.{old} has decimals but stays non-numeric, because your views may depend on it; \
+                             compare, sort and sum by the new column {new}"
+                        ));
+                    }
                 }
                 Err(error) => {
                     database.execute("rollback").await?;
@@ -114,8 +123,13 @@ impl Views {
         failure.map_or(Ok(()), Err)
     }
 
-    async fn define(&self, database: &Database, name: &Name) -> Result<(), MirrorError> {
-        let (plan, dialect) = (plan(database, name).await?, database.dialect());
+    async fn define(&self, database: &Database, name: &Name) -> Result<Plan, MirrorError> {
+        let (mut plan, dialect) = (plan_of(database, name).await?, database.dialect());
+        if dialect == Dialect::Sqlite && !plan.superseded.is_empty() {
+            // SQLite lets a column change its kind, so the type gets the columns of a fresh copy.
+            database.execute(&format!("delete from ledger_columns where type = {}", literal(name.as_str()))).await?;
+            plan = plan_of(database, name).await?;
+        }
         if dialect == Dialect::Postgres {
             // Rows wait meanwhile, and so do other readers of the view.
             database.execute("set local lock_timeout = '200ms'").await?;
@@ -141,7 +155,7 @@ impl Views {
                 ))
                 .await?;
         }
-        Ok(())
+        Ok(plan)
     }
 }
 
@@ -160,7 +174,7 @@ impl Plan {
 }
 
 /// Reads the names of a type, and stores new ones for what its revisions have added.
-async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
+async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     let of_type = literal(name.as_str());
     let stored = format!("select field, name, kind from ledger_columns where type = {of_type} order by ordinal");
     let read = |row: &Row| {
@@ -177,6 +191,7 @@ async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
         "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order by height, position"
     );
     let (mut added, mut initial, mut is_keyed) = (Vec::new(), None, false);
+    let (mut seen, mut superseded) = (BTreeSet::new(), Vec::new());
     for row in &database.query(&revisions).await? {
         let entry: Value = database.cell(row, 0)?;
         let fields = Fields::of(&entry["schema"]);
@@ -185,10 +200,13 @@ async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
             let is_decimal = formats.get(&field) == Some(Format::Decimal);
             let kind = Kind::of(&fields.get(&field), is_decimal);
             let is_decimal = is_decimal && kind == Kind::Number;
+            let began_as_decimal = seen.insert(field.clone()) && is_decimal;
             if let Some(column) = columns.iter_mut().find(|column| column.field == field && column.kind == kind) {
                 column.is_decimal |= is_decimal;
             } else if columns.len() < MOST_COLUMNS {
                 let (column, note) = names::of_column(&field, &columns);
+                let old = columns.iter().find(|old| began_as_decimal && old.field == field);
+                superseded.extend(old.map(|old| (old.name.clone(), column.clone())));
                 let cells = Cells::default().plain(name).plain(columns.len() + 1).plain(&field).plain(&column);
                 added.push(cells.plain(kind.name()).optional(note).row());
                 columns.push(Column { field, name: column, kind, is_decimal });
@@ -201,11 +219,17 @@ async fn plan(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     if let Some(row) =
         database.query(&format!("select name, initial from ledger_views where type = {of_type}")).await?.first()
     {
-        return Ok(Plan { view: database.cell(row, 0)?, columns, initial: database.cell(row, 1)?, is_keyed });
+        return Ok(Plan {
+            view: database.cell(row, 0)?,
+            columns,
+            initial: database.cell(row, 1)?,
+            is_keyed,
+            superseded,
+        });
     }
     let ((view, note), initial) = (free_name(database, name).await?, initial.unwrap_or_default());
     database.insert(VIEWS, &[Cells::default().plain(name).plain(&view).plain(initial).optional(note).row()]).await?;
-    Ok(Plan { view, columns, initial, is_keyed })
+    Ok(Plan { view, columns, initial, is_keyed, superseded })
 }
 
 /// A name under which all views of a type can be, also those that are not made yet.

@@ -104,6 +104,7 @@ pub async fn load(site: &Site) -> Result<(), Failure> {
             record_type: &record_type,
             amend: false,
             insist: false,
+            accept_keys: false,
             holders: None,
             documents: &[],
         };

@@ -91,6 +91,9 @@ pub struct Apply {
     /// Publish a record although your organisation holds a private one with its key; accept suspicious keys
     #[arg(long)]
     insist: bool,
+    /// Accept new keys that look damaged, or like other keys
+    #[arg(long)]
+    accept_keys: bool,
 }
 
 fn assignment(text: &str) -> Result<(String, String), String> {
@@ -172,9 +175,10 @@ impl Apply {
                 return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
             }
             if !self.insist
+                && !self.accept_keys
                 && let Some((record, why)) = first_refused(&edits, ProblemKind::SuspiciousKey, node).await?
             {
-                return Err(invalid(format!("{record}: {why} (--insist); nothing was signed")));
+                return Err(invalid(format!("{record}: {why}; nothing was signed without --accept-keys")));
             }
             Ok(edits)
         })

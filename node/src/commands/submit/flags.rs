@@ -58,6 +58,9 @@ pub struct Submit {
     /// private record; propose rows again that were declined or committed
     #[arg(long, requires = "record_type")]
     pub insist: bool,
+    /// Accept new keys that look damaged, or like other keys
+    #[arg(long, requires = "record_type")]
+    pub accept_keys: bool,
     /// Wait until all records are committed; exit with 0 only if they were
     #[arg(long)]
     pub wait: bool,

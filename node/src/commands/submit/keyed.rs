@@ -86,6 +86,7 @@ impl Submit {
             record_type: name,
             amend: self.amend,
             insist: self.insist,
+            accept_keys: self.accept_keys,
             holders,
             documents: if holders.is_none() { attached } else { &[] },
         };
@@ -236,7 +237,7 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to bring that back: --amend --insist)"),
         (private, "held privately (to keep that: --private-to; to publish for ever: --insist)"),
-        (suspicious, "with a suspicious key (if it is meant: --insist)"),
+        (suspicious, "with a suspicious key (if it is meant: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);

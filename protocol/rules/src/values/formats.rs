@@ -11,6 +11,8 @@ use minidlt_core::calendar::in_utc;
 
 /// Limit: most steps taken to find a schema's amounts and times, outermost fields first. The rest count as undeclared.
 const MAX_FORMAT_STEPS: usize = 20_000;
+/// How pydantic's patterns for a `Decimal` begin.
+const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
@@ -21,7 +23,7 @@ pub enum Format {
 impl Format {
     fn of(schema: &Value) -> Option<Self> {
         // pydantic describes a `Decimal` as a number, or a string with a pattern.
-        let is_pattern = |one: &Value| one["type"] == "string" && one["pattern"].is_string();
+        let is_pattern = |one: &Value| one["pattern"].as_str().is_some_and(|text| text.starts_with(PYDANTIC_DECIMAL));
         let choices = list(&schema["anyOf"]);
         let is_either = choices.iter().any(|one| one["type"] == "number") && choices.iter().any(is_pattern);
         match schema["format"].as_str() {
@@ -119,7 +121,8 @@ mod tests {
                 "b": {"$ref": "#"},
                 "at": {"anyOf": [{"format": "date-time"}, {"type": "null"}]},
                 "lines": {"items": {"properties": {"price": {"$ref": "#/$defs/price"}, "article": {"type": "string"}}}},
-                "total": {"anyOf": [{"type": "number"}, {"type": "string", "pattern": "^[0-9.]+$"}]},
+                "total": {"anyOf": [{"type": "number"}, {"type": "string", "pattern": r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$"}]},
+                "code": {"anyOf": [{"type": "number"}, {"type": "string", "pattern": "^[A-Z0-9.-]+$"}]},
             },
             "$defs": {"price": {"format": "decimal"}},
         }));
@@ -130,6 +133,7 @@ mod tests {
             ("lines", json!([{"price": "4.10"}]), json!([{"price": "4.1"}]), true),
             ("lines", json!([{"article": "4.10"}]), json!([{"article": "4.1"}]), false),
             ("lines", json!([{"price": "4"}]), json!([{"price": "4", "article": "A"}]), false),
+            ("code", json!("4.10"), json!("4.1"), false),
             ("a.b.total", json!("25.10"), json!(25.1), true),
             ("total", json!("25.10000000000000000001"), json!(25.1), false),
         ] {

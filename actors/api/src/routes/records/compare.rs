@@ -68,7 +68,7 @@ pub async fn post(
 }
 
 fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result<ComparedRows, Problem> {
-    let Rows { rows, fields, insist, cancel, holders } = asked;
+    let Rows { rows, fields, insist, accept_keys, cancel, holders } = asked;
     if rows.len() > COMPARED_ROWS {
         return Err(Problem::payload_too_large(format!("{} rows; at most {COMPARED_ROWS} are compared", rows.len())));
     }
@@ -88,7 +88,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     let formats = Formats::of_type(record_type);
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
-    let mut new_keys = (!insist).then(|| NewKeys::new(rules));
+    let mut new_keys = (!insist && !accept_keys).then(|| NewKeys::new(rules));
     let Some(holders) = holders else {
         let table = RecordTable::at(&*reader, moment);
         let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel };
@@ -102,7 +102,12 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
             let comparison = sheet.compare(row).map_err(ReadError::from)?;
             let (read, held) = (comparison.read + tags * TAG_BYTES, held_privately(&comparison, &private)?);
             let objection = held.or(suspicious(&comparison, new_keys.as_mut(), exists)?);
-            Ok((read, shown(comparison, |demands| objection.clone().map_or_else(|| judge.public(demands), Err))))
+            Ok((
+                read,
+                shown(comparison, new_keys.as_ref(), |demands| {
+                    objection.clone().map_or_else(|| judge.public(demands), Err)
+                }),
+            ))
         });
         return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
     };
@@ -129,7 +134,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
             let signers = judge.private(policies, &holders.scope, keyed)?;
             Ok(Signers { private: signers.private.filter(|_| keyed.is_some()), ..signers })
         };
-        Ok((comparison.read, shown(comparison, signing)))
+        Ok((comparison.read, shown(comparison, new_keys.as_ref(), signing)))
     });
     Ok(ComparedRows { height, rows: rows?, secret_missing: !sheet.table.has_secret() })
 }
@@ -141,7 +146,7 @@ fn suspicious(
     exists: impl Fn(&RecordId) -> Result<bool, ReadError>,
 ) -> Result<Option<Objection>, ReadError> {
     let (Some(id), Verdict::New(_), Some(keys)) = (&row.id, &row.verdict, keys) else { return Ok(None) };
-    let detail = keys.suspicion(id, exists)?.map(|why| format!("{why}, or insist to make a new record"));
+    let detail = keys.suspicion(id, exists)?.map(|why| format!("{why}, or confirm the key (accept_keys)"));
     Ok(detail.map(|detail| objection(ProblemKind::SuspiciousKey.name(), &detail)))
 }
 
@@ -191,6 +196,7 @@ type Signing = Result<Signers, Objection>;
 
 fn shown(
     Comparison { id, current, changes, kept, verdict, awaits, follows, .. }: Comparison,
+    new_keys: Option<&NewKeys>,
     sign: impl Fn(&[Demand]) -> Signing,
 ) -> ComparedRow {
     let passed = |status| row_of(status, Ok(Signers::default()));
@@ -202,11 +208,13 @@ fn shown(
         Verdict::Cancelled => passed(RowStatus::Cancelled),
         Verdict::Refused(error) => row_of(RowStatus::Refused, Err(objection(error.kind(), &error))),
     };
+    let plain_name = new_keys.filter(|_| row.status == RowStatus::New).and_then(|keys| keys.plain_name(id.as_ref()?));
     let name = id.as_ref().map(RecordId::name);
     let [awaits, follows] = [awaits, follows].map(|ids| ids.iter().map(RecordId::name).collect());
     let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
     ComparedRow {
         name,
+        plain_name,
         current: current.map(|(id, current)| Record::new(id, current)),
         changes,
         kept,
@@ -224,6 +232,7 @@ fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
     ComparedRow {
         status,
         name: None,
+        plain_name: None,
         current: None,
         changes: vec![],
         kept: vec![],

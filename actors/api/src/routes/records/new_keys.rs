@@ -25,6 +25,12 @@ impl NewKeys {
         Self { fields: rules.key.len(), seen: BTreeMap::new() }
     }
 
+    /// The name that a record shares with those whose keys look like its own. `None` if that is its name.
+    pub fn plain_name(&self, id: &RecordId) -> Option<String> {
+        let key = id.key.splitn(self.fields, '/').map(plain).collect::<Vec<_>>().join("/");
+        (key != id.key).then(|| RecordId { key, ..id.clone() }.name())
+    }
+
     /// Why this key is probably not meant. Private keys cannot be listed, so `exists` is asked for its likely forms.
     pub fn suspicion<E>(
         &mut self,
@@ -147,6 +153,14 @@ mod tests {
             assert!(suspicion(old, &[new]).is_some_and(|said| said.contains("which a record has")), "{new:?}");
             assert!(suspicion("x/y", &[old, new]).is_some(), "{new:?}");
         }
+    }
+
+    #[test]
+    fn keys_that_look_alike_share_a_plain_name() {
+        let keys = NewKeys { fields: 2, seen: BTreeMap::new() };
+        let id = |key: &str| RecordId { record_type: "lot".parse().unwrap(), key: key.into(), owner: None };
+        assert_eq!(keys.plain_name(&id("A/007")), Some(id("A/7").name()));
+        assert_eq!(keys.plain_name(&id("A/7")), None);
     }
 
     #[test]

@@ -69,7 +69,7 @@ impl Holders<'_> {
     pub async fn judge(&self, node: &NodeClient, edit: &Edit) -> Result<(PrivateFields, String), ClientError> {
         let row = SheetRow { content: content_of(edit)?, revision: edit.replaces, owner: edit.owner.clone() };
         let (cancel, holders) = (edit.content.is_none(), self.names.clone());
-        let asked = Rows { rows: vec![row], fields: None, insist: true, cancel, holders };
+        let asked = Rows { rows: vec![row], insist: true, cancel, holders, ..Rows::default() };
         let verdict = node.compare(&edit.record_type, &asked).await?.rows.pop();
         let verdict = verdict.ok_or_else(|| node.unexpected("a comparison without its row"))?;
         match (verdict.private, verdict.refusal) {

@@ -32,6 +32,8 @@ pub struct Sheet<'a> {
     pub amend: bool,
     /// Whether a row may bring an earlier revision back, have a suspicious key, or publish a private record.
     pub insist: bool,
+    /// Whether a row may have a suspicious key, even without `insist`.
+    pub accept_keys: bool,
     /// `None` if its records are public.
     pub holders: Option<&'a Holders<'a>>,
     /// The files that belong to its only record, if that is public.
@@ -134,7 +136,14 @@ impl Sheet<'_> {
     async fn ask(&self, rows: &[&Row]) -> Result<Vec<ComparedRow>, ClientError> {
         let rows = rows.iter().map(|row| row.to_compare()).collect();
         let holders = self.holders.map(|holders| holders.names.clone()).unwrap_or_default();
-        let asked = Rows { rows, fields: self.layout.fields(), insist: self.insist, cancel: false, holders };
+        let asked = Rows {
+            rows,
+            fields: self.layout.fields(),
+            insist: self.insist,
+            accept_keys: self.accept_keys,
+            cancel: false,
+            holders,
+        };
         self.node.compare_all(self.record_type, asked).await
     }
 

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{error::ClientError, notices::Progress, submission::SHOWN};
 
-/// Limit: most rows of a file with records that have a key. Each takes some 100 bytes of memory, to find repeated keys.
+/// Limit: most rows of a file with records that have a key. Each takes some 150 bytes of memory, to find repeated keys.
 const MAX_ROWS: usize = 10_000_000;
 /// Limit: most rows that are listed as refused, or as different.
 const LISTED_ROWS: usize = 1_000;
@@ -101,7 +101,7 @@ impl Sheet<'_> {
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
         let total = self.count()?;
         let (mut survey, mut names, mut awaited) = (Survey::default(), BTreeMap::new(), Vec::new());
-        let mut followed = Vec::new();
+        let (mut followed, mut plain_names) = (Vec::new(), BTreeMap::new());
         let mut sizes: Vec<(Place, usize)> = Vec::new();
         let compare = async |page: Result<Vec<Row>, RecordError>| {
             let mut rows = page?;
@@ -123,12 +123,22 @@ impl Sheet<'_> {
                 awaited.extend(verdict.awaits.iter().map(|name| (number, name.clone())));
                 followed.extend(verdict.follows.iter().map(|name| (number, digest(name))));
                 let first = verdict.name.as_deref().map(|name| *names.entry(digest(name)).or_insert(number));
-                match first.filter(|first| *first != number) {
-                    Some(first) => {
+                // The node finds keys that look alike only within one request.
+                let plain = verdict.plain_name.as_deref().or(verdict.name.as_deref());
+                let alike = plain
+                    .filter(|_| verdict.status == RowStatus::New)
+                    .map(|name| *plain_names.entry(digest(name)).or_insert(number));
+                match (first, alike) {
+                    (Some(first), _) if first != number => {
                         let what = format!("{}: {} has the same key", self.record(&verdict), sizes[first].0);
                         survey.objections.add(place, what);
                     }
-                    None => self.note(&mut survey, place, verdict),
+                    (_, Some(alike)) if alike != number => {
+                        let (record, other) = (self.record(&verdict), sizes[alike].0);
+                        survey.objections.suspicious += 1;
+                        survey.objections.add(place, format!("{record}: {other} has a key that looks the same"));
+                    }
+                    _ => self.note(&mut survey, place, verdict),
                 }
             }
             progress.update(survey.open.len() as u64, total, "compared");

@@ -93,13 +93,13 @@ export class Load {
   }
 
   async run(rows: readonly Row[]): Promise<LoadReport> {
-    const { fields, insist, amend = false, propose = false, endorsers = [], attachments } = this.options;
+    const { fields, insist, acceptKeys, amend = false, propose = false, endorsers = [], attachments } = this.options;
     if (attachments && rows.length !== 1) {
       throw new TypeError("attachments belong to a single record: give one row");
     }
     const seen = new Map<number, number | undefined>();
     for (let left = rows, idle = 0; left.length > 0; left = this.#again) {
-      const compared = await this.table.compare(left, { fields, insist });
+      const compared = await this.table.compare(left, { fields, insist, acceptKeys });
       const faults = faultsOf(compared, { amend, askPeople: propose || endorsers.length > 0 });
       for (const { at, verdict } of compared) {
         const { status, name, current, changes = [] } = verdict;

@@ -54,7 +54,7 @@ export type RevisionEvent<Content = Fields> = Omit<api.RecordEvent, "content"> &
 const AS_OF: Names<AsOf> = { height: true, time: true };
 const LIST: Names<ListOptions> = { ...AS_OF, where: true, owner: true, cancelled: true };
 const LINKS: Names<LinksOptions> = { ...AS_OF, direction: true, depth: true };
-const COMPARE: Names<CompareOptions> = { fields: true, insist: true };
+const COMPARE: Names<CompareOptions> = { fields: true, insist: true, acceptKeys: true };
 const LOAD: Names<LoadOptions> = {
   ...COMPARE,
   ...PROPOSE_OPTIONS,

@@ -21,6 +21,8 @@ export interface CompareOptions {
   readonly fields?: readonly string[];
   /** Allow a row to bring an earlier revision back, to have a suspicious key, or to publish a private record. */
   readonly insist?: boolean;
+  /** Allow suspicious keys, and nothing else that `insist` allows. */
+  readonly acceptKeys?: boolean;
 }
 
 export interface Row {

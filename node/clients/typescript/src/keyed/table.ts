@@ -47,7 +47,9 @@ export class Table {
   }
 
   /** Asks what would become of rows. */
-  async compare(rows: readonly Row[], how: Readonly<Record<string, unknown>>): Promise<Comparison[]> {
+  async compare(rows: readonly Row[], options: Readonly<Record<string, unknown>>): Promise<Comparison[]> {
+    const { acceptKeys, ...how } = options;
+    if (acceptKeys) Object.assign(how, { accept_keys: acceptKeys });
     const path = route`/v1/record-types/${this.type}/compare`;
     const compared: Comparison[] = [];
     for (const part of partsOf(rows, ({ asked }) => asked)) {

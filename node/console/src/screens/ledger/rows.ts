@@ -3,7 +3,7 @@
 import { type Found, type api, csv } from "minidlt/browser";
 
 import { inUtc } from "../../formats/comparison.js";
-import { amountOf, compareDecimals } from "../../formats/decimal.js";
+import { amountOf, compareDecimals, isNumber } from "../../formats/decimal.js";
 import { isObject } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 
@@ -97,6 +97,10 @@ export function sorted(rows: readonly Row[], { column, isFalling }: Order): read
     const text = inUtc(csv.cellOf(value)).replace(/\+00:00$/, "");
     return { row, value: value ?? undefined, amount: amountOf(value), text };
   });
+  // Among codes such as "01067", "99998" is a code, too.
+  if (keyed.some(({ value, amount }) => !amount && value !== undefined && value !== "")) {
+    for (const one of keyed) if (!isNumber(one.value)) one.amount = undefined;
+  }
   type Keyed = (typeof keyed)[number];
   const rank = ({ amount, value }: Keyed) => (amount ? -1 : ["boolean", "string", "object"].indexOf(typeof value));
   const compare = (one: Keyed, other: Keyed) =>

@@ -36,6 +36,7 @@ class AsyncLoad:
     table: AsyncTable
     fields: list[str] | None
     insist: bool
+    accept_keys: bool
     amend: bool
     propose: bool
     endorsers: Sequence[User]
@@ -61,7 +62,9 @@ class AsyncLoad:
         idle = 0
         seen: dict[int, int] = {}
         while rows:
-            compared = await self.table.compare(rows, fields=self.fields, insist=self.insist)
+            compared = await self.table.compare(
+                rows, fields=self.fields, insist=self.insist, accept_keys=self.accept_keys or None
+            )
             faults = faults_of(compared, amend=self.amend, ask_people=self.propose or bool(self.endorsers))
             if faults := faults or overtaken(compared, seen):
                 raise BadRows(faults, self.table.holders is not None)

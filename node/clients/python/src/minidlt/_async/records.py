@@ -56,6 +56,7 @@ class AsyncKeyedRecords:
         *,
         amend: bool = False,
         insist: bool = False,
+        accept_keys: bool = False,
         fields: Iterable[str] | None = None,
         propose: bool = False,
         per: Per = "parties",
@@ -71,7 +72,7 @@ class AsyncKeyedRecords:
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
         from its record without `amend`, or without `insist` has a suspicious key, would bring an earlier revision back
         or would publish a private record. Rows may name each other in any order. Many rows take several transactions,
-        and `on_progress` gets the report after each.
+        and `on_progress` gets the report after each. `accept_keys` allows suspicious keys, and nothing else.
 
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
@@ -82,14 +83,23 @@ class AsyncKeyedRecords:
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
         """
         proposing = per, [Path(path) for path in attachments], lifetime, replaces, reason
-        load = AsyncLoad(self._table, _names(fields), insist, amend, propose, endorsers, on_progress, *proposing)
+        load = AsyncLoad(
+            self._table, _names(fields), insist, accept_keys, amend, propose, endorsers, on_progress, *proposing
+        )
         return await load.run(read_rows(rows))
 
     async def compare(
-        self, rows: Iterable[Mapping[str, Json]], *, insist: bool = False, fields: Iterable[str] | None = None
+        self,
+        rows: Iterable[Mapping[str, Json]],
+        *,
+        insist: bool = False,
+        accept_keys: bool = False,
+        fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        compared = await self._table.compare(read_rows(rows), fields=_names(fields), insist=insist)
+        compared = await self._table.compare(
+            read_rows(rows), fields=_names(fields), insist=insist, accept_keys=accept_keys or None
+        )
         return [verdict for _, verdict in compared]
 
     async def set(

@@ -8,11 +8,14 @@
 //! Only its bytes decide which of the two a schema is. So a type keeps its meaning and its cost when the rules change,
 //! and the registry can be read without knowing their version.
 
+mod automaton;
 mod basic;
+mod budget;
 mod cost;
 mod extended;
 mod mismatch;
 mod pattern;
+mod syntax;
 
 use std::{fmt, sync::Arc};
 
@@ -21,13 +24,19 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 use thiserror::Error;
 
-use self::{basic::BasicSchema, extended::ExtendedSchema};
 pub use self::{
+    automaton::MAX_AUTOMATON_BYTES,
     basic::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS},
+    budget::MAX_COMPILE_COST,
     cost::{MAX_CHECKS, MAX_CHECKS_PER_RECORD, MAX_PATTERN_READS, ValidationCost},
     extended::{MAX_NESTED_SCHEMAS, MAX_PATTERN_BYTES, MAX_SUBSCHEMAS},
     mismatch::SchemaMismatch,
-    pattern::{MAX_AUTOMATON_BYTES, MAX_PATTERNS},
+    pattern::MAX_PATTERNS,
+};
+use self::{
+    basic::BasicSchema,
+    extended::ExtendedSchema,
+    pattern::{Mode, PatternCompiler},
 };
 use minidlt_core::{
     codec::{self, Profile},
@@ -62,6 +71,11 @@ pub enum SchemaError {
     TooMany,
     #[error("more than {MAX_PATTERNS} patterns within it")]
     TooManyPatterns,
+    #[error(
+        "compiling it takes more than {MAX_COMPILE_COST} looks; use fewer or simpler patterns, maxLength instead of long \
+         repetitions, and shorter names"
+    )]
+    TooCostly,
     #[error(transparent)]
     Bound(#[from] InexactBound),
     #[error("{0}")]
@@ -81,6 +95,7 @@ pub struct Schema(Arc<CompiledSchema>);
 struct CompiledSchema {
     content: Content,
     engine: Engine,
+    compile_cost: u64,
 }
 
 enum Engine {
@@ -132,19 +147,36 @@ fn decode(content: &Content, limit: usize) -> Result<Value, SchemaError> {
 }
 
 impl Schema {
-    /// Compiles a schema that any version of the rules takes. [`Self::check_rules`] tells whether a certain one does.
+    /// Compiles a schema that is on a ledger, by whichever version of the rules. A new one needs [`Self::compile_by`].
     pub fn compile(content: &Content) -> Result<Self, SchemaError> {
-        Self::compile_by(content, RulesVersion::LATEST)
+        Self::compile_in(Mode::Accepted, content, true)
     }
 
     /// Compiles a schema as this version of the rules does, and refuses it in that version's words.
     pub fn compile_by(content: &Content, rules: RulesVersion) -> Result<Self, SchemaError> {
-        let engine = match decode(content, MAX_BASIC_SCHEMA_BYTES).and_then(BasicSchema::compile) {
-            Ok(basic) => Engine::Basic(basic.into()),
-            Err(reason) if rules < RulesVersion::THIRD => return Err(reason),
-            Err(reason) => Engine::Extended(ExtendedSchema::compile(&decode(content, MAX_SCHEMA_BYTES)?)?, reason),
+        Self::compile_in(rules.into(), content, rules >= RulesVersion::THIRD)
+    }
+
+    fn compile_in(mode: Mode, content: &Content, may_be_extended: bool) -> Result<Self, SchemaError> {
+        let mut patterns = PatternCompiler::new(mode);
+        if mode == Mode::Metered {
+            let looks = budget::structure_cost(&decode(content, MAX_SCHEMA_BYTES)?, 0);
+            patterns.budget.spend(looks).map_err(|_| SchemaError::TooCostly)?;
+        }
+        let basic = decode(content, MAX_BASIC_SCHEMA_BYTES).and_then(|json| BasicSchema::compile(json, &mut patterns));
+        let engine = match basic {
+            Ok(basic) => Ok(Engine::Basic(basic.into())),
+            Err(reason) if !may_be_extended => Err(reason),
+            Err(reason) => ExtendedSchema::compile(&decode(content, MAX_SCHEMA_BYTES)?, &mut patterns)
+                .map(|extended| Engine::Extended(extended, reason)),
         };
-        Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine })))
+        let engine = if patterns.budget.is_exceeded() { Err(SchemaError::TooCostly) } else { engine }?;
+        Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine, compile_cost: patterns.budget.spent })))
+    }
+
+    /// The looks that were charged for compiling it, by version 4 of the rules or a later one.
+    pub fn compile_cost(&self) -> u64 {
+        self.0.compile_cost
     }
 
     /// Checks that this version of the rules takes it.
@@ -161,6 +193,12 @@ impl Schema {
     pub fn check_bounds(&self) -> Result<(), SchemaError> {
         let Engine::Basic(basic) = &self.0.engine else { return Ok(()) };
         basic.inexact.clone().map_or(Ok(()), |inexact| Err(inexact.into()))
+    }
+
+    /// The same without compiling it.
+    pub fn check_bounds_of(content: &Content) -> Result<(), SchemaError> {
+        let walked = basic::walk(&decode(content, MAX_SCHEMA_BYTES)?, &mut PatternCompiler::new(Mode::Accepted));
+        walked.ok().and_then(|(_, inexact)| inexact).map_or(Ok(()), |inexact| Err(inexact.into()))
     }
 
     /// The highest cost of checking one value.

@@ -25,6 +25,7 @@
 //! | [`documents`] | the files that belong to its public records |
 //! | [`revise`] | its edits of records with a key |
 //! | [`roles`] | the roles and policies that it brings |
+//! | [`schema`] | the schema that it sets |
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
 
@@ -38,6 +39,7 @@ mod readable;
 mod refusal;
 mod revise;
 mod roles;
+mod schema;
 mod signed;
 
 use std::sync::Arc;
@@ -45,6 +47,7 @@ use std::sync::Arc;
 pub use minidlt_core::content::Content;
 
 pub use self::{
+    cost::{MAX_OBJECTS, Weight},
     documents::DOCUMENTS_SINCE,
     effect::Effect,
     kind::Kind,
@@ -88,11 +91,13 @@ pub struct Transaction {
     keys: Vec<PublicKey>,
     /// For evidence: the key of the accused with which it was verified. `None` before that.
     accused: Option<PublicKey>,
-    /// The schema that the records were found to fit, or the compiled schema that this transaction sets. `None` before
-    /// [`Self::verify`], and if there is no schema.
+    /// The schema that the records were found to fit. `None` before [`Self::verify`], and if there is no schema.
     fits: Option<Schema>,
     /// The rules by which the records were found to fit.
     fits_by: RulesVersion,
+    /// The rules that were found to take the new schema that it sets. That is not kept compiled: it would take thousands
+    /// of times its size.
+    schema_taken_by: Option<RulesVersion>,
     /// What is known about the module that it contains, and the first rules that allow it. `None` before
     /// [`Self::verify`], and if it contains none.
     module: Option<(contract::Module, RulesVersion)>,
@@ -136,6 +141,7 @@ impl Transaction {
             accused: None,
             fits: None,
             fits_by: RulesVersion::FIRST,
+            schema_taken_by: None,
             module: None,
             consent: None,
         })
@@ -322,7 +328,8 @@ impl Transaction {
     fn verified(mut self, keys: Vec<PublicKey>, registry: &Registry) -> Result<Verified<Self>, Refusal> {
         self.keys = keys;
         self.accused = self.accused_key(registry)?;
-        self.fits = self.check_records(registry)?.or(self.check_schema(registry)?);
+        self.fits = self.check_records(registry)?;
+        self.schema_taken_by = self.check_schema(registry)?;
         self.fits_by = registry.rules;
         self.module = self.check_module(registry.rules)?;
         self.consent = self.consent(registry)?;
@@ -356,11 +363,22 @@ impl Transaction {
         let bytes = TransactionBytes::from(&SignedTransaction { endorsements: all, ..signed });
         // Endorsements make it larger, so its form is checked again.
         let parsed = Self::parse(bytes, &body.network)?;
-        let (fits, fits_by, module) = (verified.fits.clone(), verified.fits_by, verified.module.clone());
-        let (accused, consent) = (verified.accused, verified.consent.clone());
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked, each by the key that is kept here")]
-        let endorsed = Verified::new_unchecked(Self { keys, accused, fits, fits_by, module, consent, ..parsed });
+        let endorsed = Verified::new_unchecked(Self {
+            keys,
+            accused: verified.accused,
+            ..parsed.with_checks_of(verified, registry)
+        });
         Ok(endorsed)
+    }
+
+    /// Takes over what was found about the same body by the same rules. Then only a changed type is checked again.
+    pub fn with_checks_of(self, earlier: &Self, registry: &Registry) -> Self {
+        if earlier.id != self.id || earlier.fits_by != registry.rules {
+            return self;
+        }
+        let (fits, module, consent) = (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
+        Self { fits, module, consent, fits_by: earlier.fits_by, schema_taken_by: earlier.schema_taken_by, ..self }
     }
 
     /// Verifies all signatures, and returns the keys. Does not repeat [`Self::check_rules`].
@@ -456,16 +474,6 @@ impl Transaction {
         Ok(Some(schema.clone()))
     }
 
-    /// Compiles the schema that the transaction sets, if any. A block with a bad schema is invalid. It is not committed
-    /// as failed, because the engine's message, which would be in the result, may differ between nodes.
-    fn check_schema(&self, registry: &Registry) -> Result<Option<Schema>, Refusal> {
-        let Effect::Change(change) = &self.effect else { return Ok(None) };
-        let Change::SetRecordType(set) = &**change else { return Ok(None) };
-        let schema = self.fits.clone().map_or_else(|| Schema::compile(&set.schema), Ok).map_err(ChangeRefused::from)?;
-        schema.check_rules(registry.rules).map_err(ChangeRefused::from)?;
-        Ok(Some(schema))
-    }
-
     /// The records. Empty for other operations.
     fn contents(&self) -> Result<Vec<Content>, Refusal> {
         match self.body()?.operation {
@@ -525,8 +533,10 @@ impl Transaction {
             Effect::Records { .. } => self.check_records(registry).map(|_| ()),
             Effect::Revise(_) | Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
             Effect::Change(change) => {
-                self.check_bounds(change, registry)?;
-                Ok(governance::apply(change, &mut registry.clone(), now).map(|_| ())?)
+                self.check_schema(registry)?;
+                self.check_bounds(registry)?;
+                let change = self.without_new_schema(registry).unwrap_or_else(|| Change::clone(change));
+                Ok(governance::apply(&change, &mut registry.clone(), now).map(|_| ())?)
             }
             Effect::Contract(change) => {
                 match contract::apply(change, self.module()?, self.id, &self.signers(registry), registry) {
@@ -537,17 +547,6 @@ impl Transaction {
             }
             // Only its execution tells what it does.
             Effect::Invoke(_) => Ok(()),
-        }
-    }
-
-    /// Checks that the bounds in a new schema are applied exactly, which the first version of the rules does not do for
-    /// large ones. An existing type may keep its schema.
-    fn check_bounds(&self, change: &Change, registry: &Registry) -> Result<(), Refusal> {
-        let (Change::SetRecordType(set), Some(schema)) = (change, self.check_schema(registry)?) else { return Ok(()) };
-        match registry.record_types.get(&set.name) {
-            _ if !registry.rules.is_first() => Ok(()),
-            Some(before) if before.schema == schema => Ok(()),
-            _ => Ok(schema.check_bounds().map_err(ChangeRefused::from)?),
         }
     }
 

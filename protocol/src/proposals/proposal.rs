@@ -30,7 +30,7 @@ pub struct Proposal {
     notes: Vec<SignedNote>,
     /// Whom the policies ask for besides the author, whether they have signed or not.
     asked: People,
-    /// Its size without endorsements, which others add.
+    /// The room that it took when it came or was loaded. It stays the same, so that no later change lacks room.
     bytes: usize,
 }
 
@@ -102,7 +102,7 @@ impl Proposal {
         }
         let is_complete = lacks_only_peers(&transaction, registry);
         let state = State::Waiting(Waiting { transaction, missing, is_complete, registry: registry.clone() });
-        Self { state, notes, asked, bytes: bare.size() }
+        Self { state, notes, asked, bytes: bare.proposal_size(registry) }
     }
 
     /// Reads what was stored. One that waited is verified again. It does not end here, for the ledger may not have caught up.
@@ -115,13 +115,14 @@ impl Proposal {
         let StoredProposal { transaction, notes, asked, ending } = stored;
         // It may be from before a recovery.
         let made_for = open(transaction.as_slice())?.1.network;
-        let transaction = Transaction::parse(transaction, &made_for)?;
+        let transaction = Transaction::parse(transaction, &made_for)?.with_schema_taken(registry);
         let dormant = Self { bytes: transaction.size(), state: State::Dormant(transaction.into()), notes, asked };
         if let Some(ending) = ending {
             return Ok(dormant.ended(ending));
         }
         let verified = dormant.verified_again(network, registry, now);
-        Ok(if verified.ending().is_none() { verified } else { dormant })
+        let bytes = verified.transaction().proposal_size(registry);
+        Ok(if verified.ending().is_none() { Self { bytes, ..verified } } else { dormant })
     }
 
     pub fn stored(&self) -> StoredProposal {
@@ -133,14 +134,17 @@ impl Proposal {
     pub fn verified_again(&self, network: &Hash, registry: &Arc<Registry>, now: Timestamp) -> Self {
         let author = &self.transaction().author;
         let verified = divide(&self.transaction().bytes).and_then(|(bare, endorsements)| {
-            let bare = Transaction::parse(bare, network)?;
+            let bare = Transaction::parse(bare, network)?
+                .with_checks_of(self.transaction(), registry)
+                .with_schema_taken(registry);
             bare.authorise(registry, None)?;
             let bare = bare.verify(registry)?;
             bare.check_change(registry, now).err().filter(is_final).map_or(Ok((bare, endorsements)), Err)
         });
         let reason = match (verified, registry.users.get(author)) {
             (Ok((bare, endorsements)), _) => {
-                return Self::merged(&bare.into(), endorsements, self.notes.clone(), registry).settled(registry, now);
+                let merged = Self::merged(&bare.into(), endorsements, self.notes.clone(), registry);
+                return Self { bytes: self.bytes, ..merged }.settled(registry, now);
             }
             (Err(Refusal::WrongNetwork { .. }), _) => "the network was recovered meanwhile; propose it anew".into(),
             (Err(_), Some(user)) if user.standing == MemberStatus::Revoked => format!("its author {author} is revoked"),
@@ -163,7 +167,7 @@ impl Proposal {
         if let (State::Waiting(merged), State::Waiting(before)) = (&mut merged.state, &self.state) {
             merged.registry = before.registry.clone();
         }
-        Ok(merged)
+        Ok(Self { bytes: self.bytes, ..merged })
     }
 
     /// Refuses a note that a person may not make now. One that another node passes on was made earlier, when other

@@ -341,3 +341,15 @@ fn only_who_could_stop_a_proposal_is_believed_that_it_was_declined() {
     assert_eq!(believed(order(1, "ten")), [true, true, false]);
     assert_eq!(believed(waiting(&proposal(1, &[]))), [true, false, false], "a majority needs none of them");
 }
+
+#[test]
+fn proposal_takes_room_for_the_work_of_checking_it_again() {
+    let slow = changed(|registry| {
+        let schema = serde_json::from_value(json!({"items": {"allOf": vec![true; 400]}})).unwrap();
+        registry.record_types.get_mut(&name("order")).unwrap().schema = schema;
+    });
+    let record = json!({"record": {"type": "order", "contents": [vec![0; 500]]}});
+    let proposal = proposal_of(serde_json::from_value(record).unwrap(), 1, &[]);
+    assert_eq!(proposal.proposal_size(&REGISTRY), proposal.size());
+    assert!(proposal.proposal_size(&slow) > 20 * proposal.size());
+}

@@ -43,21 +43,27 @@ impl<'a> Json<'a> {
     /// The values of a field. That is the member with this name; if there is none, a name with dots is a path through
     /// objects, and through each item of the lists on its way.
     pub fn at(self, field: &str) -> Vec<Self> {
-        let members = |values: Vec<Self>, name: &str| -> Vec<Self> {
-            values.into_iter().flat_map(Self::flattened).filter_map(|value| value.member(name)).collect()
-        };
-        let mut path = field.split('.');
-        match (self.member(field), path.next()) {
-            (None, Some(first)) if first != field => path.fold(self.member(first).into_iter().collect(), members),
-            (found, _) => found.into_iter().collect(),
+        let is_path = field.contains('.') && matches!(Reader::new(self.0).item(), Ok(Item::Map(_)));
+        match self.member(field) {
+            None if is_path => self.along(&field.split('.').collect::<Vec<_>>()),
+            found => found.into_iter().collect(),
         }
     }
 
     /// The items of a list, and those of lists within it. Any other value stands for itself.
     pub fn flattened(self) -> Vec<Self> {
+        self.along(&[])
+    }
+
+    fn along(self, path: &[&str]) -> Vec<Self> {
+        let mut found = Vec::new();
+        follow(&mut Reader::new(self.0), path, &mut found).map(|()| found).unwrap_or_default()
+    }
+
+    /// How many objects with members it has, itself included.
+    pub fn objects(self) -> usize {
         let mut reader = Reader::new(self.0);
-        let Ok(Item::Array(length)) = reader.item() else { return vec![self] };
-        (0..length).map_while(|_| reader.skip().ok()).flat_map(|item| Json(item).flattened()).collect()
+        std::iter::from_fn(|| reader.item().ok()).filter(|item| matches!(item, Item::Map(1..))).count()
     }
 
     /// The value, unless it is a list or an object.
@@ -67,6 +73,29 @@ impl<'a> Json<'a> {
             Ok(_) => super::reader::read(self.0).ok(),
         }
     }
+}
+
+/// Reads one value, and collects what a path leads to in it. Each byte is read once, however long the path is.
+fn follow<'a>(reader: &mut Reader<'a>, path: &[&str], found: &mut Vec<Json<'a>>) -> Result<(), ReadError> {
+    let start = reader.clone();
+    match (reader.item()?, path) {
+        (Item::Array(length), _) => (0..length).try_for_each(|_| follow(reader, path, found))?,
+        (_, []) => {
+            *reader = start;
+            found.push(Json(reader.skip()?));
+        }
+        (Item::Map(length), [step, rest @ ..]) => {
+            for _ in 0..length {
+                match reader.item()? {
+                    Item::Text(name) if name == *step && rest.is_empty() => found.push(Json(reader.skip()?)),
+                    Item::Text(name) if name == *step => follow(reader, rest, found)?,
+                    _ => _ = reader.skip()?,
+                }
+            }
+        }
+        _ => {}
+    }
+    Ok(())
 }
 
 fn member<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, Json<'a>), ReadError> {

@@ -67,6 +67,7 @@ const ARRAYS: std::ops::RangeInclusive<u8> = 0x80..=0x9b;
 const MAP_OF_ONE: u8 = 0xa1;
 const NULL: u8 = 0xf6;
 
+#[derive(Clone)]
 pub(super) struct Reader<'de> {
     bytes: &'de [u8],
     at: usize,

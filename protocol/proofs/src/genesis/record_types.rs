@@ -52,7 +52,8 @@ impl Genesis {
             if self.predecessor.is_some() {
                 return Err(wrong(&"a recovery genesis has its types in the state that it carries on"));
             }
-            let record_type = definition.compile().map_err(|error| wrong(&format_args!("the schema: {error}")))?;
+            let compiled = Schema::compile_by(&definition.schema, self.rules).and_then(|_| definition.compile());
+            let record_type = compiled.map_err(|error| wrong(&format_args!("the schema: {error}")))?;
             record_type.check_definition(name, &registry.record_types).map_err(|error| wrong(&error))?;
             let held = record_type.policies().try_for_each(|policy| policy.check_roles(registry));
             held.and_then(|()| record_type.check_policies(registry))

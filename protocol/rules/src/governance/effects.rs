@@ -213,6 +213,8 @@ fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp)
     // Compiling is slow, so an unchanged schema is not compiled again. Clones share the compiled one.
     let schema = match before.filter(|before| *before.schema.content() == set.schema) {
         Some(before) => before.schema.clone(),
+        // A rule of blocks has checked it.
+        None if registry.rules >= RulesVersion::FOURTH => Schema::compile(&set.schema)?,
         None => Schema::compile_by(&set.schema, registry.rules)?,
     };
     let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());

@@ -134,7 +134,7 @@ impl Policy {
     }
 
     /// The number of parts, including itself and nested ones. Each person that `count` asks for is one.
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.count() + self.parts().iter().map(Self::size).sum::<usize>()
     }
 
@@ -208,6 +208,19 @@ impl Policy {
             Self::AtLeast { at_least, of } => Self::AtLeast { at_least, of: each(of) },
             _ => substitute.clone(),
         }
+    }
+
+    /// A record without all that this policy does not read, which takes far less memory.
+    pub(crate) fn excerpt(&self, content: &Value) -> Value {
+        let mut excerpt = Value::Null;
+        for pointer in self.pointers() {
+            if let Some(name) = value_at(content, pointer).filter(|found| found.is_string()) {
+                // No pointer leads through a text, so each step meets an object or nothing.
+                let steps = pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"));
+                *steps.fold(&mut excerpt, |value, step| &mut value[step]) = name.clone();
+            }
+        }
+        excerpt
     }
 
     /// The same without the parts that need a pointer to be met. `None` if too few are left.

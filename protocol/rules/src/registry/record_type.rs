@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use super::{
     DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Registry, key_rules::check_fields,
 };
-use crate::schema::{MAX_CHECKS, MAX_PATTERN_READS, Schema, ValidationCost};
+use crate::schema::{MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_COMPILE_COST, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
     codec::MAX_DEPTH,
     content::Content,
@@ -63,8 +63,13 @@ const LOOKS_PER_REVISION: u64 = 256;
 const LOOKS_PER_LINK: u64 = 32;
 /// The looks for filling in and evaluating one part of a policy, for an old and a new content.
 const LOOKS_PER_PART: u64 = 8;
+/// The number of bytes whose characters are counted, or that are looked up as a name, in the time of one look.
+const COUNTED_BYTES_PER_LOOK: u64 = 256;
+/// The looks for decoding and comparing a value once more.
+const LOOKS_PER_COMPARISON: u64 = 16;
 
 const _: () = {
+    assert!(MAX_COMPILE_COST <= SCHEMA_CHECK_COST);
     let a_record = MAX_NAMED_PARTS as u64 * (LOOKS_PER_NAME + MAX_DEPTH as u64);
     let named = MAX_RECORDS as u64 * a_record + MAX_BULK_TRANSACTION_BYTES as u64;
     let most = MAX_CHECKS + MAX_PATTERN_READS / PATTERN_BYTES_PER_LOOK + named;
@@ -136,6 +141,17 @@ impl RecordType {
         let of_pointer = 2 * LOOKS_PER_NAME * records.count as u64 + records.bytes as u64 / HASHED_BYTES_PER_LOOK;
         self.validation_cost(records)
             .saturating_add(of_value * records.values as u64 + of_record * records.count as u64 + pointers * of_pointer)
+    }
+
+    /// The looks that version 4 of the rules adds. Long text is read again by each part of the schema and on the way to
+    /// each field, and a fixed field within another is compared again.
+    pub fn rereading_cost(&self, records: &Records) -> u64 {
+        let [values, bytes] = [records.values, records.bytes].map(|number| number as u64);
+        let of_schema = self.schema.load().checks.min(MAX_BASIC_SUBSCHEMAS as u64) * bytes / COUNTED_BYTES_PER_LOOK;
+        let Some(KeyRules { key, fixed, references, .. }) = &self.keyed else { return of_schema };
+        let fields = (key.len() + fixed.len() + references.len()) as u64;
+        let nested = fixed.iter().map(|field| field.matches('.').count().min(fixed.len() - 1)).max().unwrap_or(0);
+        of_schema + fields * bytes / PATTERN_BYTES_PER_LOOK + nested as u64 * LOOKS_PER_COMPARISON * values
     }
 
     /// The looks for checking these records, whether they fit or not.

@@ -12,8 +12,8 @@ use boon::{CompileError, Compiler, Draft, SchemaIndex, Schemas, UrlLoader, Valid
 use serde_json::Value;
 
 use self::exact::Exact;
-pub use self::keywords::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS};
-use super::{SchemaError, SchemaMismatch, cost::ValidationCost};
+pub use self::keywords::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS, walk};
+use super::{SchemaError, SchemaMismatch, cost::ValidationCost, pattern::PatternCompiler};
 use minidlt_core::{codec::clip, content::Content};
 
 /// The URL under which the engine gets the schema. Nothing is fetched from it.
@@ -29,8 +29,8 @@ pub struct BasicSchema {
 }
 
 impl BasicSchema {
-    pub fn compile(json: Value) -> Result<Self, SchemaError> {
-        let (cost, inexact) = keywords::walk(&json)?;
+    pub fn compile(json: Value, patterns: &mut PatternCompiler) -> Result<Self, SchemaError> {
+        let (cost, inexact) = walk(&json, patterns)?;
         let large = inexact.is_some().then(|| json.clone());
         let engine = Engine::compile(json)?;
         Ok(Self { engine, cost, inexact, exact: large.map(Exact::compile).transpose()? })

@@ -28,7 +28,7 @@ use serde_json::Value;
 
 pub use self::{compile::MAX_SUBSCHEMAS, cost::MAX_NESTED_SCHEMAS, pattern::MAX_PATTERN_BYTES};
 use self::{datum::Datum, flaws::Flaws, part::Part};
-use super::{SchemaError, SchemaMismatch, cost::ValidationCost};
+use super::{SchemaError, SchemaMismatch, cost::ValidationCost, pattern::PatternCompiler};
 
 /// A compiled extended schema.
 pub struct ExtendedSchema {
@@ -40,9 +40,9 @@ pub struct ExtendedSchema {
 }
 
 impl ExtendedSchema {
-    pub fn compile(schema: &Value) -> Result<Self, SchemaError> {
+    pub fn compile(schema: &Value, patterns: &mut PatternCompiler) -> Result<Self, SchemaError> {
         let mut flaws = Flaws::default();
-        let (parts, places) = compile::parts(schema, &mut flaws);
+        let (parts, places) = compile::parts(schema, patterns, &mut flaws);
         match cost::of(&parts, &places, &mut flaws) {
             Some(cost) if flaws.is_empty() => {
                 Ok(Self { cost, has_unevaluated: parts.iter().any(Part::has_unevaluated), parts })

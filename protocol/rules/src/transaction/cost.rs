@@ -1,7 +1,18 @@
 //! How much of the limits of blocks and of the mempool a transaction uses.
 
-use super::{Effect, Transaction};
-use crate::{contract, governance::Change, record_type::SCHEMA_CHECK_COST, registry::Registry};
+use super::{Content, Effect, Refusal, Transaction};
+use crate::{
+    contract,
+    governance::{Change, ChangeRefused},
+    keyed::Demand,
+    record_type::{MAX_BLOCK_CHECK_COST, Records, SCHEMA_CHECK_COST, Schema},
+    registry::{Policy, Registry},
+};
+use minidlt_core::{
+    codec::{self, Profile},
+    private::PrivateContent,
+    types::{Name, RulesVersion},
+};
 
 /// The cost of a change of custody, in looks: when it is executed, a transaction of up to 1 MiB is read from the ledger.
 const CUSTODY_COST: u64 = 1 << 16;
@@ -10,7 +21,92 @@ const CHANGE_COST: u64 = 1 << 16;
 /// The cost of a private record with a key or with `needs`, in looks: its entries are read, and a policy is evaluated.
 const TAGGED_COST: u64 = 1 << 11;
 
+/// Limit: most objects in a record with a type; checked on arrival only. Decoded, even the smallest takes 600 bytes.
+pub const MAX_OBJECTS: usize = 1 << 15;
+
+/// Records of so many looks take about as long as a few signatures.
+const LIGHT_COST: u64 = 1 << 13;
+/// Ordinary records stay well below these: looks for a byte, further looks for an edit, and values in a KiB.
+const BULK_COST_PER_BYTE: u64 = 8;
+const BULK_COST_PER_EDIT: u64 = 512;
+const BULK_VALUES_PER_KIB: usize = 256;
+
+/// How long checking a transaction may take. It is no rule of blocks: nodes use it to share their time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Weight {
+    Light,
+    /// Long, but in proportion to its size.
+    Bulk,
+    Heavy,
+}
+
+impl Weight {
+    /// Of records that take so many looks, and have so many values and bytes.
+    pub fn of(looks: u64, values: usize, bytes: usize) -> Self {
+        let is_ordinary = looks <= BULK_COST_PER_BYTE * bytes as u64 && values <= BULK_VALUES_PER_KIB * bytes / 1024;
+        match looks.max(values as u64) {
+            ..=LIGHT_COST => Self::Light,
+            _ if is_ordinary => Self::Bulk,
+            _ => Self::Heavy,
+        }
+    }
+}
+
 impl Transaction {
+    pub fn weight(&self, registry: &Registry) -> Weight {
+        let has_ca = matches!(&self.effect, Effect::Change(change) if matches!(**change, Change::AddOrganisation(_) | Change::ChangeOrganisation(_)));
+        if has_ca || self.module_bytes() > 0 || self.new_schema(registry).is_some() {
+            return Weight::Heavy;
+        }
+        let edits = if let Effect::Revise(edits) = &self.effect { edits.count() as u64 } else { 0 };
+        let values = self.typed_records().map(|(_, records)| records.values).sum();
+        Weight::of(self.records_cost(registry).saturating_sub(BULK_COST_PER_EDIT * edits), values, self.size())
+    }
+
+    /// The weight of checking the content of its private record.
+    pub fn content_weight(&self, content: &PrivateContent, registry: &Registry) -> Weight {
+        let name = if let Effect::Private(private) = &self.effect { private.record_type.as_ref() } else { None };
+        let Some(found) = name.and_then(|name| registry.record_types.get(name)) else { return Weight::Light };
+        let record = content.record.as_bytes();
+        let size = Records { count: 1, values: codec::scan(record, Profile::Json).unwrap_or(0), bytes: record.len() };
+        let looks = found.validation_cost(&size).max(found.revision_cost(&size)) + found.rereading_cost(&size);
+        Weight::of(looks, size.values, size.bytes)
+    }
+
+    /// Refuses what the rules in force allow, but would take too much time or memory to verify. This is a check on arrival
+    /// only, and never refuses a light transaction.
+    pub fn check_cost(&self, registry: &Registry) -> Result<(), Refusal> {
+        if let Some(set) = self.new_schema(registry).filter(|_| registry.rules < RulesVersion::FOURTH) {
+            Schema::compile_by(&set.schema, RulesVersion::FOURTH).map_err(ChangeRefused::from)?;
+        }
+        let has_too_many = |content: &Content| content.in_place().is_ok_and(|json| json.objects() > MAX_OBJECTS);
+        if let Effect::Records { record_type: Some(_), records } = &self.effect
+            && records.values > MAX_OBJECTS
+            && let Some(at) = self.contents()?.iter().position(has_too_many)
+        {
+            return Err(Refusal::Malformed(format!("record {at} has more than {MAX_OBJECTS} objects; divide it")));
+        }
+        Ok(())
+    }
+
+    fn typed_records(&self) -> impl Iterator<Item = (&Name, &Records)> {
+        let (plain, keyed) = match &self.effect {
+            Effect::Records { record_type: Some(name), records } => (Some((name, records)), &[][..]),
+            Effect::Revise(edits) => (None, &edits.0[..]),
+            _ => (None, &[][..]),
+        };
+        plain.into_iter().chain(keyed.iter().map(|(name, records)| (name, records)))
+    }
+
+    /// The looks for its public records from version 4 of the rules on. What fitted a block before still does.
+    fn records_cost(&self, registry: &Registry) -> u64 {
+        let of_type =
+            |(name, records): (&Name, &Records)| Some(registry.record_types.get(name)?.rereading_cost(records));
+        let Some(added) = self.typed_records().filter_map(of_type).reduce(u64::saturating_add) else { return 0 };
+        let base = self.base_cost(registry);
+        base + added.min(MAX_BLOCK_CHECK_COST.saturating_sub(base))
+    }
+
     /// The size of the module that it contains.
     pub fn module_bytes(&self) -> u64 {
         match &self.effect {
@@ -54,6 +150,15 @@ impl Transaction {
     /// The cost of checking its records or its schema again by this registry, in the unit of [`crate::record_type`].
     pub fn validation_cost(&self, registry: &Registry) -> u64 {
         match &self.effect {
+            Effect::Records { .. } | Effect::Revise(_) if registry.rules >= RulesVersion::FOURTH => {
+                self.records_cost(registry)
+            }
+            _ => self.base_cost(registry),
+        }
+    }
+
+    fn base_cost(&self, registry: &Registry) -> u64 {
+        match &self.effect {
             Effect::Records { record_type: Some(name), records } => {
                 registry.record_types.get(name).map_or(0, |record_type| record_type.validation_cost(records))
             }
@@ -74,9 +179,22 @@ impl Transaction {
         self.bytes.as_slice().len()
     }
 
-    /// The memory that it takes in the mempool, in bytes. The arguments of a call are kept as text as well.
+    /// The memory that it takes while it waits, in bytes: its encoding, and what is kept beside that.
     pub fn waiting_size(&self) -> usize {
-        let text = if let Effect::Invoke(invoke) = &self.effect { invoke.input.len() } else { 0 };
-        self.size() + text
+        let decoded = match &self.effect {
+            Effect::Invoke(invoke) => invoke.input.len(),
+            Effect::Change(_) | Effect::Contract(_) => self.size(),
+            _ => 0,
+        };
+        let of_demand = |Demand { policy, .. }: &Demand| {
+            policy.size() * size_of::<Policy>() + policy.pointers().map(str::len).sum::<usize>()
+        };
+        self.size() + decoded + self.consent.iter().flat_map(|consent| &consent.demands).map(of_demand).sum::<usize>()
+    }
+
+    /// The room that it takes as a proposal, in bytes. Its records are checked again at each start, so costly ones count
+    /// as the ordinary ones that take as long.
+    pub fn proposal_size(&self, registry: &Registry) -> usize {
+        self.waiting_size().max((self.records_cost(registry).min(MAX_BLOCK_CHECK_COST) / BULK_COST_PER_BYTE) as usize)
     }
 }

@@ -161,7 +161,8 @@ impl Transaction {
     /// Explains which parts of the record type's policy its signers meet.
     fn explain_records(&self, policy: &Policy, registry: &Registry) -> Result<Explanation, Refusal> {
         let contents = if policy.looks_into_records() { self.contents()? } else { vec![] };
-        let contents = contents.iter().map(Content::to_json).collect::<Result<Vec<_>, _>>();
+        let excerpt = |content: &Content| content.to_json().map(|whole| policy.excerpt(&whole));
+        let contents = contents.iter().map(excerpt).collect::<Result<Vec<_>, _>>();
         let contents = contents.map_err(|error| Refusal::Malformed(error.to_string()))?;
         Ok(policy.explain(&PolicyContext { registry, signers: &self.signers(registry), contents: &contents }))
     }

@@ -86,6 +86,8 @@ pub enum Refusal {
     MempoolFull(&'static str),
     #[error("{0} has its whole share of the mempool waiting; try again later")]
     UserShareFull(Identity),
+    #[error("{0} has used its share of this node's time for costly schemas, records and contracts; try again later")]
+    CpuShareUsed(Name),
     #[error("this node is collecting as many endorsements as it can; try again later")]
     CollectingFull,
     #[error("{0} has its whole share of the endorsements that this node collects under way; try again later")]
@@ -122,7 +124,7 @@ impl Refusal {
             Self::AlreadyCommitted => "already-committed",
             Self::AlreadyPending => "already-pending",
             Self::MempoolFull(_) => "mempool-full",
-            Self::UserShareFull(_) => "user-share-full",
+            Self::UserShareFull(_) | Self::CpuShareUsed(_) => "user-share-full",
             Self::CollectingFull => "collecting-full",
             Self::CollectingShareFull(_) => "collecting-share-full",
         }
@@ -146,6 +148,7 @@ impl Refusal {
             self,
             Self::MempoolFull(_)
                 | Self::UserShareFull(_)
+                | Self::CpuShareUsed(_)
                 | Self::CollectingFull
                 | Self::CollectingShareFull(_)
                 | Self::FarFuture { .. }

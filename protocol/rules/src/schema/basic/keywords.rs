@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::schema::{
     DRAFT, SchemaError,
     cost::{ValidationCost, values},
-    pattern::{self, MAX_PATTERNS},
+    pattern::{MAX_PATTERNS, PatternCompiler},
 };
 use minidlt_core::codec::clip;
 
@@ -72,18 +72,27 @@ pub struct InexactBound {
 
 /// Walks through a schema. Refuses unknown keywords, and returns the cost and the first bound that is not exact. The
 /// library checks whether the value of a keyword has the right form.
-pub fn walk(schema: &Value) -> Result<(ValidationCost, Option<InexactBound>), SchemaError> {
-    let mut walk = Walk { subschemas: 0, patterns: 0, inexact: None };
-    walk.schema(schema, "").map(|load| (load, walk.inexact))
+pub fn walk(
+    schema: &Value,
+    compiler: &mut PatternCompiler,
+) -> Result<(ValidationCost, Option<InexactBound>), SchemaError> {
+    let mut walk = Walk { compiler, compile_cost: 0, subschemas: 0, patterns: 0, inexact: None };
+    let load = walk.schema(schema, "")?;
+    let compilations = if walk.inexact.is_some() { 2 } else { 1 };
+    walk.compiler.budget.spend(compilations * walk.compile_cost).map_err(SchemaError::Invalid)?;
+    Ok((load, walk.inexact))
 }
 
-struct Walk {
+struct Walk<'a> {
+    compiler: &'a mut PatternCompiler,
+    /// The looks that the library will take for the patterns.
+    compile_cost: u64,
     subschemas: usize,
     patterns: u64,
     inexact: Option<InexactBound>,
 }
 
-impl Walk {
+impl Walk<'_> {
     fn schema(&mut self, schema: &Value, at: &str) -> Result<ValidationCost, SchemaError> {
         self.subschemas += 1;
         if self.subschemas > MAX_BASIC_SUBSCHEMAS {
@@ -95,7 +104,7 @@ impl Walk {
         for (keyword, value) in members {
             check_keyword(keyword, value, at)?;
             let at = format!("{at}/{keyword}");
-            let own = own(keyword, value, &at)?;
+            let own = own(keyword, value, &at, self)?;
             if BOUNDS.contains(&keyword.as_str()) && value.as_f64().is_some_and(|bound| INEXACT.contains(&bound.abs()))
             {
                 self.inexact.get_or_insert_with(|| InexactBound { bound: value.to_string(), at: place(&at) });
@@ -139,18 +148,18 @@ fn check_keyword(keyword: &str, value: &Value, at: &str) -> Result<(), SchemaErr
 }
 
 /// The cost of a keyword without the schemas inside it.
-fn own(keyword: &str, value: &Value, at: &str) -> Result<ValidationCost, SchemaError> {
+fn own(keyword: &str, value: &Value, at: &str, walk: &mut Walk<'_>) -> Result<ValidationCost, SchemaError> {
     let checks = match keyword {
         "enum" | "const" | "required" | "dependentRequired" => values(value),
         _ => 0,
     };
     let patterns = match (keyword, value) {
         ("pattern", Value::String(pattern)) => {
-            check_pattern(pattern, at)?;
+            check_pattern(pattern, at, walk)?;
             1
         }
         ("patternProperties", Value::Object(members)) => {
-            members.keys().try_for_each(|pattern| check_pattern(pattern, at))?;
+            members.keys().try_for_each(|pattern| check_pattern(pattern, at, walk))?;
             members.len() as u64
         }
         _ => 0,
@@ -196,12 +205,13 @@ pub fn compared_numbers(schema: &mut Value, change: &mut impl FnMut(&mut Number)
     }
 }
 
-fn check_pattern(pattern: &str, at: &str) -> Result<(), SchemaError> {
+fn check_pattern(pattern: &str, at: &str, walk: &mut Walk<'_>) -> Result<(), SchemaError> {
     let refused = |reason: &str| SchemaError::Pattern { pattern: clip(pattern), at: place(at), reason: clip(reason) };
     if pattern.len() > MAX_BASIC_PATTERN_BYTES {
         return Err(refused("it is longer than 256 bytes"));
     }
-    pattern::translate(pattern).map(|_| ()).map_err(|reason| refused(&reason))
+    walk.compile_cost += walk.compiler.check_basic(pattern).map_err(|reason| refused(&reason))?;
+    Ok(())
 }
 
 /// A location in a schema, for error messages.

@@ -13,7 +13,7 @@ use super::{
     pattern::Patterns,
     uri,
 };
-use crate::schema::mismatch::told;
+use crate::schema::{mismatch::told, pattern::PatternCompiler};
 
 /// Limit: most schemas in a schema, itself included.
 pub const MAX_SUBSCHEMAS: usize = 4_000;
@@ -21,14 +21,14 @@ pub const MAX_SUBSCHEMAS: usize = 4_000;
 const MAX_ID_BYTES: usize = 1 << 10;
 
 /// The parts of a schema, and the JSON pointer to each. They may be applied only if no flaw was found.
-pub fn parts(schema: &Value, flaws: &mut Flaws) -> (Vec<Part>, Vec<String>) {
+pub fn parts(schema: &Value, patterns: &mut PatternCompiler, flaws: &mut Flaws) -> (Vec<Part>, Vec<String>) {
     let mut compiler = Compiler {
         draft: schema.get("$schema").and_then(Draft::named).unwrap_or(Draft::Of2020),
         parts: Vec::new(),
         places: Vec::new(),
         names: BTreeMap::from([(String::new(), 0)]),
         references: Vec::new(),
-        patterns: Patterns::default(),
+        patterns: Patterns::new(patterns),
         flaws,
     };
     compiler.part(schema, String::new(), "");
@@ -48,7 +48,7 @@ struct Compiler<'a> {
     names: BTreeMap<String, PartId>,
     /// Each `$ref` with its part and its base.
     references: Vec<(PartId, String, &'a str)>,
-    patterns: Patterns,
+    patterns: Patterns<'a>,
     flaws: &'a mut Flaws,
 }
 

@@ -73,7 +73,7 @@ pub enum Keyword {
 }
 
 impl Keyword {
-    pub fn read(name: &str, value: &Value, draft: Draft, patterns: &mut Patterns) -> Result<Self, String> {
+    pub fn read(name: &str, value: &Value, draft: Draft, patterns: &mut Patterns<'_>) -> Result<Self, String> {
         let text = || value.as_str().ok_or("must be text");
         let number = || value.as_number().map(Decimal::from).ok_or("must be a number");
         let form = |holds: bool, keyword, reason: &str| if holds { Ok(keyword) } else { Err(reason.to_owned()) };

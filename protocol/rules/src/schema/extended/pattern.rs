@@ -1,26 +1,26 @@
 //! Patterns that may begin with look-aheads. `^(?!a)(?=b)c` is three patterns that all begin at the start of the text:
-//! `a` must not match, `b` and `c` must. So nothing backtracks.
+//! `a` must not match, `b` and `c` must. So nothing backtracks. From version 4 of the rules on, a piece may have further
+//! look-aheads anywhere.
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use regex::Regex;
-
-use crate::schema::pattern::{MAX_PATTERNS, translate};
+use crate::schema::pattern::{MAX_PATTERNS, Matcher, Mode, PatternCompiler};
 
 /// Limit: longest pattern, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 1 << 10;
 
-const MISPLACED: &str = "a look-ahead is taken only right after a leading ^, as in ^(?!a)(?:b|c)";
+const MISPLACED: &str =
+    "before version 4 of the rules, a look-ahead is taken only right after a leading ^, as in ^(?!a)(?:b|c)";
 
 pub struct Pattern {
     pub source: String,
     /// Each with whether it must match.
-    pieces: Vec<(Arc<Regex>, bool)>,
+    pieces: Vec<(Arc<Matcher>, bool)>,
 }
 
 impl Pattern {
     pub fn matches(&self, text: &str) -> bool {
-        self.pieces.iter().all(|(regex, must)| regex.is_match(text) == *must)
+        self.pieces.iter().all(|(piece, must)| piece.is_match(text) == *must)
     }
 
     /// How often it reads a text.
@@ -30,28 +30,38 @@ impl Pattern {
 }
 
 /// The patterns of one schema. Equal ones are compiled once.
-#[derive(Default)]
-pub struct Patterns(BTreeMap<String, Result<Arc<Regex>, String>>);
+pub struct Patterns<'a> {
+    compiler: &'a mut PatternCompiler,
+    known: BTreeMap<String, Result<Arc<Matcher>, String>>,
+}
 
-impl Patterns {
+impl<'a> Patterns<'a> {
+    pub fn new(compiler: &'a mut PatternCompiler) -> Self {
+        Self { compiler, known: BTreeMap::new() }
+    }
+
     pub fn compile(&mut self, source: &str) -> Result<Pattern, String> {
         if source.len() > MAX_PATTERN_BYTES {
             return Err(format!("the pattern is longer than {MAX_PATTERN_BYTES} bytes"));
         }
-        let pieces = split(source)?.into_iter().map(|(piece, must)| Ok((self.regex(piece)?, must)));
+        let pieces = match split(source) {
+            Err(_) if self.compiler.mode != Mode::Sized => vec![(source.into(), true)],
+            pieces => pieces?,
+        };
+        let pieces = pieces.into_iter().map(|(piece, must)| Ok((self.matcher(piece)?, must)));
         Ok(Pattern { source: source.into(), pieces: pieces.collect::<Result<_, String>>()? })
     }
 
-    fn regex(&mut self, piece: String) -> Result<Arc<Regex>, String> {
-        if self.0.len() >= MAX_PATTERNS && !self.0.contains_key(&piece) {
+    fn matcher(&mut self, piece: String) -> Result<Arc<Matcher>, String> {
+        if self.known.len() >= MAX_PATTERNS && !self.known.contains_key(&piece) {
             return Err(format!("more than {MAX_PATTERNS} different patterns"));
         }
-        let compile = |piece: &String| match translate(piece) {
-            Ok(ascii) => Regex::new(&ascii).map(Arc::new).map_err(|error| error.to_string()),
-            Err(_) if piece.contains("(?!") || piece.contains("(?=") => Err(MISPLACED.into()),
-            Err(reason) => Err(reason),
+        let only_leading = self.compiler.mode == Mode::Sized;
+        let compile = |piece: &String| match self.compiler.compile(piece) {
+            Err(_) if only_leading && (piece.contains("(?!") || piece.contains("(?=")) => Err(MISPLACED.into()),
+            compiled => compiled.map(Arc::new),
         };
-        self.0.entry(piece).or_insert_with_key(compile).clone()
+        self.known.entry(piece).or_insert_with_key(compile).clone()
     }
 }
 

@@ -26,7 +26,7 @@ use crate::{
 const DRAFT_7: &str = "http://json-schema.org/draft-07/schema#";
 
 fn compile(json: &Value) -> Result<Schema, String> {
-    Schema::compile(&Content::from_json(json)).map_err(|error| error.to_string())
+    Schema::compile_by(&Content::from_json(json), RulesVersion::THIRD).map_err(|error| error.to_string())
 }
 
 pub fn misfit(json: &Value, value: &Value) -> Option<String> {
@@ -187,7 +187,7 @@ fn all_flaws_of_a_schema_are_named_at_once() {
             "at /properties/b/$ref: there is no schema at \"#/$defs/b\"",
             "at /properties/b/nullable, /requierd: not a known keyword: correct it, or begin it with x- if it checks nothing",
             "at /properties/c/multipleOf: must be more than 0",
-            "at /properties/c/pattern: a look-ahead is taken only right after a leading ^, as in ^(?!a)(?:b|c)",
+            "at /properties/c/pattern: before version 4 of the rules, a look-ahead is taken only right after a leading ^, as in ^(?!a)(?:b|c)",
         ]
     );
     let patterns: Vec<_> = (0..=MAX_PATTERNS).map(|n| json!({"pattern": format!("^{n}")})).collect();

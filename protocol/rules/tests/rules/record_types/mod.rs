@@ -3,7 +3,9 @@
 mod costs;
 mod extended;
 mod large_numbers;
+mod patterns;
 mod schemas;
+mod work;
 
 use std::sync::LazyLock;
 

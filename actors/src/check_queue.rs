@@ -20,7 +20,8 @@ use minidlt_protocol::{
     types::Identity,
 };
 use minidlt_services::{
-    messages::verifier::{Rules, VerifyTransactions},
+    cpu_shares::Payer,
+    messages::verifier::{DEFERRED, Rules, VerifyTransactions},
     quota::{Budget, Full, Reservation},
 };
 use minidlt_storage::fatal;
@@ -57,6 +58,13 @@ pub enum Owner {
     /// The caller of the API, who is not always the author.
     User(Identity),
     Peer(Identity),
+}
+
+impl Owner {
+    pub fn payer(&self) -> Payer {
+        let (Self::User(sender) | Self::Peer(sender)) = self;
+        Payer { organisation: sender.organisation.clone(), is_relayed: matches!(self, Self::Peer(_)) }
+    }
 }
 
 /// The number of some transactions, and their size.
@@ -192,15 +200,19 @@ impl CheckQueue {
         let few = amount.transactions <= NEAR_TRANSACTIONS && amount.bytes <= NEAR_BYTES;
         let lone = few && self.transactions == 0;
         self.begun(owner, amount);
-        match lone {
-            true => {
-                let rules = lock(&self.dispatcher).rules;
-                let (transactions, gateway) = (transactions.to_vec(), gateway.cloned());
-                let request = VerifyTransactions { transactions, gateway, rules };
-                verified(vec![self.near.send(request)]).left_future()
-            }
+        let request = VerifyTransactions {
+            transactions: transactions.to_vec(),
+            gateway: gateway.cloned(),
+            rules: lock(&self.dispatcher).rules,
+            payer: Some(owner.payer()),
+            is_aside: false,
+        };
+        let checked = match lone {
+            true => verified(vec![self.near.send(request.clone())]).left_future(),
             false => self.line_up(owner, transactions, gateway).right_future(),
-        }
+        };
+        let near = self.near.clone();
+        checked.then(|checked| with_deferred(checked, request, near))
     }
 
     /// Splits the transactions into jobs, and queues these for the Verifiers.
@@ -226,8 +238,13 @@ impl Dispatcher {
     ) -> Vec<oneshot::Receiver<CheckResults>> {
         let jobs = jobs(transactions).map(|job| {
             let Amount { bytes, .. } = Amount::of(job);
-            let request =
-                VerifyTransactions { transactions: job.to_vec(), gateway: gateway.cloned(), rules: self.rules };
+            let request = VerifyTransactions {
+                transactions: job.to_vec(),
+                gateway: gateway.cloned(),
+                rules: self.rules,
+                payer: Some(owner.payer()),
+                is_aside: false,
+            };
             let (answer, answered) = oneshot::channel();
             self.count += job.len();
             self.waiting.push(owner, bytes + job.len() * SIGNATURE_BYTES, Job { request, answer });
@@ -259,6 +276,21 @@ impl Dispatcher {
     }
 }
 
+/// Completes the results of a request: has the heavy transactions checked, which the Verifiers have left out.
+async fn with_deferred(
+    mut checked: CheckResults,
+    request: VerifyTransactions,
+    near: Recipient<VerifyTransactions>,
+) -> CheckResults {
+    let deferred = checked.iter_mut().zip(request.transactions).filter(|(result, _)| **result == Err(DEFERRED));
+    let (places, transactions): (Vec<_>, Vec<_>) = deferred.unzip();
+    if !places.is_empty() {
+        let results = verified(vec![near.send(VerifyTransactions { transactions, is_aside: true, ..request })]).await;
+        places.into_iter().zip(results).for_each(|(place, result)| *place = result);
+    }
+    checked
+}
+
 fn lock(dispatcher: &Mutex<Dispatcher>) -> MutexGuard<'_, Dispatcher> {
     dispatcher.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -267,11 +299,17 @@ fn lock(dispatcher: &Mutex<Dispatcher>) -> MutexGuard<'_, Dispatcher> {
 fn hand_over(dispatcher: &Arc<Mutex<Dispatcher>>) {
     let mut at = lock(dispatcher);
     while let Some(jobs) = at.next() {
-        let (gateway, rules) = (jobs[0].request.gateway.clone(), at.rules);
+        let (gateway, payer, rules) = (jobs[0].request.gateway.clone(), jobs[0].request.payer.clone(), at.rules);
         let (lists, answers): (Vec<_>, Vec<_>) =
             jobs.into_iter().map(|Job { request, answer }| (request.transactions, answer)).unzip();
         let counts: Vec<usize> = lists.iter().map(Vec::len).collect();
-        let request = VerifyTransactions { transactions: lists.into_iter().flatten().collect(), gateway, rules };
+        let request = VerifyTransactions {
+            transactions: lists.into_iter().flatten().collect(),
+            gateway,
+            rules,
+            payer,
+            is_aside: false,
+        };
         let (verifying, dispatcher) = (at.verifiers.send(request), dispatcher.clone());
         actix_rt::spawn(async move {
             let mut checked = verified(vec![verifying]).await.into_iter();

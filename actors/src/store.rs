@@ -13,7 +13,10 @@
 //! promises.
 
 use actix::{Actor, Context, Handler, MessageResult};
-use minidlt_services::messages::store::{Commit, CommittedBlock, Flush};
+use minidlt_services::{
+    cpu_shares::CpuShares,
+    messages::store::{Commit, CommittedBlock, Flush},
+};
 use minidlt_storage::fatal;
 pub use minidlt_storage::{
     contracts::{Compiler, ModuleOrigin},
@@ -23,11 +26,17 @@ pub use minidlt_storage::{
 /// The actor. It blocks its thread while it waits for the disk, so it needs an arbiter of its own.
 pub struct Store {
     writer: Writer,
+    shares: CpuShares,
 }
 
 impl Store {
     pub fn new(writer: Writer) -> Self {
-        Self { writer }
+        Self { writer, shares: CpuShares::default() }
+    }
+
+    /// Tells these how long blocks take.
+    pub fn with_shares(self, shares: CpuShares) -> Self {
+        Self { shares, ..self }
     }
 }
 
@@ -50,7 +59,10 @@ impl Handler<Commit> for Store {
     type Result = MessageResult<Commit>;
 
     fn handle(&mut self, Commit(block): Commit, _: &mut Self::Context) -> Self::Result {
-        match self.writer.commit(&block) {
+        let began = thread_time();
+        let committed = self.writer.commit(&block);
+        self.shares.refund_fuel(block.transactions.iter().map(|one| &***one), thread_time().saturating_sub(began));
+        match committed {
             Ok(head) => MessageResult(CommittedBlock { head, block, registry: self.writer.registry() }),
             Err(error) => fatal::stop(format_args!("block {} cannot be committed: {error}", block.header.height)),
         }

@@ -2,25 +2,26 @@
 //!
 //! There is one for each core, for many transactions and for the largest frames. Small work is done by a
 //! [`NearVerifier`] on the caller's own thread. So a vote never waits behind transactions, and a single transaction
-//! waits for no other thread.
+//! waits for no other thread. Heavy transactions are checked aside: on one blocking thread for each organisation.
 
 use std::sync::Arc;
 
-use actix::{Actor, Addr, Context, Handler, SyncArbiter, SyncContext};
+use actix::{Actor, Addr, Context, Handler, ResponseFuture, SyncArbiter, SyncContext};
 use minidlt_protocol::{
     block::SharedTransaction,
     contract::SharedReader,
     message::{Content, Message, MessageError},
     registry::Registry,
     state::Empty,
-    transaction::{Refusal, Transaction, TransactionBytes, id_of, open},
+    transaction::{Refusal, Transaction, TransactionBytes, Weight, id_of, open},
     types::{Hash, Identity, Timestamp},
     verified::Verified,
 };
 use minidlt_services::{
-    clock,
+    blocking, clock,
+    cpu_shares::Payer,
     members::Members,
-    messages::verifier::{CheckedContent, Open, Rules, VerifyTransactions},
+    messages::verifier::{CheckedContent, DEFERRED, Open, Rules, VerifyTransactions},
     tls::check_ca,
 };
 use minidlt_storage::{
@@ -77,9 +78,9 @@ impl Verifier {
 
     /// After a panic each transaction is checked by itself, so that only the one which causes it is refused.
     fn verify_contained(&self, request: VerifyTransactions) -> Vec<Result<SharedTransaction, Refusal>> {
-        let VerifyTransactions { transactions, gateway, rules } = request;
+        let VerifyTransactions { transactions, gateway, rules, payer, is_aside } = request;
         let verify = |transactions: &[TransactionBytes]| {
-            panics::contain(|| self.verify_all(transactions, gateway.as_ref(), rules))
+            panics::contain(|| self.verify_all(transactions, gateway.as_ref(), rules, payer.as_ref(), is_aside))
         };
         verify(&transactions).unwrap_or_else(|_| {
             transactions.chunks(1).flat_map(|one| verify(one).unwrap_or_else(|_| vec![Err(fault())])).collect()
@@ -118,34 +119,18 @@ impl Verifier {
         transactions: &[TransactionBytes],
         gateway: Option<&Identity>,
         rules: Rules,
+        payer: Option<&Payer>,
+        is_aside: bool,
     ) -> Vec<Result<SharedTransaction, Refusal>> {
         let now = match rules {
             Rules::InBlock(created) => created,
-            Rules::Submitted | Rules::Endorsing => self.members.ledger_clock().now,
+            Rules::Submitted | Rules::Proposed | Rules::Endorsing => self.members.ledger_clock().now,
         };
         let registry = self.members.registry();
         let parsed: Vec<Result<Transaction, Refusal>> = transactions.iter().map(|bytes| self.parse(bytes)).collect();
         let ids: Vec<Hash> = parsed.iter().flatten().map(|transaction| transaction.id).collect();
         // If the ledger cannot be read, no answer would be true, so the node stops.
         let mut committed = (self.are_committed)(&ids).unwrap_or_else(|error| fatal::stop(error)).into_iter();
-        let mut fit = Vec::new();
-        let look = |parsed: Result<Transaction, Refusal>| {
-            let transaction = parsed?;
-            // This check comes first, because a committed transaction stays committed. Its author may ask again after it
-            // has expired, or after losing the right to submit it.
-            if committed.next() == Some(true) {
-                return Err(Refusal::AlreadyCommitted);
-            }
-            self.look(&transaction, gateway, rules, (&registry, now))?;
-            fit.push(transaction);
-            Ok(())
-        };
-        let looked: Vec<Result<(), Refusal>> = parsed.into_iter().map(look).collect();
-        let mut verified = Transaction::verify_each(fit, &registry).into_iter();
-        let each = looked.into_iter().filter_map(|looked| match looked {
-            Ok(()) => verified.next(),
-            Err(refusal) => Some(Err(refusal)),
-        });
         let check = |verified: Result<Verified<Transaction>, Refusal>| {
             let transaction = Arc::new(verified?);
             if !matches!(rules, Rules::InBlock(_)) {
@@ -158,7 +143,34 @@ impl Verifier {
             }
             Ok(transaction)
         };
-        each.map(check).collect()
+        let mut together = Vec::new();
+        let look = |parsed: Result<Transaction, Refusal>| {
+            let transaction = parsed?;
+            // This check comes first, because a committed transaction stays committed. Its author may ask again after it
+            // has expired, or after losing the right to submit it.
+            if committed.next() == Some(true) {
+                return Err(Refusal::AlreadyCommitted);
+            }
+            self.look(&transaction, gateway, rules, (&registry, now))?;
+            let weight = transaction.weight(&registry);
+            let Some(sender) = payer.filter(|_| weight != Weight::Light) else {
+                together.push(transaction);
+                return Ok(None);
+            };
+            let (shares, mut payer) = (self.members.cpu_shares(), sender.clone());
+            // Honest nodes pass on everybody's proposals, and one that is here already is not checked again.
+            if rules == Rules::Proposed && sender.is_relayed {
+                transaction.verify_all_signatures(&registry)?;
+                payer = Payer::relayed(&transaction.author.organisation);
+            }
+            if weight == Weight::Heavy && !is_aside {
+                return shares.admit(&payer).and(Err(DEFERRED));
+            }
+            shares.check(&payer, transaction, &registry, |one| check(one.verify(&registry))).map(Some)
+        };
+        let looked: Vec<Result<Option<SharedTransaction>, Refusal>> = parsed.into_iter().map(look).collect();
+        let mut verified = Transaction::verify_each(together, &registry).into_iter().map(check);
+        looked.into_iter().filter_map(|looked| looked.transpose().or_else(|| verified.next())).collect()
     }
 
     /// What was committed before a recovery stays committed, though it is signed for another id.
@@ -240,9 +252,17 @@ impl Handler<Open> for NearVerifier {
 }
 
 impl Handler<VerifyTransactions> for NearVerifier {
-    type Result = Vec<Result<SharedTransaction, Refusal>>;
+    type Result = ResponseFuture<Vec<Result<SharedTransaction, Refusal>>>;
 
     fn handle(&mut self, request: VerifyTransactions, _: &mut Self::Context) -> Self::Result {
-        self.0.verify_contained(request)
+        let Some(payer) = request.payer.clone().filter(|_| request.is_aside) else {
+            return Box::pin(std::future::ready(self.0.verify_contained(request)));
+        };
+        let (verifier, count) = (self.0.clone(), request.transactions.len());
+        Box::pin(async move {
+            let _first = verifier.members.cpu_shares().queue(&payer).await;
+            let checked = blocking::run(move || verifier.verify_contained(request)).await;
+            checked.unwrap_or_else(|_stopping| vec![Err(DEFERRED); count])
+        })
     }
 }

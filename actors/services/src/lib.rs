@@ -9,6 +9,7 @@
 //! | [`members`] | tells who is enrolled: by the node's own ledger, and by newer membership proofs |
 //! | [`tls`] | holds the certificate and the trusted CAs of this moment, and takes up renewed ones |
 //! | [`quota`] | keeps one user, node or source from using more than its quota |
+//! | [`cpu_shares`] | limits the time that one organisation's costly work may take |
 //! | [`metrics`] | counts, for `/metrics` |
 //! | [`disk`] | measures the disk, and warns before it is full |
 //! | [`throttle`] | spreads large transfers over time |
@@ -23,6 +24,7 @@ pub mod audit;
 pub mod blocking;
 pub mod clock;
 pub mod clocks;
+pub mod cpu_shares;
 pub mod disk;
 mod error;
 pub mod gateway;

@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use crate::{
     clock,
     clocks::{Clocks, Middle},
+    cpu_shares::CpuShares,
     ledger_clock::LedgerClock,
     member_overlay::MemberOverlay,
     programs::Programs,
@@ -32,6 +33,7 @@ pub struct Members {
     introductions: MemberOverlay,
     clocks: Clocks,
     programs: Programs,
+    cpu_shares: CpuShares,
 }
 
 impl Members {
@@ -44,12 +46,17 @@ impl Members {
             introductions: MemberOverlay::default(),
             clocks: Clocks::default(),
             programs: Programs::default(),
+            cpu_shares: CpuShares::default(),
         }
     }
 
     /// Who is enrolled by a ledger.
     pub fn of(ledger: &Reader) -> Self {
         Self { lineage: Some(ledger.lineage().clone()), ..Self::new(ledger.heads(), ledger.registries()) }
+    }
+
+    pub fn cpu_shares(&self) -> &CpuShares {
+        &self.cpu_shares
     }
 
     pub fn registry(&self) -> Arc<Registry> {

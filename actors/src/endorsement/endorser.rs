@@ -115,7 +115,7 @@ impl Endorsement {
                 Err(reason) => answers.push(self.refusal(&transaction, reason)),
             }
         }
-        let held = self.links.keeper.clone().hold(registry, holding, gateway).into_actor(self);
+        let held = self.links.keeper.clone().hold(self.links.members.clone(), holding, gateway).into_actor(self);
         Box::pin(held.then(move |held, actor, _| {
             for (transaction, held) in held {
                 match held {

@@ -10,11 +10,10 @@ use minidlt_protocol::{
     contract::SharedReader,
     endorsement::Reason,
     private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused, private_record},
-    registry::Registry,
     transaction::{Effect, Refusal, Transaction},
     types::{Hash, Identity, Name},
 };
-use minidlt_services::messages::custody::FetchAttachments;
+use minidlt_services::{cpu_shares::Payer, members::Members, messages::custody::FetchAttachments};
 use minidlt_storage::{
     fatal,
     ledger::reader::{ReadError, Reader},
@@ -64,12 +63,13 @@ impl Keeper {
     }
 
     /// Checks and keeps contents that `gateway` sent, and fetches their attachments from there.
-    pub async fn hold(self, registry: Arc<Registry>, holding: Vec<HoldRequest>, gateway: Identity) -> Vec<HoldResult> {
+    pub async fn hold(self, members: Members, holding: Vec<HoldRequest>, gateway: Identity) -> Vec<HoldResult> {
         if holding.is_empty() {
             return Vec::new();
         }
         let (vault, state, is_alone) = (self.vault.clone(), self.state.clone(), holding.len() == 1);
-        let kept = blocking(move || keep(&vault, &state, &registry, holding)).await;
+        let payer = Payer::relayed(&gateway.organisation);
+        let kept = blocking(move || keep(&vault, &state, &members, &payer, holding)).await;
         let mut held = Vec::new();
         for (id, transaction, mut result) in kept {
             if result.as_ref().is_err_and(is_attachment_missing) {
@@ -100,9 +100,11 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, VaultError
 fn keep(
     vault: &Vault,
     state: &SharedReader,
-    registry: &Registry,
+    members: &Members,
+    payer: &Payer,
     holding: Vec<HoldRequest>,
 ) -> Result<Vec<ContentResult>, VaultError> {
+    let registry = &members.registry();
     let not_here = || Reason::new("private-not-held", "the content of the private record is not here");
     let (mut new, mut checked) = (Vec::new(), Vec::new());
     for (id, transaction, content) in holding {
@@ -112,9 +114,10 @@ fn keep(
             checked.push((id, transaction, Err(not_here())));
             continue;
         };
-        let fits = refuse_on_panic(|| {
-            vault.check(&transaction, (&id, &content), state, registry).unwrap_or_else(|error| fatal::stop(error))
-        });
+        let check =
+            || vault.check(&transaction, (&id, &content), state, registry).unwrap_or_else(|error| fatal::stop(error));
+        let weight = transaction.content_weight(&content, registry);
+        let fits = members.cpu_shares().spend(payer, weight, || refuse_on_panic(check));
         let fits = fits.map(|()| new.push(New::of(&transaction, id, content)));
         checked.push((id, transaction, fits.map_err(|refusal| Reason::from(&refusal))));
     }

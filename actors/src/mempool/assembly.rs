@@ -20,7 +20,7 @@ use minidlt_protocol::{
     merkle,
     message::{Content, PoolContent, Recipient as To, UnsignedMessage},
     registry::Registry,
-    transaction::TransactionBytes,
+    transaction::{Transaction, TransactionBytes},
     types::{Hash, Identity, Timestamp},
 };
 use minidlt_services::{
@@ -37,7 +37,10 @@ use minidlt_storage::{contracts::ModuleOrigin, fatal};
 use tokio::sync::oneshot;
 
 use super::Mempool;
-use crate::check_queue::{jobs, verified};
+use crate::{
+    check_queue::{jobs, verified},
+    verifier::refuse_on_panic,
+};
 
 /// Limit: how long a proposed block waits for gossip to bring its transactions, before they are asked for.
 const GRACE: Duration = Duration::from_millis(15);
@@ -135,16 +138,26 @@ impl Mempool {
         if let Some(PartialBlock { missing, got, load, created, .. }) =
             self.assembling.as_mut().filter(|assembling| assembling.hash == *block)
         {
-            let mut wanted = transactions;
+            let (mut wanted, network) = (transactions, self.links.reader.lineage().network());
             wanted.retain(|bytes| {
                 let leaf = merkle::leaf_hash(bytes.as_slice());
                 let is_wanted = missing.contains_key(&leaf) && got.insert(leaf);
                 load.bytes += if is_wanted { bytes.as_slice().len() as u64 } else { 0 };
+                if is_wanted && load.fits() {
+                    let parsed = refuse_on_panic(|| Transaction::parse(bytes.clone(), &network));
+                    load.validation_cost += parsed.map_or(0, |parsed| parsed.validation_cost(&self.registry));
+                }
                 is_wanted && load.fits()
             });
             let rules = Rules::InBlock(*created);
             let jobs = jobs(&wanted).map(|job| {
-                self.links.verifiers.send(VerifyTransactions { transactions: job.to_vec(), gateway: None, rules })
+                self.links.verifiers.send(VerifyTransactions {
+                    transactions: job.to_vec(),
+                    gateway: None,
+                    rules,
+                    payer: None,
+                    is_aside: false,
+                })
             });
             let checked = verified(jobs.collect()).into_actor(self);
             let began = self.links.reader.head().height;

@@ -153,7 +153,12 @@ impl Mempool {
         Box::pin(checked.into_actor(self).map(move |mut checked, actor, _| {
             actor.checking.ended(&owner, amount);
             actor.refuse_committed_since(began, &mut checked);
-            checked
+            let (shares, payer) = (actor.links.members.cpu_shares(), owner.payer());
+            let prepaid = |one: SharedTransaction| match one.module_bytes() > 0 && actor.pool.get(&one.id).is_none() {
+                true => shares.prepay_module(&payer, &one).map(|()| one),
+                false => Ok(one),
+            };
+            checked.into_iter().map(|one| one.and_then(prepaid)).collect()
         }))
     }
 
@@ -183,7 +188,7 @@ impl Mempool {
     }
 
     /// Puts a checked transaction into the pool, and into the block that is being assembled, if that lacks it.
-    fn admit(&mut self, transaction: SharedTransaction, now: Timestamp) -> Result<Hash, Refusal> {
+    fn admit(&mut self, transaction: SharedTransaction, is_relayed: bool, now: Timestamp) -> Result<Hash, Refusal> {
         self.offer_to_assembly(&transaction);
         let id = transaction.id;
         // A waiting transaction may come again without its endorsements. They are not collected a second time.
@@ -192,7 +197,8 @@ impl Mempool {
         }
         // The registry may have changed since the transaction was checked.
         transaction.check_rules(&self.registry)?;
-        self.pool.insert(transaction, now)?;
+        let insert = || self.pool.insert(transaction.clone(), now);
+        self.links.members.cpu_shares().prepay_fuel(&transaction, is_relayed, insert)?;
         self.rejected.forget(&id);
         Ok(id)
     }
@@ -282,7 +288,7 @@ impl Mempool {
         let now = self.links.members.ledger_clock().now;
         let admit = |checked: Result<SharedTransaction, Refusal>| {
             let transaction = checked?;
-            match self.admit(transaction.clone(), now) {
+            match self.admit(transaction.clone(), false, now) {
                 Ok(id) => {
                     self.gossip(&transaction.author, transaction.bytes.clone());
                     self.repeating.add(id);
@@ -340,7 +346,7 @@ impl Mempool {
     fn admit_all(checked: CheckResults, actor: &mut Self, ctx: &mut Context<Self>) {
         let now = actor.links.members.ledger_clock().now;
         for checked in checked {
-            if let Err(refusal) = checked.and_then(|transaction| actor.admit(transaction, now)) {
+            if let Err(refusal) = checked.and_then(|transaction| actor.admit(transaction, true, now)) {
                 count(&actor.metrics.submissions_refused, &format!("gossip-{}", refusal.kind()));
             }
         }

@@ -80,7 +80,7 @@ pub struct Proposals {
 
 impl Proposals {
     pub fn new(links: Links, metrics: Arc<Metrics>) -> Self {
-        let checking = CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Submitted);
+        let checking = CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Proposed);
         let (connected, complete) = (BTreeMap::new(), BTreeSet::new());
         Self { links, metrics, checking, connected, told: 0, reminded: None, complete }
     }

@@ -191,7 +191,8 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
     let credentials = Credentials { chain: vec![certificate], key: tls_key };
     let tls = Live::new(node.me.clone(), credentials, authority, node.metrics.clone())?;
     let arbiters = Arbiters::start();
-    let store = Store::start_in_arbiter(&arbiters.store.handle(), |_| Store::new(storage.writer));
+    let shares = node.members.cpu_shares().clone();
+    let store = Store::start_in_arbiter(&arbiters.store.handle(), |_| Store::new(storage.writer).with_shares(shares));
     let acceptor = tls.acceptor()?;
     let network_settings = network::Settings {
         socket: storage.ports.peers,

@@ -70,6 +70,18 @@ fn check_numbers(bytes: &[u8]) -> Result<(), ExactError> {
     Ok(())
 }
 
+/// How often each of these signs stands outside strings. That tells the cost of parsing beforehand.
+pub fn count<const N: usize>(bytes: &[u8], signs: [u8; N]) -> [usize; N] {
+    let (text, mut counts, mut at) = (as_utf_8(bytes), [0; N], 0);
+    while let Some(byte) = text.get(at) {
+        if let Some(nth) = signs.iter().position(|sign| sign == byte) {
+            counts[nth] += 1;
+        }
+        at = if *byte == b'"' { end_of_string(&text, at + 1) } else { at + 1 };
+    }
+    counts
+}
+
 fn end_of_string(bytes: &[u8], mut at: usize) -> usize {
     while let Some(byte) = bytes.get(at) {
         match byte {

@@ -3,7 +3,7 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{registry::Registry, transaction::Transaction};
-use minidlt_services::tls::check_ca;
+use minidlt_services::{cpu_shares::Payer, tls::check_ca};
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{NeededPolicy, Objection, PolicyReport, limits::EXPLANATION_BYTES};
 
@@ -21,18 +21,25 @@ pub async fn post(
 ) -> Result<HttpResponse, Problem> {
     let body = body::read(&state, &caller.identity, &request, payload, EXPLANATION_BYTES).await?;
     let (node, bytes) = (state.clone(), body.bytes.clone());
-    let explained = blocking(move || explain(&node, &bytes)).await?;
+    let payer = Payer::direct(&caller.identity.organisation);
+    let explained = blocking(move || explain(&node, &payer, &bytes)).await?;
     Ok(HttpResponse::Ok().json(explained))
 }
 
 /// An invalid signature is an error here: it would count for no policy.
-fn explain(state: &State, asked: &[u8]) -> Result<PolicyReport, Problem> {
-    let refused = |refusal| Problem::refused(&refusal);
+fn explain(state: &State, payer: &Payer, asked: &[u8]) -> Result<PolicyReport, Problem> {
     let registry = state.api.members.registry();
-    let transaction = Transaction::parse(signed::from_json(asked, &registry)?, &state.network).map_err(refused)?;
-    let transaction = transaction.verify(&registry).map_err(refused)?;
-    let policies = transaction.explain(&registry);
-    let refusal = refusal(state, &transaction, &registry, true)?;
+    let transaction = Transaction::parse(signed::from_json(asked, &registry)?, &state.network)?;
+    state
+        .api
+        .members
+        .cpu_shares()
+        .check(payer, transaction, &registry, |one| report(state, &*one.verify(&registry)?, &registry))
+}
+
+fn report(state: &State, transaction: &Transaction, registry: &Registry) -> Result<PolicyReport, Problem> {
+    let policies = transaction.explain(registry);
+    let refusal = refusal(state, transaction, registry, true)?;
     Ok(PolicyReport {
         id: transaction.id,
         met: policies.iter().all(|(_, explanation)| explanation.met),

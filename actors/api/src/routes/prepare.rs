@@ -14,10 +14,12 @@ use minidlt_protocol::{
     evidence::Evidence,
     governance::Change,
     limits::{MAX_RECORDS, max_lifetime_millis},
-    transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
+    transaction::{
+        Body, Content, MAX_OBJECTS, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, Weight,
+    },
     types::{Identity, Timestamp},
 };
-use minidlt_services::{quota::QuotaUsage, tls::check_ca};
+use minidlt_services::{cpu_shares::Payer, quota::QuotaUsage, tls::check_ca};
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     Call, PreparedTransaction,
@@ -74,9 +76,38 @@ impl Turn {
     }
 }
 
+/// Limit: most objects in a body for `prepare` or the comparison of rows. Beyond it: 413.
+const PREPARATION_OBJECTS: usize = MAX_OBJECTS;
+/// Parsing an object takes as long as so many other values.
+const VALUES_PER_OBJECT: usize = 2;
+
+/// Parses a large body and works on it, within the caller's share of the processor. The work takes `looks` for a value.
+pub fn with_json<T>(
+    state: &State,
+    caller: &Identity,
+    body: &[u8],
+    looks: u64,
+    work: impl FnOnce(Value) -> Result<T, Problem>,
+) -> Result<T, Problem> {
+    let [objects, lists, commas] = exact::count(body, *b"{[,");
+    if objects > PREPARATION_OBJECTS {
+        return Err(Problem::payload_too_large(format!(
+            "{objects} objects; send at most {PREPARATION_OBJECTS} at a time"
+        )));
+    }
+    let values = VALUES_PER_OBJECT * objects + lists + commas;
+    let looks = looks.saturating_mul(values as u64);
+    let weight = Weight::of(looks, values, body.len());
+    state.api.members.cpu_shares().spend(&Payer::direct(&caller.organisation), weight, || {
+        work(exact::parse(body).map_err(|error| Problem::bad_request(format!("the body: {error}")))?)
+    })
+}
+
 fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Problem> {
-    let asked = exact::parse(asked).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
-    let (operation, lifetime_s) = operation(asked, max_lifetime_millis(state.api.members.registry().rules) / 1_000)?;
+    let (registry, shares) = (&state.api.members.registry(), state.api.members.cpu_shares());
+    let payer = Payer::direct(&author.organisation);
+    let longest_s = max_lifetime_millis(registry.rules) / 1_000;
+    let (operation, lifetime_s) = with_json(state, author, asked, 1, |asked| operation(asked, longest_s))?;
     let created = now()?;
     let body = Body {
         network: state.network,
@@ -89,19 +120,15 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
     let encoded = codec::encode(&body);
     // The signature is not checked here. A placeholder gives the transaction its final size.
     let unsigned = SignedTransaction::new(encoded.clone(), Signature::from_bytes([0; 64]));
-    let checked = Transaction::parse(TransactionBytes::from(&unsigned), &state.network);
-    let registry = &state.api.members.registry();
-    let checked = checked.and_then(|parsed| {
-        parsed.authorise(registry, Some(&state.api.me))?;
+    let parsed = Transaction::parse(TransactionBytes::from(&unsigned), &state.network)?;
+    parsed.authorise(registry, Some(&state.api.me))?;
+    let checked = shares.check(&payer, parsed, registry, |parsed| {
         parsed.verify_effect(registry)?;
         parsed.check_change(registry, created)?;
         check_ca(&parsed, registry)?;
-        Ok(parsed)
-    });
-    let checked = checked.map_err(|refusal| Problem::refused(&refusal))?;
-    if let Some(conflict) = checked.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)? {
-        return Err(Problem::refused(&conflict));
-    }
+        let conflict = parsed.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
+        conflict.map_or(Ok(parsed), |conflict| Err(Problem::refused(&conflict)))
+    })?;
     let id = checked.id;
     let (expires, message) = (body.expires, STANDARD.encode(checked.statement().message()));
     encode(&PreparedTransaction { id, body: STANDARD.encode(encoded), message, digest: id, expires })

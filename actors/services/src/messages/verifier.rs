@@ -13,6 +13,8 @@ use minidlt_protocol::{
     types::{Identity, Timestamp},
 };
 
+use crate::cpu_shares::Payer;
+
 /// The content of a frame whose signature is valid. If it has none, the content is signed itself. For consensus, that is
 /// verified, too; gossip is verified later.
 #[derive(Debug, Clone)]
@@ -48,13 +50,22 @@ pub struct VerifyTransactions {
     /// blocks.
     pub gateway: Option<Identity>,
     pub rules: Rules,
+    /// `None` for a proposed block.
+    pub payer: Option<Payer>,
+    /// Whether to check them on a thread that nobody else waits for. Otherwise heavy ones with a payer get [`DEFERRED`].
+    pub is_aside: bool,
 }
+
+/// The answer for a transaction that must be sent again, to be checked aside.
+pub const DEFERRED: Refusal = Refusal::MempoolFull("a costly transaction has not been checked");
 
 /// What is required of a transaction beyond its form and signatures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rules {
     /// Its effect must be possible now, if everybody whose consent it needs had given it.
     Submitted,
+    /// The same, for a proposal.
+    Proposed,
     /// The same. In addition, it must lack the endorsement of this node's organisation, if another node asks.
     Endorsing,
     /// Only the rules for blocks, at the time of a proposed block. All nodes must judge a block alike.

@@ -11,7 +11,7 @@ use minidlt_protocol::{
 use minidlt_storage::vault::{IncomingAttachment, New};
 
 use super::PrivateRecords;
-use crate::{ServiceError, blocking, messages::mempool::Admission};
+use crate::{ServiceError, blocking, cpu_shares::Payer, messages::mempool::Admission};
 
 type Admissions = Vec<Result<Admission, Refusal>>;
 
@@ -126,7 +126,10 @@ impl PrivateRecords {
         if is_keyed && self.access(caller).is_err() {
             return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
-        let fits = self.vault.check(transaction, (&id, &content), &self.ledger.state(), registry)?;
+        let (payer, weight) = (Payer::direct(&caller.organisation), transaction.content_weight(&content, registry));
+        let check = || self.vault.check(transaction, (&id, &content), &self.ledger.state(), registry);
+        let checked = self.members.cpu_shares().spend(&payer, weight, || Ok(check()));
+        let fits = checked.unwrap_or_else(|refusal| Ok(Err(refusal)))?;
         Ok(fits.map(|()| Some(New::of(transaction, id, content))))
     }
 

@@ -15,6 +15,7 @@ use minidlt_protocol::{
 use minidlt_storage::vault::New;
 
 use super::{Inbox, sure};
+use crate::cpu_shares::Payer;
 
 /// Who brings a proposal to the API, who is not always its author.
 #[derive(Debug, Clone)]
@@ -47,7 +48,7 @@ impl Inbox {
         if known.is_none() {
             self.store.now().check_privacy(&new)?;
             self.conflict(&new).map_or(Ok(()), Err)?;
-            self.hold(&new, content)?;
+            self.hold(&new, content, &Payer::direct(&by.identity.organisation))?;
         }
         self.store.update(&new.id(), self.now(), |known| {
             let known = known.map_or(&new, |known| known);
@@ -120,7 +121,7 @@ impl Inbox {
                 // One that has ended is worth having without its content, unless this node is no holder.
                 let is_optional = new.ending().is_some() && new.is_for(&self.me.organisation);
                 if is_needed || !is_optional {
-                    self.hold(&new, copy.content.clone())
+                    self.hold(&new, copy.content.clone(), &Payer::relayed(from))
                         .or_else(|error| if is_optional { Ok(()) } else { Err(error) })?;
                 }
                 Some(new)
@@ -134,7 +135,7 @@ impl Inbox {
     }
 
     /// Checks and keeps the content of a new proposal, if it has one. Refuses it as long as attachments are missing.
-    fn hold(&self, proposal: &Proposal, content: Option<PrivateContent>) -> Result<(), NotKept> {
+    fn hold(&self, proposal: &Proposal, content: Option<PrivateContent>, payer: &Payer) -> Result<(), NotKept> {
         let (transaction, vault, own) = (proposal.transaction(), &self.vault, &self.me.organisation);
         let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
         let Some(id) = transaction.content_for(own) else {
@@ -143,7 +144,9 @@ impl Inbox {
         self.store.now().check_room(proposal, self.now())?;
         let content = transaction.documents().or(content).or_else(|| sure(vault.get(&id)));
         let Some(content) = content else { return Err(NotKept::NoContent) };
-        sure(vault.check(transaction, (&id, &content), &self.ledger.state(), &self.members.registry()))?;
+        let registry = self.members.registry();
+        let check = || sure(vault.check(transaction, (&id, &content), &self.ledger.state(), &registry));
+        self.members.cpu_shares().spend(payer, transaction.content_weight(&content, &registry), check)?;
         if !sure(vault.keep_proposed(New::of(transaction, id, content), self.now())) {
             return refused(sure(vault.no_room(&id, &transaction.author.organisation)));
         }

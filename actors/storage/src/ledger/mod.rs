@@ -41,5 +41,5 @@ pub use self::{
     open::{OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy},
     pruner::{PruneError, Pruner, PrunerHandle},
     schema::{MAX_OPEN_FILES, table_options},
-    writer::{CommitError, Writer},
+    writer::{CommitError, Writer, thread_time},
 };

@@ -247,8 +247,8 @@ impl<'a> Stopwatch<'a> {
     }
 }
 
-/// Zero if the system does not provide it.
-fn thread_time() -> Duration {
+/// The processor time of this thread. Zero if the system does not provide it.
+pub fn thread_time() -> Duration {
     clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).map(Duration::from).unwrap_or_default()
 }
 

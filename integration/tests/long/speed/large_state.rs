@@ -52,7 +52,11 @@ fn fill(cluster: &Cluster, keys: usize) {
         let [contract, function] = ["fill"; 2].map(|name| name.parse().expect("a name"));
         body.operation =
             Operation::Invoke(Invoke { contract, function, arguments, fuel: MAX_FUEL, needs: None }.into());
-        let (status, answer) = client.submit(&author.sign(&body), WAIT).expect("an answer");
+        let (mut status, mut answer) = (0, String::new());
+        minidlt_integration::until("the organisation's share of the processor allows the call", || {
+            (status, answer) = client.submit(&author.sign(&body), WAIT).expect("an answer");
+            status != 429
+        });
         let answer: Value = serde_json::from_str(&answer).expect("JSON");
         assert!(status == 200 && answer["result"]["status"] == "returned", "{status}: {answer}");
     }

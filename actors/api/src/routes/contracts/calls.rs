@@ -18,6 +18,7 @@ use minidlt_protocol::{
     transaction::{Content, Effect, Refusal, Transaction, TransactionBytes},
     types::{Height, Identity, Name},
 };
+use minidlt_services::cpu_shares::Payer;
 use minidlt_wire::{
     Objection, ProblemKind, QueryAnswer, Simulation, SimulationQuery, StateEntry,
     limits::{QUERIES, QUERY_FUEL, QUERY_WAIT},
@@ -99,11 +100,11 @@ pub async fn simulate_signed(
     let checked = blocking(move || {
         let transaction = Transaction::parse(bytes, &network).map_err(refused)?;
         transaction.check_time(prepare::now()?).map_err(refused)?;
-        let transaction = transaction.verify(&registry).map_err(refused)?;
-        match &transaction.effect {
-            Effect::Invoke(invoke) => Ok((Invocation::clone(invoke), transaction.signers(&registry))),
-            _ => Err(Problem::bad_request("simulate=true: only invocations of contracts can be simulated")),
-        }
+        let Effect::Invoke(invoke) = &transaction.effect else {
+            return Err(Problem::bad_request("simulate=true: only invocations of contracts can be simulated"));
+        };
+        transaction.verify_all_signatures(&registry).map_err(refused)?;
+        Ok((Invocation::clone(invoke), transaction.signers(&registry)))
     });
     let (invoke, signers) = checked.await?;
     known(&state.api.members.registry(), &invoke.contract)?;
@@ -151,14 +152,15 @@ struct OwnedQuery {
 /// Runs the function on the state of the head. Also returns the height of the head.
 async fn ask(state: &web::Data<State>, caller: &Caller, asked: OwnedQuery) -> Result<(Height, Answer), Problem> {
     let turn = turn(state, &caller.identity).await?;
-    let node = state.clone();
+    let (node, payer) = (state.clone(), Payer::direct(&caller.identity.organisation));
     blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;
         let OwnedQuery { invoke, signers, mode } = asked;
         let height = node.api.ledger.head().height;
         let question = ContractQuery { invoke: &invoke, signers: &signers, mode };
-        Ok((height, node.api.ledger.ask(&question, height)?))
+        let run = || Ok((height, node.api.ledger.ask(&question, height)?));
+        if invoke.fuel > QUERY_FUEL { node.api.members.cpu_shares().simulate(&payer, run) } else { run() }
     })
     .await
 }

@@ -6,7 +6,6 @@ use std::{
 };
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_import::exact;
 use minidlt_protocol::{
     contract::SharedReader,
     keyed::{Comparison, Demand, RecordId, RecordTable, Revisions as _, Row, Sheet, Verdict},
@@ -33,7 +32,10 @@ use super::{
 };
 use crate::{
     State, blocking,
-    routes::{prepare::Turn, submit::is_up_to_date},
+    routes::{
+        prepare::{Turn, with_json},
+        submit::is_up_to_date,
+    },
     server::{
         auth::By,
         body,
@@ -61,8 +63,8 @@ pub async fn post(
     let text = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;
-        let asked = exact::parse(&bytes).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
-        encode(&compare(&node, &author, &name, member("", &asked)?)?)
+        let looks = node.api.members.registry().record_types.get(&name).map_or(1, |found| found.schema.load().checks);
+        with_json(&node, &author, &bytes, looks, |asked| encode(&compare(&node, &author, &name, member("", &asked)?)?))
     });
     Ok(json_text(text.await?))
 }

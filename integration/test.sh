@@ -241,6 +241,8 @@ quick() {
 # What could not be looked up does not stop the other parts. The script has said NOT RUN then.
 long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
+long_costs() { tests --test costs -- --nocapture; }
+
 long_disk() {
     local modules="$CARGO_TARGET_DIR/tmp/contracts"
     integration/contracts/build.sh "$modules" settlement

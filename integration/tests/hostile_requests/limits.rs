@@ -71,7 +71,7 @@ const LIMITS: &[(&str, Trial)] = &[
     ("waiters", Slow(waiters)),
     ("max_wait", Quick(|site| assert_eq!(site.sequence("?wait=committed&timeout=600s", 1), 400))),
     ("PREPARATION_BYTES", Quick(|site| site.too_large(&[PREPARE, "/v1/proposals"], 2 * MIB))),
-    ("PREPARATION_OBJECTS", Quick(|site| site.at_once(1, PREPARE, &"{},".repeat(327_680), &[413]))),
+    ("PREPARATION_OBJECTS", Quick(|site| site.at_once(1, PREPARE, &r#"{"":"#.repeat(327_680), &[413]))),
     ("PREPARATIONS", Quick(|site| site.at_once(20, PREPARE, &preparation(60), &[200, 429]))),
     ("PREPARATIONS_PER_CALLER", Quick(|site| site.at_once(40, PREPARE, &preparation(60), &[200, 429]))),
     ("DEFAULT_LIFETIME_S", Quick(|site| site.at_once(1, PREPARE, &preparation(77_760_000), &[400]))),

@@ -89,7 +89,9 @@ pub fn with_json<T>(
     looks: u64,
     work: impl FnOnce(Value) -> Result<T, Problem>,
 ) -> Result<T, Problem> {
-    let [objects, lists, commas] = exact::count(body, *b"{[,");
+    let [braces, members, lists, commas] = exact::count(body, *b"{:[,");
+    // Empty ones take no memory.
+    let objects = braces.min(members);
     if objects > PREPARATION_OBJECTS {
         return Err(Problem::payload_too_large(format!(
             "{objects} objects; send at most {PREPARATION_OBJECTS} at a time"

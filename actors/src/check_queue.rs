@@ -63,7 +63,11 @@ pub enum Owner {
 impl Owner {
     pub fn payer(&self) -> Payer {
         let (Self::User(sender) | Self::Peer(sender)) = self;
-        Payer { organisation: sender.organisation.clone(), is_relayed: matches!(self, Self::Peer(_)) }
+        if matches!(self, Self::Peer(_)) {
+            Payer::relayed(&sender.organisation)
+        } else {
+            Payer::direct(&sender.organisation)
+        }
     }
 }
 

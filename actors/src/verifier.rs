@@ -161,10 +161,14 @@ impl Verifier {
             // Honest nodes pass on everybody's proposals, and one that is here already is not checked again.
             if rules == Rules::Proposed && sender.is_relayed {
                 transaction.verify_all_signatures(&registry)?;
-                payer = Payer::relayed(&transaction.author.organisation);
+                payer = shares.payer_of_proposal(&transaction.id, &transaction.author.organisation, sender);
             }
             if weight == Weight::Heavy && !is_aside {
                 return shares.admit(&payer).and(Err(DEFERRED));
+            }
+            shares.admit(&payer)?;
+            if rules == Rules::Proposed {
+                shares.note_checked_proposal(transaction.id);
             }
             shares.check(&payer, transaction, &registry, |one| check(one.verify(&registry))).map(Some)
         };

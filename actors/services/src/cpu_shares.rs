@@ -5,7 +5,7 @@
 //! so it can always suspend the user who is at fault. Proposed blocks are checked whatever the shares say.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -14,7 +14,7 @@ use minidlt_protocol::{
     contract::DEFAULT_FUEL,
     registry::Registry,
     transaction::{Refusal, Transaction, Weight},
-    types::Name,
+    types::{Hash, Name},
 };
 use minidlt_storage::ledger::thread_time;
 use tokio::sync::OwnedMutexGuard;
@@ -27,6 +27,11 @@ const CPU_SHARE: u32 = 16;
 const CPU_BURST: Duration = Duration::from_secs(5);
 /// Work that succeeds within this time is not costly.
 const FREE: Duration = Duration::from_millis(2);
+/// Records that are accepted also get this for each byte, which is what ordinary ones may take. Their weight is only an
+/// upper bound.
+const FREE_NANOS_PER_BYTE: u64 = 250;
+/// Limit: how many transactions a node remembers as paid for. Beyond it, one of them is forgotten.
+const REMEMBERED_PAYMENTS: usize = 1 << 16;
 /// The most that a unit of fuel takes, and a unit of a module's work.
 const FUEL_NANOS: u64 = 5;
 const WORK_NANOS: u64 = 1_000;
@@ -37,15 +42,17 @@ pub struct Payer {
     pub organisation: Name,
     /// Whether the work comes from another node.
     pub is_relayed: bool,
+    /// Repeated proposals have an account of their own: honest nodes send them, too, and must not lose their share by it.
+    is_repeat: bool,
 }
 
 impl Payer {
     pub fn direct(organisation: &Name) -> Self {
-        Self { organisation: organisation.clone(), is_relayed: false }
+        Self { organisation: organisation.clone(), is_relayed: false, is_repeat: false }
     }
 
     pub fn relayed(organisation: &Name) -> Self {
-        Self { organisation: organisation.clone(), is_relayed: true }
+        Self { organisation: organisation.clone(), is_relayed: true, is_repeat: false }
     }
 }
 
@@ -58,9 +65,13 @@ struct Account {
     queue: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// Cheap to clone. It has at most one entry for each member.
+/// Cheap to clone. It has at most two accounts for each member.
 #[derive(Clone, Default)]
-pub struct CpuShares(Arc<Mutex<BTreeMap<Name, Account>>>);
+pub struct CpuShares {
+    accounts: Arc<Mutex<BTreeMap<(Name, bool), Account>>>,
+    checked_proposals: Arc<Mutex<BTreeSet<Hash>>>,
+    prepaid_calls: Arc<Mutex<BTreeSet<Hash>>>,
+}
 
 impl CpuShares {
     /// Makes the checks of a transaction that arrives.
@@ -71,10 +82,23 @@ impl CpuShares {
         registry: &Registry,
         check: impl FnOnce(Transaction) -> Result<T, E>,
     ) -> Result<T, E> {
-        self.spend(payer, transaction.weight(registry), || {
+        let bytes = if transaction.records() > 0 { transaction.size() as u64 } else { 0 };
+        let free = FREE + Duration::from_nanos(bytes * FREE_NANOS_PER_BYTE);
+        self.spend_beyond(free, payer, transaction.weight(registry), || {
             transaction.check_cost(registry)?;
             check(transaction)
         })
+    }
+
+    /// Who pays for checking a proposal that another node passes on: its author, but only once. Otherwise that node could
+    /// use up the author's share with a proposal that is refused.
+    pub fn payer_of_proposal(&self, id: &Hash, author: &Name, sender: &Payer) -> Payer {
+        let is_repeat = lock(&self.checked_proposals).contains(id);
+        if is_repeat { Payer { is_repeat, ..sender.clone() } } else { Payer::relayed(author) }
+    }
+
+    pub fn note_checked_proposal(&self, id: Hash) {
+        remember(&self.checked_proposals, id);
     }
 
     /// Does work on this thread, and charges the time that it took. Bulk work is free if it succeeds. Calls must not nest.
@@ -84,13 +108,23 @@ impl CpuShares {
         weight: Weight,
         work: impl FnOnce() -> Result<T, E>,
     ) -> Result<T, E> {
+        self.spend_beyond(FREE, payer, weight, work)
+    }
+
+    fn spend_beyond<T, E: From<Refusal>>(
+        &self,
+        free: Duration,
+        payer: &Payer,
+        weight: Weight,
+        work: impl FnOnce() -> Result<T, E>,
+    ) -> Result<T, E> {
         let turn = match weight {
             Weight::Light => return work(),
             Weight::Bulk => None,
-            Weight::Heavy => Some(self.account(&payer.organisation, |account| account.turn.clone())),
+            Weight::Heavy => Some(self.account(payer, |account| account.turn.clone())),
         };
         let _turn = turn.as_deref().map(lock);
-        self.measure(payer, if weight == Weight::Bulk { Duration::MAX } else { FREE }, work)
+        self.measure(payer, if weight == Weight::Bulk { Duration::MAX } else { free }, work)
     }
 
     /// Runs a contract outside a block. That can take seconds, so no check waits for it.
@@ -126,17 +160,21 @@ impl CpuShares {
         pool: impl FnOnce() -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let Some(price) = fuel_price(transaction) else { return pool() };
-        let payer = Payer { organisation: transaction.author.organisation.clone(), is_relayed };
-        self.admit(&payer).and_then(|()| pool()).map(|()| self.charge(&payer, price))
+        let payer = Payer { is_relayed, ..Payer::direct(&transaction.author.organisation) };
+        self.admit(&payer).and_then(|()| pool())?;
+        self.charge(&payer, price);
+        remember(&self.prepaid_calls, transaction.id);
+        Ok(())
     }
 
     /// Gives back what the transactions of a block have prepaid beyond their part of the time that it took.
     pub fn refund_fuel<'a>(&self, block: impl Iterator<Item = &'a Transaction>, took: Duration) {
-        let prepaid: Vec<_> = block.filter_map(|one| Some((&one.author.organisation, fuel_price(one)?))).collect();
-        let total: Duration = prepaid.iter().map(|(_, price)| *price).sum();
-        for (organisation, price) in prepaid {
-            let unused = price.saturating_sub(took.mul_f64(price.div_duration_f64(total)).saturating_sub(FREE));
-            self.account(organisation, |account| {
+        let calls: Vec<_> = block.filter(|one| one.fuel() > 0).collect();
+        let total: u64 = calls.iter().map(|call| call.fuel()).sum();
+        for call in calls {
+            let Some(price) = fuel_price(call).filter(|_| lock(&self.prepaid_calls).remove(&call.id)) else { continue };
+            let unused = price.saturating_sub(took.mul_f64(call.fuel() as f64 / total as f64).saturating_sub(FREE));
+            self.account(&Payer::direct(&call.author.organisation), |account| {
                 account.settled = account.settled.checked_sub(unused * CPU_SHARE).unwrap_or_else(Instant::now);
             });
         }
@@ -144,30 +182,36 @@ impl CpuShares {
 
     /// Waits for the organisation's earlier heavy checks. Its next ones wait until the result is dropped.
     pub async fn queue(&self, payer: &Payer) -> OwnedMutexGuard<()> {
-        self.account(&payer.organisation, |account| account.queue.clone()).lock_owned().await
+        self.account(payer, |account| account.queue.clone()).lock_owned().await
     }
 
     /// Refuses a payer that has used up its share.
-    pub fn admit(&self, Payer { organisation, is_relayed }: &Payer) -> Result<(), Refusal> {
-        let ahead = self.account(organisation, |account| account.settled.saturating_duration_since(Instant::now()));
+    pub fn admit(&self, payer @ Payer { organisation, is_relayed, .. }: &Payer) -> Result<(), Refusal> {
+        let ahead = self.account(payer, |account| account.settled.saturating_duration_since(Instant::now()));
         let burst = if *is_relayed { 2 * CPU_BURST } else { CPU_BURST };
         if ahead / CPU_SHARE > burst { Err(Refusal::CpuShareUsed(organisation.clone())) } else { Ok(()) }
     }
 
     fn charge(&self, payer: &Payer, time: Duration) {
-        self.account(&payer.organisation, |account| {
-            account.settled = account.settled.max(Instant::now()) + time * CPU_SHARE
-        });
+        self.account(payer, |account| account.settled = account.settled.max(Instant::now()) + time * CPU_SHARE);
     }
 
-    fn account<T>(&self, organisation: &Name, with: impl FnOnce(&mut Account) -> T) -> T {
+    fn account<T>(&self, payer: &Payer, with: impl FnOnce(&mut Account) -> T) -> T {
         let new = || Account { settled: Instant::now(), turn: Arc::default(), queue: Arc::default() };
-        with(lock(&self.0).entry(organisation.clone()).or_insert_with(new))
+        with(lock(&self.accounts).entry((payer.organisation.clone(), payer.is_repeat)).or_insert_with(new))
     }
 }
 
 fn fuel_price(transaction: &Transaction) -> Option<Duration> {
     (transaction.fuel() > DEFAULT_FUEL).then(|| Duration::from_nanos(transaction.fuel() * FUEL_NANOS))
+}
+
+fn remember(ids: &Mutex<BTreeSet<Hash>>, id: Hash) {
+    let mut ids = lock(ids);
+    if ids.len() >= REMEMBERED_PAYMENTS {
+        ids.pop_first();
+    }
+    ids.insert(id);
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -196,6 +240,16 @@ mod tests {
     }
 
     #[test]
+    fn repeated_proposal_costs_neither_its_author_nor_the_other_work_of_its_sender() {
+        let (shares, author, sender) = (CpuShares::default(), payer("Org01"), payer("Org02"));
+        let who = || shares.payer_of_proposal(&Hash::ZERO, &author.organisation, &sender);
+        assert_eq!(who(), Payer::relayed(&author.organisation));
+        shares.note_checked_proposal(Hash::ZERO);
+        shares.charge(&who(), 3 * CPU_BURST);
+        assert_eq!([&who(), &author, &sender].map(|payer| shares.admit(payer).is_ok()), [false, true, true]);
+    }
+
+    #[test]
     fn cpu_share_pays_for_heavy_work_and_for_refused_bulk() {
         for (weight, result, is_charged) in [
             (Weight::Heavy, Ok(()), true),
@@ -204,7 +258,7 @@ mod tests {
         ] {
             let (shares, payer) = (CpuShares::default(), payer("Org01"));
             shares.charge(&payer, CPU_BURST);
-            let settled = || shares.account(&payer.organisation, |account| account.settled);
+            let settled = || shares.account(&payer, |account| account.settled);
             let before = settled();
             let work = || {
                 let end = thread_time() + 2 * FREE;

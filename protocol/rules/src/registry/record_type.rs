@@ -144,14 +144,17 @@ impl RecordType {
     }
 
     /// The looks that version 4 of the rules adds. Long text is read again by each part of the schema and on the way to
-    /// each field, and a fixed field within another is compared again.
+    /// each field, a fixed field within another is compared again, and the policies of earlier steps are filled in.
     pub fn rereading_cost(&self, records: &Records) -> u64 {
         let [values, bytes] = [records.values, records.bytes].map(|number| number as u64);
         let of_schema = self.schema.load().checks.min(MAX_BASIC_SUBSCHEMAS as u64) * bytes / COUNTED_BYTES_PER_LOOK;
-        let Some(KeyRules { key, fixed, references, .. }) = &self.keyed else { return of_schema };
+        let Some(KeyRules { key, fixed, references, states, .. }) = &self.keyed else { return of_schema };
+        let steps = states.iter().flat_map(|states| &states.steps);
+        let parts: usize = steps.map(|step| 1 + step.policy.as_ref().map_or(0, Policy::size)).sum();
+        let of_steps = parts as u64 * LOOKS_PER_PART * records.count as u64;
         let fields = (key.len() + fixed.len() + references.len()) as u64;
         let nested = fixed.iter().map(|field| field.matches('.').count().min(fixed.len() - 1)).max().unwrap_or(0);
-        of_schema + fields * bytes / PATTERN_BYTES_PER_LOOK + nested as u64 * LOOKS_PER_COMPARISON * values
+        of_schema + of_steps + fields * bytes / PATTERN_BYTES_PER_LOOK + nested as u64 * LOOKS_PER_COMPARISON * values
     }
 
     /// The looks for checking these records, whether they fit or not.

@@ -139,7 +139,7 @@ fn deep_fields_take_no_more_work_than_they_are_charged() {
         let of_type = RecordType { keyed: Some(rules.clone()), ..RecordType::new(compile(&json!(true)).unwrap()) };
         let size = &Edits::of(&edits).unwrap().0[0].1;
         assert_priced(what, of_type.revision_cost(size) + of_type.rereading_cost(size), || {
-            demands(&edits[0], &of_type, &rules, &name("Org01")).unwrap();
+            demands(&edits[0], &of_type, &rules, &name("Org01"), RulesVersion::LATEST).unwrap();
             references(&rules, &content).unwrap();
         });
     }

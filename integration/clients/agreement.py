@@ -89,6 +89,7 @@ class Agreement(unittest.TestCase):
         third.propose(corrected.endorse(third.user))
         self.assertEqual(outcomes(third, draft.id), ["committed"])
         self.assertEqual(third.attachment(draft.id, "order.pdf"), b"nine")
+        self.assertRaisesRegex(LedgerError, "too late", ledger.withdraw, draft)
 
     def test_proposal_is_not_replaced_by_what_would_be_refused(self) -> None:
         def propose(content: dict, **how):
@@ -99,6 +100,11 @@ class Agreement(unittest.TestCase):
         self.assertRaises(refusals.RecordDoesNotFit, propose, {}, replaces=made["id"])
         self.assertRaisesRegex(LedgerError, "nobody else must sign", propose, {"to": "Org01"}, replaces=made["id"])
         found(self.ledger, "yours", made["id"])
+        replaced = self.ledger.proposal(made["id"])
+        withdrawn = self.ledger.proposal(propose({"to": "Org03"}, replaces=made["id"])["id"])
+        self.ledger.withdraw(withdrawn.id)
+        for copy in replaced, withdrawn:
+            self.assertRaises(refusals.SignatureWithdrawn, self.ledger.send, copy)
 
     def test_each_set_of_parties_gets_a_proposal_and_answers_in_one_step(self) -> None:
         ledger = self.ledger

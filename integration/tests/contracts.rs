@@ -179,8 +179,13 @@ impl Both {
         let native = contents.iter().map(as_text).collect();
         self.native.record_as(TransactionId(*id.as_bytes()), author, None, native);
         let created = Timestamp::from_millis(self.native.time());
-        let committed =
-            CommittedTransaction { height: Height::new(self.native.height()), position: 0, created, transaction };
+        let committed = CommittedTransaction {
+            height: Height::new(self.native.height()),
+            position: 0,
+            created,
+            transaction,
+            is_ok: true,
+        };
         Arc::make_mut(&mut self.records).0.insert(id, committed);
     }
 

@@ -168,11 +168,12 @@ fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
     until("only the committed one has a file", || [0, 1, 2, 3].map(|node| office.files_at(node)) == [1, 0, 1, 0]);
     for id in [withdrawn, misfit] {
         assert!(office.seen((2, BUYER), &id).get("content").is_none());
-        assert!(
-            !is_somewhere(&office.0.node(3), id.as_bytes())
-                && !is_somewhere(&office.0.node(3), id.to_string().as_bytes())
-        );
     }
+    assert!(
+        ![misfit.as_bytes().as_slice(), misfit.to_string().as_bytes()]
+            .iter()
+            .any(|id| is_somewhere(&office.0.node(3), id))
+    );
     let file = format!("/v1/transactions/{signed}/attachments/terms.pdf");
     assert_eq!(office.0.ask(2, BUYER, &file, &[]).body, PDF);
 }

@@ -191,6 +191,7 @@ impl From<ClientError> for Failure {
             | ClientError::NoTransaction { .. }
             | ClientError::Undecided { .. }
             | ClientError::NotCommitted { .. }
+            | ClientError::NotWithdrawn { .. }
             | ClientError::NoEntry { .. }
             | ClientError::WouldFail { .. }
             | ClientError::Draft { .. }

@@ -23,6 +23,7 @@ pub use minidlt_core::{calendar, canonical_text, codec, crypto, hiding, limits, 
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
     block, draft, evidence, governance, keyed, load, record_type, registry, tagged, tally, transaction, values,
+    withdrawal,
 };
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.

@@ -21,7 +21,7 @@ use crate::{
     limits::{MAX_BLOCK_TRANSACTIONS, MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     load::BlockUsage,
     registry::Registry,
-    transaction::Refusal,
+    transaction::{BlockWithdrawals, Refusal},
     types::{Hash, Identity, Name, Timestamp},
 };
 
@@ -227,6 +227,8 @@ impl Mempool {
                 turns.push(Reverse((so_far + own.weight(), *since, at)));
             }
         }
+        let mut withdrawals = BlockWithdrawals::default();
+        picked.retain(|transaction| withdrawals.admit(transaction, registry).is_ok());
         picked
     }
 }

@@ -30,6 +30,7 @@ use minidlt_rules::{
     tagged::TagTable,
     tally::{self, Journal, PurgeEntry, purge_key},
     transaction::{Effect, Transaction, private_record},
+    withdrawal::Withdrawal,
 };
 
 pub use minidlt_engine::{CommittedTransaction, RecordReader};
@@ -85,7 +86,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         called: Vec::new(),
     };
     let (mut outcomes, mut leaves, mut journal) = (Vec::new(), Vec::new(), Journal::new(registry));
-    for (transaction, position) in transactions.zip(0..) {
+    for (transaction, position) in transactions.clone().zip(0..) {
         let outcome = match &transaction.effect {
             // Records do not change the state. Being in the block is their effect.
             Effect::Records { .. } => ExecutionResult::Ok,
@@ -96,6 +97,10 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
             Effect::Change(change) => state.change(change, transaction, position),
             Effect::Contract(change) => state.contract(change, transaction, position)?,
             Effect::Invoke(invoke) => state.invoke(invoke, transaction, position)?,
+            Effect::Withdraw(withdrawal) => {
+                let named = transactions.clone().zip(&outcomes).find(|(earlier, _)| earlier.id == withdrawal.proposal);
+                state.withdraw(withdrawal, &transaction.author, named.map(|(_, outcome)| outcome))?
+            }
         };
         if outcome.is_ok() {
             journal.add(transaction, position as u32)?;
@@ -206,6 +211,26 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             _ => checked.map(|()| None),
         };
         Ok(self.write(written))
+    }
+
+    /// Voids signatures, unless their transaction has taken effect. `earlier` is its result if it came earlier in this
+    /// block. The author's roles are those before the block, by which the block was checked.
+    fn withdraw(
+        &mut self,
+        withdrawal: &Withdrawal,
+        author: &Identity,
+        earlier: Option<&ExecutionResult>,
+    ) -> Result<ExecutionResult, StateError> {
+        let found = self.reader.committed(&withdrawal.proposal)?;
+        let before = found.filter(|found| found.is_ok && found.height <= self.head.height).map(|found| found.height);
+        if let Some(height) = before.or(earlier.filter(|result| result.is_ok()).map(|_| self.head.height.next())) {
+            return Ok(ExecutionResult::Failed {
+                reason: format!("too late: the proposal was committed in block {height}"),
+            });
+        }
+        let rows = withdrawal.rows(author, self.before, |key| self.get(key))?;
+        self.writes.extend(rows);
+        Ok(ExecutionResult::Ok)
     }
 
     fn note_purge(&mut self, (id, private): (&Hash, &PrivateRecord), transaction: Hash) -> Result<(), StateError> {

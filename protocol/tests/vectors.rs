@@ -45,6 +45,7 @@ use minidlt_protocol::{
     transaction::{self, Body, Operation, TransactionBytes, id_of},
     types::{Hash, Height, Round, RulesVersion},
     vote::{CommitSignature, ConsensusMode, Phase, Proposal, SignedProposal, SignedVote, Vote},
+    withdrawal::Withdrawal,
 };
 use serde::Serialize;
 use serde_json::json;
@@ -79,6 +80,7 @@ fn formats_equal_the_pinned_vectors() {
     blocks(&mut vectors);
     failures(&mut vectors);
     agreement(&mut vectors);
+    withdrawals(&mut vectors);
     evidence(&mut vectors);
     messages(&mut vectors);
     state_and_proofs(&mut vectors);
@@ -610,4 +612,16 @@ fn state_and_proofs(vectors: &mut Vectors) {
         stored.extend(codec::encode(&(format!("{table:?}"), key, value)));
     }
     vectors.text("stored state, leaf hash of all entries", merkle::leaf_hash(&stored).to_string());
+}
+
+fn withdrawals(vectors: &mut Vectors) {
+    let network = Network::bft();
+    for (name, author, replaced) in [("by an admin", common::ADMIN.0, false), ("for a replacement", TRADER.0, true)] {
+        let withdrawal = Withdrawal { proposal: Hash::ZERO, user: identity(TRADER.0), replaced };
+        for (key, value) in withdrawal.rows(&identity(author), &network.registry, |_| Ok(None)).expect("read") {
+            vectors.bytes(&format!("state, withdrawal {name}, {}", key.escape_ascii()), value.expect("an entry"));
+        }
+        let operation = Operation::Withdraw(withdrawal.into());
+        vectors.encoded(&format!("body, withdrawal {name}"), &Body { operation, ..network.body(author, 1) });
+    }
 }

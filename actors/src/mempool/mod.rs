@@ -7,7 +7,7 @@
 //! | `PoolContent::Gossip` | Session | Checked and pooled, but not passed on: the gateway sends them to all nodes. |
 //! | `SelectTransactions`, `ReassembleBlock` | Consensus | Answered with the transactions of this node's block, or of another node's. |
 //! | `PoolContent::Get`, `Got` | Session | Bring the transactions of a proposed block that a pool lacks. |
-//! | `HeightEnded` | Consensus | Committed and expired transactions leave the pool. |
+//! | `HeightEnded` | Consensus | Committed, withdrawn and expired transactions leave the pool. |
 //! | `PeerChanged` | Listener | The first validator to connect gets again what was submitted here. |
 //!
 //! While one batch of gossip is being signed, the next one gathers. So a single transaction leaves at once, and a
@@ -19,6 +19,7 @@ mod gossip;
 mod module_check;
 mod rejections;
 mod repeater;
+mod withdrawals;
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -195,6 +196,7 @@ impl Mempool {
         if self.pool.get(&id).is_some() {
             return Err(Refusal::AlreadyPending);
         }
+        self.check_not_withdrawn(&transaction)?;
         // The registry may have changed since the transaction was checked.
         transaction.check_rules(&self.registry)?;
         let insert = || self.pool.insert(transaction.clone(), now);
@@ -287,7 +289,7 @@ impl Mempool {
     fn admit_submitted(&mut self, checked: CheckResults, ctx: &mut Context<Self>) -> Vec<Result<Admission, Refusal>> {
         let now = self.links.members.ledger_clock().now;
         let admit = |checked: Result<SharedTransaction, Refusal>| {
-            let transaction = checked?;
+            let transaction = self.without_withdrawn(checked?);
             match self.admit(transaction.clone(), false, now) {
                 Ok(id) => {
                     self.gossip(&transaction.author, transaction.bytes.clone());
@@ -399,6 +401,7 @@ impl Handler<HeightEnded> for Mempool {
         let height = Height { created: head.created, proposer, now, stalls, fetched };
         self.dumped.add(height, expired.iter().map(|transaction| (transaction.id, transaction.expires)));
         self.follow(registry);
+        self.follow_withdrawals(&block, now);
         self.tidy_repeating();
         self.after_admissions(ctx);
     }

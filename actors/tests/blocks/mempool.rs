@@ -28,6 +28,7 @@ use minidlt_protocol::{
     block::{CompactBlock, Head},
     codec,
     contract::{ContractChange, Deploy, Engine, ModuleBytes},
+    genesis::Genesis,
     governance::{ChangeNode, ChangeUser},
     limits::{MAX_BLOCK_BYTES, MAX_FRAME_BYTES},
     mempool::{Bounds, Mempool as Pool},
@@ -35,7 +36,8 @@ use minidlt_protocol::{
     message::{Content, PoolContent, Recipient, claimed},
     registry::{MemberStatus, Policy, Registry, Role},
     transaction::{Endorsement, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
-    types::Hash,
+    types::{Hash, RulesVersion},
+    withdrawal::Withdrawal,
 };
 use serde_json::json;
 use tempfile::{TempDir, tempdir};
@@ -44,7 +46,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::support::{ADMIN, BROKER, Network, TRADER, identity, key, node_key};
+use crate::support::{ADMIN, BROKER, Network, TRADER, genesis, identity, key, node_key};
 
 /// A wait after which something will not happen any more.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -110,7 +112,11 @@ impl World {
     }
 
     fn with(members: Option<watch::Receiver<Arc<Registry>>>, compiler: Compiler) -> Self {
-        let (directory, network) = (tempdir().unwrap(), Network::new());
+        Self::of(Network::new(), members, compiler)
+    }
+
+    fn of(network: Network, members: Option<watch::Receiver<Arc<Registry>>>, compiler: Compiler) -> Self {
+        let directory = tempdir().unwrap();
         let (writer, reader) = network.open(directory.path()).unwrap();
         let members = Members::new(reader.heads(), members.unwrap_or_else(|| reader.registries()));
         // The Verifier's thread may end after `main`, and RocksDB aborts if a database is closed then.
@@ -216,6 +222,34 @@ async fn pending_transaction_is_forgotten_when_the_key_of_an_endorsing_node_is_r
     world.mempool.send(ended).await.unwrap();
     assert!(matches!(world.waiting(endorsed.id).await, PoolStatus::Unknown));
     assert_eq!(world.submit(&plain).await, Ok(endorsed.id));
+}
+
+#[actix_rt::test]
+async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing() {
+    let network = Network::of(Genesis { rules: RulesVersion::FOURTH, ..genesis("test") }.into());
+    let mut world = World::of(network, None, Compiler::new(Arc::default()));
+    let (now, mut withdrawals) = (world.now(), Vec::new());
+    let [ended, waiting, later] = [TRADER, BROKER, BROKER].map(|by| {
+        let plain = world.network.transaction(&now);
+        let withdrawal = Withdrawal { proposal: plain.id, user: by.0.parse().unwrap(), replaced: false };
+        withdrawals.push(world.network.signed(&now, by, Operation::Withdraw(withdrawal.into())));
+        world.network.endorsed(&plain, BROKER)
+    });
+    for transaction in [&ended, &waiting] {
+        world.submit(transaction).await.unwrap();
+    }
+    let height = world.commit(withdrawals);
+    world.mempool.send(height).await.unwrap();
+    assert!(matches!(world.waiting(ended.id).await, PoolStatus::Rejected(Refusal::Withdrawal(_))));
+    assert_eq!(world.submit(&ended).await.unwrap_err().kind(), "signature-withdrawn");
+    world.submit(&later).await.unwrap();
+    let picked = world.mempool.send(SelectTransactions { created: clock::now() }).await.unwrap();
+    let picked: Vec<_> = picked.iter().map(|one| (one.id, one.endorsements.len())).collect();
+    assert_eq!(picked, [(waiting.id, 0), (later.id, 0)]);
+
+    // Not even if a quorum has certified it.
+    let block = world.network.decide(&world.now(), vec![ended]);
+    assert!(world.writer.lock().unwrap().commit(&block).unwrap_err().to_string().contains("was withdrawn"));
 }
 
 /// A record of the trader, endorsed by the broker, is pending. Then one of the two is changed.

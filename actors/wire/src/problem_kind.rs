@@ -142,6 +142,10 @@ kinds! {
     EndorsementNotNeeded("endorsement-not-needed", 403, REFUSED) => "Leave it out.",
     /// The key of a signer was replaced since it signed.
     KeyReplaced("key-replaced", 409, REFUSED) => "Sign it with the present key.",
+    /// A signature that the transaction needs was withdrawn on the ledger.
+    SignatureWithdrawn("signature-withdrawn", 409, REFUSED) => "Make a new transaction.",
+    /// The author may not withdraw this signature.
+    WithdrawalNotPermitted("withdrawal-not-permitted", 403, REFUSED) => "Ask the signer, or an admin of that organisation.",
     /// It is on the ledger. Submitting it again gives its status, and not this problem.
     AlreadyCommitted("already-committed", 409, REFUSED) => "Nothing.",
     /// It waits for a block. Submitting it again gives its status, and not this problem.

@@ -50,14 +50,15 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .problems([ProblemKind::NotFound]),
         of_one("addNote", "POST /v1/proposals/{id}/notes", "Decline a proposal, remark on it, or replace it")
             .details(
-                "To replace one, sign the corrected transaction, add the note that names it, and then propose it. So \
-                 both are never open at once.",
+                "To replace one, sign the corrected transaction, add the note that names it, from version 4 of the \
+                 rules on commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.",
             )
             .takes::<GivenNote>()
             .answers::<WholeProposal>(200, "The proposal, with the note.")
             .problems([ProblemKind::BadNote, ProblemKind::Busy, ProblemKind::Forbidden]),
         of_one("withdrawProposal", "POST /v1/proposals/{id}/withdraw", "Withdraw a proposal")
-            .details("For its author, and for admins of the author's organisation, at one of its nodes.")
+            .details("For its author, and for admins of the author's organisation, at one of its nodes. This does not \
+                 bind whoever has a copy: from version 4 of the rules on, submit the operation `withdraw` instead.")
             .answers::<WithdrawnProposal>(200, "It is withdrawn. The other nodes will learn it."),
     ];
     tagged("transactions", endpoints)

@@ -50,8 +50,8 @@ pub struct TransactionsQuery {
     pub author: Option<String>,
     /// That of its author.
     pub organisation: Option<Name>,
-    /// `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract` or `invoke`; or one kind of change, such as
-    /// `enrol_user` or `contract.deploy`.
+    /// `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of
+    /// change, such as `enrol_user` or `contract.deploy`.
     pub operation: Option<String>,
     /// The type of its records.
     #[serde(rename = "type")]

@@ -11,6 +11,7 @@ use minidlt_protocol::{
     registry::{self, Policy, Requirement, SignerRole},
     transaction::{self, Content},
     types::{Hash, Identity, Name, Timestamp},
+    withdrawal::Withdrawal,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -53,7 +54,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<PreparedTransaction>(200, "The body, and what to sign.")
             .problems([ProblemKind::PayloadTooLarge, ProblemKind::OversizedTransaction]),
         Endpoint::new("explain", "POST /v1/transactions/explain", "Which policies it needs, and what of each is met")
-            .details("Nothing is submitted. A signature that does not hold is refused.")
+            .details("Nothing is submitted. A signature that does not hold is refused. If `signature` is empty, none is checked.")
             .takes::<SignedTransaction>()
             .answers::<PolicyReport>(200, "The policies; none if it needs no endorsement.")
             .problems([ProblemKind::PayloadTooLarge]),
@@ -139,6 +140,7 @@ pub enum Operation {
     Contract(Box<ContractOperation>),
     Invoke(InvokeOperation),
     Revise(ReviseOperation),
+    Withdraw(WithdrawOperation),
 }
 
 macro_rules! operations {
@@ -163,6 +165,7 @@ operations! {
     ContractOperation { contract: ContractChange }
     InvokeOperation { invoke: Call }
     ReviseOperation { revise: Vec<Edit> }
+    WithdrawOperation { withdraw: Withdrawal }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]

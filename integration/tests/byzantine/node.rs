@@ -219,6 +219,7 @@ impl ByzantineNode {
             | Effect::Evidence(_)
             | Effect::Change(_)
             | Effect::Contract(_)
+            | Effect::Withdraw(_)
             | Effect::Invoke(_) => None,
         });
         let results: Vec<Hash> = results.collect::<Option<_>>()?;

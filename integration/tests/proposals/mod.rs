@@ -7,7 +7,7 @@ use std::{fs, process::Command};
 
 use minidlt_integration::{
     Cluster, Foreground, Mode, PATIENCE,
-    commands::{done, minidlt, refused},
+    commands::{agree, done, minidlt, refused},
     program, until,
 };
 use serde_json::json;
@@ -110,6 +110,16 @@ fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
         let (code, said) = minidlt(&cluster, user, &words(&command));
         assert!(code == 2 && said.contains("is possible from version 3 of the rules on"), "{command}: {said}");
     }
+    assert!(done(&cluster, "admin", &["proposals", "withdraw", &id]).contains("does not bind"));
+    until_there(&cluster, &[0, 1], &[]);
+
+    // What was signed under earlier rules can be withdrawn under later ones.
+    done(&cluster, "admin", &words(&format!("policy set old '{POLICY}' --out old.json")));
+    agree(&cluster, 0, &["rules", "adopt", "4"], "admin", &["admin-Org02"]);
+    until("rules 4 are in force", || (0..2).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 4));
+    done(&cluster, "admin", &words("proposals withdraw --file old.json"));
+    done(&cluster, "admin-Org02", &words("endorse old.json"));
+    assert!(refused(&cluster, "admin", &words("send old.json")).contains("was withdrawn"));
 }
 
 #[test]
@@ -120,7 +130,8 @@ fn withdrawn_proposal_comes_back_from_no_node() {
     let said = refused(&cluster, "admin-Org02", &["proposals", "withdraw", &first]);
     assert!(said.contains("only admin@Org01 and admins of Org01 can withdraw it"), "{said}");
     cluster.kill_node(3);
-    done(&cluster, "admin", &["proposals", "withdraw", &first]);
+    // As clients of release 0.3.0 do: at the nodes only.
+    assert_eq!(cluster.ask(0, "admin", &format!("/v1/proposals/{first}/withdraw"), &["--request", "POST"]).status, 200);
     until_there(&cluster, &[0, 1, 2], &[&second]);
     for node in [0, 1, 2] {
         cluster.kill_node(node);
@@ -132,4 +143,43 @@ fn withdrawn_proposal_comes_back_from_no_node() {
         cluster.start_node(node);
     }
     until_there(&cluster, &[0, 1, 2, 3], &[&second]);
+    (0..4).for_each(|node| cluster.wait_ready(node));
+    copies_of_withdrawn_signatures_are_useless(&cluster, &second);
+    cluster.stop_and_verify(0);
+}
+
+fn copies_of_withdrawn_signatures_are_useless(cluster: &Cluster, waiting: &str) {
+    let run = |user, command: &str| done(cluster, user, &words(command));
+    let fail = |user, command: &str, reason: &str| {
+        let (code, said) = minidlt(cluster, user, &words(command));
+        assert!(code == 1 && said.contains(reason), "{command}: {said}");
+    };
+    let replace = format!("policy set other '{POLICY}' --propose --replaces");
+    for (name, command) in
+        [("withdrawn", "proposals withdraw"), ("replaced", &replace), ("token", "proposals withdraw --out w.json")]
+    {
+        run("admin", &format!("policy set {name} '{POLICY}' --out {name}.json"));
+        let said = run("admin", &format!("send {name}.json --propose"));
+        run("admin", &format!("{command} {}", said.split_whitespace().last().expect("an id")));
+        if name == "token" {
+            run("admin", "send w.json");
+        }
+        for endorser in ["admin-Org02", "admin-Org03"] {
+            run(endorser, &format!("endorse {name}.json"));
+        }
+        fail("admin", &format!("send {name}.json"), "the signature of admin@Org01 on this transaction was withdrawn");
+    }
+
+    // An endorser's withdrawal leaves the proposal to the others.
+    let (sign, withdraw) = (format!("proposals sign {waiting}"), format!("proposals withdraw {waiting}"));
+    run("admin-Org02", &sign);
+    assert!(run("admin-Org02", &withdraw).contains("no longer has the signature of admin-Org02@Org02"));
+    fail("admin-Org02", &sign, "was withdrawn");
+    cluster.wait_agreed();
+    assert!(!run("admin-Org03", &sign).contains(" in block "));
+    run("admin-Org04", &sign);
+    until("it is committed", || {
+        cluster.ask(0, "admin", &format!("/v1/transactions/{waiting}"), &[]).json()["status"] == "committed"
+    });
+    fail("admin", &withdraw, "too late: the proposal was committed in block");
 }

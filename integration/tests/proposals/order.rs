@@ -94,8 +94,8 @@ impl Offices {
         for secret in [NUMBER, PDF, REASON, "terms-7731"] {
             assert!(!is_somewhere(&self.cluster.node(FOURTH_NODE), secret.as_bytes()), "{secret}");
         }
-        assert!(self.has_id(0, declined), "an id is found where it is");
-        assert!(!self.has_id(FOURTH_NODE, declined));
+        // Its id is on the ledger once it is replaced.
+        self.run("admin-Org04", &format!("proposals show {declined}"), 1, "no proposal");
     }
 }
 
@@ -117,6 +117,7 @@ fn confidential_order_is_declined_replaced_and_signed_ten_days_later() {
     let first = offices.propose(48_000, PDF, "");
     assert_eq!(offices.propose(48_000, PDF, ""), first, "it waits already");
     seller_declines(&offices, &first);
+    assert!(offices.has_id(0, &first) && !offices.has_id(FOURTH_NODE, &first));
     let revised = format!("{PDF}, revised");
     let second = offices.propose(52_000, &revised, &format!("--replaces {first}"));
     let shown =

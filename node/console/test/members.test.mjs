@@ -197,7 +197,7 @@ describe("members", { skip }, () => {
     await page.getByRole("link", { name: "See who is missing" }).click();
     const proposal = page.getByRole("article", { name: `Change node ${identity}` });
     await proposal.getByRole("button", { name: "Withdraw" }).click();
-    await proposal.getByRole("dialog").getByRole("button", { name: "Withdraw" }).click();
+    await sign(page, "admin");
     await proposal.getByText("withdrawn", { exact: true }).waitFor();
 
     await people.show("admin", `nodes/${identity}`);
@@ -252,7 +252,7 @@ describe("members", { skip }, () => {
     await part(page, "Proposed by you").getByRole("link", { name: "Remove organisation Org04" }).click();
     const mine = page.getByRole("article");
     await mine.getByRole("button", { name: "Withdraw" }).click();
-    await mine.getByRole("dialog").getByRole("button", { name: "Withdraw" }).click();
+    await sign(page, "admin");
     await there.getByText("withdrawn", { exact: true }).waitFor();
   });
 

@@ -224,9 +224,8 @@ describe("the company's provider", { skip }, () => {
     // With the key, the console can.
     await goTo(admin, `inbox/${id}`);
     await button(admin, "Withdraw").click();
-    const answer = admin.waitForResponse(`${DOOR}/v1/proposals/${id}/withdraw`);
-    await button(admin.getByRole("dialog"), "Withdraw").click();
-    assert.ok((await answer).ok());
+    await button(admin.getByRole("dialog"), "Sign").click();
+    await admin.getByRole("article").getByText("withdrawn", { exact: true }).waitFor();
   });
 
   test("nobody gets a login for a key that is somebody else's", async () => {

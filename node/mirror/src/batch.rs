@@ -170,7 +170,7 @@ impl Batch {
                 }
             }
             Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
-            Operation::Evidence(_) => {}
+            Operation::Evidence(_) | Operation::Withdraw(_) => {}
         }
         Ok(())
     }

@@ -113,11 +113,16 @@ pub struct Delivery {
 }
 
 impl Delivery {
+    /// Writes to this file, or else submits.
+    pub fn to(out: Option<PathBuf>) -> Self {
+        Self { out, propose: false, replaces: None, lifetime: None, files: Vec::new() }
+    }
+
     pub fn asks_others(&self) -> bool {
         self.propose || self.out.is_some()
     }
 
-    async fn carry_out(self, session: Session, node: &NodeClient, operation: Operation) -> Result<(), Failure> {
+    pub async fn carry_out(self, session: Session, node: &NodeClient, operation: Operation) -> Result<(), Failure> {
         check_ca(&operation, node).await?;
         // Who approves a contract has seen what is proposed: its id is given.
         if let Some(advice) = advice(&operation).filter(|_| matches!(operation, Operation::Change(_))) {

@@ -48,8 +48,8 @@ pub struct Transactions {
     /// Find those of this organisation's members
     #[arg(long, value_name = "NAME")]
     organisation: Option<Name>,
-    /// Find those of this kind: record, revise, private, custody, evidence, change, contract, invoke, or one change, such as
-    /// enrol_user or contract.deploy
+    /// Find those of this kind: record, revise, private, custody, evidence, change, contract, invoke, withdraw, or one
+    /// change, such as enrol_user or contract.deploy
     #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(operations()), hide_possible_values = true)]
     operation: Option<String>,
     /// Find those with records of this type

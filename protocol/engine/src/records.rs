@@ -15,6 +15,8 @@ pub struct CommittedTransaction {
     /// The time of its block.
     pub created: Timestamp,
     pub transaction: TransactionBytes,
+    /// Whether it took effect.
+    pub is_ok: bool,
 }
 
 /// Reads the state and the committed transactions from a snapshot of a store.

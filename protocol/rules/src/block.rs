@@ -13,7 +13,7 @@ use crate::{
     load::{self, BlockUsage},
     record_type::MAX_BLOCK_CHECK_COST,
     registry::{Registry, UnfitRules},
-    transaction::{Refusal, Transaction, TransactionBytes},
+    transaction::{BlockWithdrawals, Refusal, Transaction, TransactionBytes},
 };
 use minidlt_core::limits::contracts::{MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK};
 use minidlt_core::{
@@ -26,6 +26,7 @@ use minidlt_core::{
     verified::Verified,
     vote::{Certificate, CertificateError, ValidatorSet},
 };
+use minidlt_state::{StateError, StateReader};
 
 /// The header of a block. The block's hash is the digest of its header.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -226,11 +227,13 @@ impl Header {
             transactions.clone().map(|one| BlockUsage::of(one, registry)).fold(BlockUsage::default(), BlockUsage::plus);
         check_load(load)?;
         let mut seen = HashSet::with_capacity(leaves.len());
+        let mut withdrawals = BlockWithdrawals::default();
         for (position, transaction) in transactions.enumerate() {
             if !seen.insert(transaction.id) {
                 return Err(BlockError::Repeated { position, id: transaction.id });
             }
             let allowed = transaction.check_time(self.created).and_then(|()| transaction.check_rules(registry));
+            let allowed = allowed.and_then(|()| withdrawals.admit(transaction, registry));
             allowed.map_err(|reason| BlockError::Transaction { position, reason })?;
         }
         Ok(())
@@ -259,6 +262,21 @@ fn check_load(load: BlockUsage) -> Result<(), BlockError> {
 
 /// A transaction with verified signatures, shared by the mempool, proposals and answers.
 pub type SharedTransaction = Arc<Verified<Transaction>>;
+
+/// Checks that no earlier block has withdrawn a signature of these transactions. It is the one rule of blocks that reads
+/// the state, so [`Header::check_transactions`] leaves it out. `reader` must end at the previous block.
+pub fn check_withdrawals(
+    transactions: &[SharedTransaction],
+    reader: &(impl StateReader + ?Sized),
+    registry: &Registry,
+) -> Result<Result<(), BlockError>, StateError> {
+    for (position, transaction) in transactions.iter().enumerate() {
+        if let Some(reason) = transaction.withdrawn(reader, registry)? {
+            return Ok(Err(BlockError::Transaction { position, reason }));
+        }
+    }
+    Ok(Ok(()))
+}
 
 /// Builds the block that follows `head`, by these rules.
 pub fn build(

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
-//! transaction ◀─ draft, load, tally      load ◀─ block      registry ◀─ values ◀─ keyed
+//! registry ◀─ withdrawal ◀─ transaction ◀─ draft, load, tally      load ◀─ block      registry ◀─ values ◀─ keyed
 //! ```
 
 #![forbid(unsafe_code)]
@@ -26,3 +26,4 @@ pub mod tagged;
 pub mod tally;
 pub mod transaction;
 pub mod values;
+pub mod withdrawal;

@@ -26,6 +26,7 @@
 //! | [`revise`] | its edits of records with a key |
 //! | [`roles`] | the roles and policies that it brings |
 //! | [`schema`] | the schema that it sets |
+//! | [`withdrawals`] | which of its signatures were withdrawn |
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
 
@@ -41,6 +42,7 @@ mod revise;
 mod roles;
 mod schema;
 mod signed;
+mod withdrawals;
 
 use std::sync::Arc;
 
@@ -55,6 +57,7 @@ pub use self::{
     readable::{Readable, readable},
     refusal::Refusal,
     signed::{Body, Endorsement, Operation, SignedTransaction, TransactionBytes, id_of, open, statement_of},
+    withdrawals::BlockWithdrawals,
 };
 use crate::{
     contract::{self, ContractRefused},
@@ -209,6 +212,7 @@ impl Transaction {
                 }
             }
             Effect::Custody(change) => change.permit(registry)?,
+            Effect::Withdraw(withdrawal) => withdrawal.permit(&self.author, registry)?,
             Effect::Records { .. } | Effect::Contract(_) | Effect::Invoke(_) => {}
         }
         let Some(user) = registry.active_user(&self.author) else {
@@ -244,12 +248,14 @@ impl Transaction {
     ///
     /// A user submits through its gateways. If none of them is active, any active node will do. Otherwise, its
     /// organisation could not enrol another node, or resume the one that it suspended. The same holds for a user
-    /// without gateways as long as its organisation has never had a node, and for changes that may repair a gateway.
+    /// without gateways as long as its organisation has never had a node, for changes that may repair a gateway, and
+    /// for withdrawals, which cannot wait for one.
     fn check_gateway(&self, user: &User, gateway: &Identity, registry: &Registry) -> Result<(), Refusal> {
         let usable: Vec<_> = user.gateways.iter().filter(|one| registry.active_node(one).is_some()).collect();
         let is_first = || !registry.nodes.keys().any(|node| node.organisation == user.organisation);
         let has_none_left = usable.is_empty() && (!user.gateways.is_empty() || is_first());
-        let any_will_do = has_none_left || self.effect.may_mend_a_gateway();
+        let any_will_do =
+            has_none_left || self.effect.may_mend_a_gateway() || matches!(self.effect, Effect::Withdraw(_));
         if registry.active_node(gateway).is_some() && (any_will_do || usable.contains(&gateway)) {
             return Ok(());
         }
@@ -546,7 +552,7 @@ impl Transaction {
                 }
             }
             // Only its execution tells what it does.
-            Effect::Invoke(_) => Ok(()),
+            Effect::Invoke(_) | Effect::Withdraw(_) => Ok(()),
         }
     }
 

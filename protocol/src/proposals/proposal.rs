@@ -15,9 +15,10 @@ use crate::{
     merkle,
     private::PrivateRecord,
     registry::{MemberStatus, Registry, SignerRole},
-    state::ExecutionResult,
+    state::{ExecutionResult, StateError, StateReader},
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
+    withdrawal::{Mark, mark_of},
 };
 
 /// Signatures of people: of which organisation, and in which role.
@@ -161,7 +162,16 @@ impl Proposal {
     pub fn endorsed(&self, endorsements: &[Endorsement], registry: &Arc<Registry>) -> Result<Self, Refusal> {
         let is_news = |known: &&SharedTransaction| endorsements.iter().any(|one| !known.endorsements.contains(one));
         let Some(known) = self.waiting().filter(is_news) else { return Ok(self.clone()) };
-        let (bare, all) = (Transaction::endorsed(known, &[], registry)?, [&known.endorsements, endorsements].concat());
+        self.with_endorsements(known, [&known.endorsements, endorsements].concat(), registry)
+    }
+
+    fn with_endorsements(
+        &self,
+        known: &SharedTransaction,
+        all: Vec<Endorsement>,
+        registry: &Arc<Registry>,
+    ) -> Result<Self, Refusal> {
+        let bare = Transaction::endorsed(known, &[], registry)?;
         let mut merged = Self::merged(&bare.into(), all, self.notes.clone(), registry);
         // Its author's signature and its records were not verified by this registry.
         if let (State::Waiting(merged), State::Waiting(before)) = (&mut merged.state, &self.state) {
@@ -240,7 +250,7 @@ impl Proposal {
             return if is_known { self.clone() } else { self.ended(Ending::new(Outcome::Replaced, now, reason)) };
         }
         let Some(transaction) = self.waiting() else { return self };
-        // A signature cannot be taken back.
+        // A decline takes back no signature.
         let declined: Vec<&Identity> = self.declined_by().filter(|one| !has_signed(one, transaction)).collect();
         if declined.is_empty() || is_meetable_without(transaction, &declined, registry) {
             return self;
@@ -303,6 +313,30 @@ impl Proposal {
             Some(Ending { outcome: Outcome::Withdrawn, .. }) => Ok(self.clone()),
             Some(ending) => Err(NotKept::Ended(ending.reason.clone())),
         }
+    }
+
+    /// Ends it if the ledger has its author's signature as withdrawn, and drops withdrawn endorsements. `None` if it stays
+    /// as it is.
+    pub fn after_withdrawals(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        registry: &Arc<Registry>,
+        now: Timestamp,
+    ) -> Result<Option<Self>, StateError> {
+        if !self.can_be_withdrawn() {
+            return Ok(None);
+        }
+        Ok(match (mark_of(&self.id(), &self.transaction().author, reader, registry)?, self.waiting()) {
+            // The note that names the replacement may come later.
+            (Some(Mark::Replaced), _) => (self.outcome() != Some(Outcome::Replaced))
+                .then(|| self.ended(Ending::new(Outcome::Replaced, now, "replaced by its author"))),
+            (Some(_), _) => self.withdrawn(now).ok(),
+            (None, Some(known)) => match known.not_withdrawn(&known.endorsements, reader, registry)? {
+                left if left == known.endorsements => None,
+                left => self.with_endorsements(known, left, registry).ok(),
+            },
+            (None, None) => None,
+        })
     }
 
     /// With the endorsements that it has.

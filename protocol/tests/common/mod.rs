@@ -350,7 +350,7 @@ impl Ledger {
             let update = state::update(&self.state, version, &execution.writes).expect("it can be written");
             (self.head.state_version, self.head.state_root) = (version, Arc::make_mut(&mut self.state).apply(update));
         }
-        Arc::make_mut(&mut self.state).commit(decided);
+        Arc::make_mut(&mut self.state).commit(decided, &execution);
         self.head = Head {
             height: decided.header.height,
             hash: decided.hash,
@@ -412,11 +412,12 @@ impl MemoryState {
         update.root
     }
 
-    fn commit(&mut self, decided: &DecidedBlock) {
+    fn commit(&mut self, decided: &DecidedBlock, execution: &Execution) {
         for (transaction, position) in decided.transactions.iter().zip(0..) {
             let (height, created) = (decided.header.height, decided.header.created);
             let transaction = (transaction.id, transaction.bytes.clone());
-            let committed = CommittedTransaction { height, position, created, transaction: transaction.1 };
+            let is_ok = execution.outcomes[position as usize].is_ok();
+            let committed = CommittedTransaction { height, position, created, transaction: transaction.1, is_ok };
             self.1.insert(transaction.0, committed);
         }
     }

@@ -33,6 +33,7 @@ fn change_of_custody_fails_unless_it_fits_a_record_that_is_on_the_ledger() {
             position: 0,
             created: ledger.head.created,
             transaction,
+            is_ok: true,
         };
         Arc::make_mut(&mut ledger.state).1.insert(id(n), committed);
     }

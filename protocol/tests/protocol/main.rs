@@ -14,3 +14,4 @@ mod messages;
 mod proposals;
 mod restart;
 mod state;
+mod withdrawals;

@@ -5,12 +5,12 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{registry::Registry, transaction::Transaction};
 use minidlt_services::{cpu_shares::Payer, tls::check_ca};
 use minidlt_storage::ledger::reader::ReadError;
-use minidlt_wire::{NeededPolicy, Objection, PolicyReport, limits::EXPLANATION_BYTES};
+use minidlt_wire::{NeededPolicy, Objection, PolicyReport, SignedTransaction, limits::EXPLANATION_BYTES};
 
 use super::{prepare, signed};
 use crate::{
     State, blocking,
-    server::{auth::By, body, problem::Problem},
+    server::{auth::By, body, parameters, problem::Problem},
 };
 
 pub async fn post(
@@ -29,12 +29,12 @@ pub async fn post(
 /// An invalid signature is an error here: it would count for no policy.
 fn explain(state: &State, payer: &Payer, asked: &[u8]) -> Result<PolicyReport, Problem> {
     let registry = state.api.members.registry();
-    let transaction = Transaction::parse(signed::from_json(asked, &registry)?, &state.network)?;
-    state
-        .api
-        .members
-        .cpu_shares()
-        .check(payer, transaction, &registry, |one| report(state, &*one.verify(&registry)?, &registry))
+    let asked: SignedTransaction = parameters::json(asked)?;
+    let is_signed = !asked.signature.is_empty();
+    let transaction = Transaction::parse(signed::from_wire(asked, &registry, is_signed)?, &state.network)?;
+    state.api.members.cpu_shares().check(payer, transaction, &registry, |one| {
+        if is_signed { report(state, &*one.verify(&registry)?, &registry) } else { report(state, &one, &registry) }
+    })
 }
 
 fn report(state: &State, transaction: &Transaction, registry: &Registry) -> Result<PolicyReport, Problem> {
@@ -60,8 +60,10 @@ pub fn refusal(
     let now = prepare::now()?;
     let possible = transaction.check_time(now).and_then(|()| transaction.authorise(registry, None));
     let conflict = transaction.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
+    let withdrawn = transaction.withdrawn(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
     // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
     let possible = possible
+        .and_then(|()| withdrawn.map_or(Ok(()), Err))
         .and_then(|()| transaction.check_has_gateway(registry))
         .and_then(|()| transaction.check_keys(registry))
         .and_then(|()| transaction.check_change(registry, now))

@@ -151,8 +151,8 @@ fn nonce() -> Result<u64, Problem> {
     Ok(u64::from_be_bytes(bytes))
 }
 
-const OPERATIONS: [&str; 6] = ["record", "revise", "evidence", "change", "contract", "invoke"];
-const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"revise": [{"type": …, "content": …}]}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}} or {"evidence": {"votes": …}}"#;
+const OPERATIONS: [&str; 7] = ["record", "revise", "evidence", "change", "contract", "invoke", "withdraw"];
+const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"revise": [{"type": …, "content": …}]}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}}, {"withdraw": {"proposal": …, "user": …}} or {"evidence": {"votes": …}}"#;
 
 fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> {
     let Value::Object(mut members) = asked else { return Err(Problem::bad_request(EXPECTED)) };
@@ -167,6 +167,7 @@ fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> 
     let operation = match (given.next(), given.next()) {
         (Some(("record", Value::Object(record))), None) => records(record)?,
         (Some(("revise", edits)), None) => Operation::Revise(member("revise", &edits)?),
+        (Some(("withdraw", withdrawal)), None) => Operation::Withdraw(member("withdraw", &withdrawal)?),
         (Some(("evidence", evidence)), None) => Operation::Evidence(evidence_of(evidence)?.into()),
         (Some(("change", mut change)), None) => {
             read_keys(&mut change)?;

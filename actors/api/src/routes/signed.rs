@@ -18,7 +18,16 @@ use crate::server::{parameters, problem::Problem};
 
 /// Parses a signed transaction from JSON. The registry tells the kinds of the signers' keys.
 pub fn from_json(bytes: &[u8], registry: &Registry) -> Result<TransactionBytes, Problem> {
-    let minidlt_wire::SignedTransaction { body, signature, endorsements } = parameters::json(bytes)?;
+    from_wire(parameters::json(bytes)?, registry, true)
+}
+
+/// Unless it `is_signed`, a placeholder stands for the author's signature.
+pub fn from_wire(
+    given: minidlt_wire::SignedTransaction,
+    registry: &Registry,
+    is_signed: bool,
+) -> Result<TransactionBytes, Problem> {
+    let minidlt_wire::SignedTransaction { body, signature, endorsements } = given;
     if endorsements.len() > MAX_ENDORSEMENTS {
         return Err(Problem::bad_request(format!("endorsements: at most {MAX_ENDORSEMENTS} are accepted")));
     }
@@ -26,7 +35,11 @@ pub fn from_json(bytes: &[u8], registry: &Registry) -> Result<TransactionBytes, 
     // What is no body is refused later, with the reason.
     let author = Body::decode(&body).ok().map(|body| body.author);
     let kind = |signer: Option<&Identity>| signer.and_then(|signer| registry.key_of(signer)).map(|key| key.kind());
-    let signature = signature_of("signature", &signature, kind(author.as_ref()))?;
+    let signature = if is_signed {
+        signature_of("signature", &signature, kind(author.as_ref()))?
+    } else {
+        Signature::from_bytes([0; 64])
+    };
     let mut signed = SignedTransaction::new(body, signature);
     for GivenEndorsement { endorser, signature } in endorsements {
         let signature = signature_of("endorsements.signature", &signature, kind(Some(&endorser)))?;

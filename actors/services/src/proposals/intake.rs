@@ -11,6 +11,7 @@ use minidlt_protocol::{
     proposals::{Ending, NotKept, Outcome, Proposal, ProposalCopy, SignedNote},
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
     types::{Hash, Identity, Name},
+    withdrawal::{WithdrawalRefused, mark_of},
 };
 use minidlt_storage::vault::New;
 
@@ -45,18 +46,31 @@ impl Inbox {
             _ => {}
         }
         self.check_endorsements(new.transaction(), endorsements)?;
+        let own = endorsements.iter().map(|one| &one.endorser).find(|endorser| **endorser == by.identity);
+        for signer in known.is_none().then_some(&new.transaction().author).into_iter().chain(own) {
+            if sure(mark_of(&new.id(), signer, &*self.ledger.state(), &registry)).is_some() {
+                return Err(Refusal::from(WithdrawalRefused::Withdrawn(signer.clone())).into());
+            }
+        }
         if known.is_none() {
             self.store.now().check_privacy(&new)?;
             self.conflict(&new).map_or(Ok(()), Err)?;
             self.hold(&new, content, &Payer::direct(&by.identity.organisation))?;
         }
         self.store.update(&new.id(), self.now(), |known| {
-            let known = known.map_or(&new, |known| known);
-            match known.ending() {
+            let endorsed = self.endorsed(known.map_or(&new, |known| known), endorsements)?;
+            match endorsed.ending() {
                 Some(ending) => Err(NotKept::Ended(ending.reason.clone())),
-                None => Ok(known.endorsed(endorsements, &registry)?),
+                None => Ok(endorsed),
             }
         })
+    }
+
+    /// Adds endorsements. Withdrawn ones, old or new, must not take the place of others.
+    fn endorsed(&self, known: &Proposal, endorsements: &[Endorsement]) -> Result<Proposal, Refusal> {
+        let registry = self.members.registry();
+        let left = sure(known.transaction().not_withdrawn(endorsements, &*self.ledger.state(), &registry));
+        self.after_withdrawals(known).as_ref().unwrap_or(known).endorsed(&left, &registry)
     }
 
     /// Refuses endorsements that do not hold, so that whoever sends them learns of it. One that is known may hold no more, since
@@ -99,7 +113,7 @@ impl Inbox {
     ) -> Result<(), NotKept> {
         let (registry, now, mut left_out) = (self.members.registry(), self.now(), None);
         let mut merged = |known: &Proposal| {
-            let mut merged = known.endorsed(endorsements, &registry)?;
+            let mut merged = self.endorsed(known, endorsements)?;
             for note in &copy.notes {
                 match merged.noted(note, (&self.network, &self.me.organisation), &registry, now) {
                     Ok(noted) => merged = noted,
@@ -164,6 +178,8 @@ impl Inbox {
     pub fn add_note(&self, id: &Hash, note: &SignedNote) -> Result<Arc<Proposal>, NotKept> {
         let (registry, now) = (self.members.registry(), self.now());
         self.change(id, |known| {
+            let current = self.after_withdrawals(known);
+            let known = current.as_ref().unwrap_or(known);
             known.check_new_note(note, &registry)?;
             note.note.replacement.iter().try_for_each(|new| self.store.now().check_replacement(known, new))?;
             Ok(known.noted(note, (&self.network, &self.me.organisation), &registry, now)?)

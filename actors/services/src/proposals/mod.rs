@@ -45,6 +45,11 @@ impl Inbox {
         (is_final(&conflict) && sure(self.ledger.locate(&proposal.id())).is_none()).then_some(conflict)
     }
 
+    /// What the withdrawals on the ledger make of a proposal. `None` if it stays as it is.
+    pub fn after_withdrawals(&self, proposal: &Proposal) -> Option<Proposal> {
+        sure(proposal.after_withdrawals(&*self.ledger.state(), &self.members.registry(), self.now()))
+    }
+
     fn failed(&self, proposal: &Proposal, reason: impl ToString) -> Proposal {
         proposal.ended(Ending::new(Outcome::Failed, self.now(), reason.to_string()))
     }

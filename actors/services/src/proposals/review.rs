@@ -66,9 +66,12 @@ impl Inbox {
         if proposal.outcome() == Some(Outcome::Committed) {
             return None;
         }
-        // Whoever has all signatures can submit one that has ended otherwise.
+        // Whoever has all signatures can submit one that has ended only at the nodes.
         if let Some(located) = sure(self.ledger.locate(&proposal.id())) {
             return proposal.committed(located.height, &located.outcome, self.now());
+        }
+        if let Some(changed) = self.after_withdrawals(proposal) {
+            return Some(changed);
         }
         if let Some(ended) = proposal.expired(time).or_else(|| Some(self.failed(proposal, self.conflict(proposal)?))) {
             return Some(ended);

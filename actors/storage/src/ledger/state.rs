@@ -32,11 +32,17 @@ impl RecordReader for Database {
         let broken = |what: &dyn std::fmt::Display| StateError(format!("transaction {id}: {what}"));
         let place = self.get(Family::Transactions, id.as_bytes()).map_err(|error| broken(&error))?;
         let Some(place) = place else { return Ok(None) };
-        let (height, position, _) = decode_place(&place).map_err(|error| broken(&error))?;
+        let (height, position, outcome) = decode_place(&place).map_err(|error| broken(&error))?;
         let outline = blocks::outline(&self.db, height).map_err(|error| broken(&error))?;
         let Outline { header, .. } = outline.ok_or_else(|| broken(&"its block is missing"))?;
         let transaction = blocks::transaction(&self.db, height, position).map_err(|error| broken(&error))?;
         let transaction = transaction.ok_or_else(|| broken(&"its block does not have it"))?;
-        Ok(Some(CommittedTransaction { height, position: u64::from(position), created: header.created, transaction }))
+        Ok(Some(CommittedTransaction {
+            height,
+            position: u64::from(position),
+            created: header.created,
+            transaction,
+            is_ok: outcome.is_ok(),
+        }))
     }
 }

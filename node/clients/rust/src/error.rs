@@ -70,6 +70,8 @@ pub enum ClientError {
     /// It was rejected, or it expired.
     #[error("transaction {id} is not committed: {reason}")]
     NotCommitted { id: Hash, reason: String },
+    #[error("the withdrawal of proposal {id} failed: {reason}")]
+    NotWithdrawn { id: Hash, reason: String },
     /// A call of a contract that failed in the simulation.
     #[error("{function} of contract {contract} would fail, so nothing is submitted: {reason}")]
     WouldFail { contract: Name, function: Name, reason: String },

@@ -126,7 +126,12 @@ export class Ledger {
     const { patienceMs = 60_000, lifetimeMs = 3_600_000 } = known(options, LEDGER_OPTIONS);
     this.#connection = new Connection(user, patienceMs);
     this.#contents = new Contents(this.#connection, user);
-    this.#proposals = new Proposals(this.#connection, user, () => this.#theSigner());
+    this.#proposals = new Proposals(
+      this.#connection,
+      user,
+      () => this.#theSigner(),
+      async (operation) => (await this.send(operation)).committed(),
+    );
     this.#lifetimeMs = lifetimeMs;
   }
 
@@ -332,11 +337,14 @@ export class Ledger {
     return this.#proposals.declineAll(ids, reason, options);
   }
 
-  /** Withdraws a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this. */
-  async withdraw(id: string): Promise<void> {
-    await this.#connection.send("POST", route`/v1/proposals/${id}/withdraw`, {
-      only: [this.user.identity.organisation],
-    });
+  /**
+   * Withdraws the user's signature on a proposal or a draft, or as an admin those of the organisation.
+   *
+   * Waits until that is on the ledger, and throws `Failed` if the proposal was committed first. Before version 4 of the
+   * rules it only ends a proposal at the nodes, and logs a warning.
+   */
+  withdraw(proposal: string | Draft): Promise<void> {
+    return this.#proposals.withdraw(proposal);
   }
 
   // Contracts

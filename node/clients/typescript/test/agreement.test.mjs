@@ -80,6 +80,8 @@ describe("proposals", () => {
     await third.propose(await corrected.endorse(third.user));
     assert.deepEqual(await outcomes(third, draft.id), ["committed"]);
     assert.equal(textOf(await third.attachment(draft.id, "order.pdf")), "nine");
+    await assert.rejects(ledger.send(before, { endorsers: [third.user] }), refusals.SignatureWithdrawn);
+    await assert.rejects(ledger.withdraw(draft), /too late/);
   });
 
   test("are not replaced by what would be refused", async () => {
@@ -89,7 +91,9 @@ describe("proposals", () => {
     await assert.rejects(ledger.propose(order({}), { replaces: id }), refusals.RecordDoesNotFit);
     await assert.rejects(ledger.propose(order({ to: "Org01" }), { replaces: id }), /nobody else must sign/);
     await found(ledger, "yours", id);
+    const copy = await ledger.proposal(id);
     await ledger.withdraw(id);
+    await assert.rejects(ledger.send(copy), refusals.SignatureWithdrawn);
   });
 
   test("are made for each set of parties, and signed or declined in one step", async () => {

@@ -10,6 +10,10 @@ import { useNodeStatus } from "./status.js";
 
 /** The version of the rules that brings declines, remarks, private proposals, and lifetimes of more than a day. */
 export const AGREEMENT_RULES = 3;
+/** The version from which on a withdrawal is on the ledger. */
+const WITHDRAWAL_RULES = 4;
+export const NOT_BINDING =
+  "Until the members adopt version 4 of the rules, whoever has a copy of the proposal can still complete and submit it.";
 
 const PAUSE_MS = 5000;
 /** While hundreds are signed, there is news all the time. */
@@ -24,6 +28,11 @@ export function useProposalCounts(): api.FolderCounts | undefined {
 
 export function useHasAgreementRules(): boolean {
   return (useNodeStatus().status?.rules.version ?? 0) >= AGREEMENT_RULES;
+}
+
+/** While the rules are not known, it is assumed: a refusal is better than a withdrawal that does not bind. */
+export function useHasWithdrawalRules(): boolean {
+  return (useNodeStatus().status?.rules.version ?? WITHDRAWAL_RULES) >= WITHDRAWAL_RULES;
 }
 
 /** Like `useResource`, and fetches again when there may be news of proposals. */

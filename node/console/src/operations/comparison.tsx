@@ -3,7 +3,7 @@
 import type { Draft, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
-import { enumerate } from "../formats/words.js";
+import { enumerate, nameOf } from "../formats/words.js";
 import { purposeOf, rulesVersion } from "../registry/policy.js";
 import { type Registry, WithRegistry, memberOf, useRegistry } from "../registry/registry.js";
 import { TransactionLink } from "../ui/values.js";
@@ -77,10 +77,14 @@ export function ChangeView({ change }: { readonly change: api.Change }) {
 }
 
 function compare(operation: DraftOperation, registry: Registry): Difference {
-  const { change, contract, invoke, custody } = operation;
+  const { change, contract, invoke, custody, withdraw } = operation;
   if (change) return compareChange(change, registry);
   if (contract) return compareContract(contract, registry);
   if (invoke) return { rows: callRows(invoke) };
+  if (withdraw) {
+    const note = "This is final, and all members see it. An admin withdraws all signatures of the organisation.";
+    return { note, rows: [{ what: "Whose signature", then: nameOf(withdraw.user) }] };
+  }
   const note = custody?.purge && "If the record has a key, all its revisions are destroyed.";
   return { note, rows: custody ? custodyRows(custody) : [] };
 }

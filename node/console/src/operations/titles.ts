@@ -21,6 +21,7 @@ export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["invoke", "Calls of contracts"],
   ["contract", "Changes of contracts"],
   ["change", "Changes of members, policies and record types"],
+  ["withdraw", "Withdrawals of proposals"],
   ["evidence", "Evidence against validators"],
 ];
 
@@ -54,7 +55,7 @@ interface Context {
 
 /** Tells what an operation does, such as "Enrol user clerk@Org01 as submitter". */
 export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Context = {}): string {
-  const { record, revise, private: secret, custody, evidence, change, contract, invoke } = operation;
+  const { record, revise, private: secret, custody, evidence, change, contract, invoke, withdraw } = operation;
   if (change?.set_record_type) return recordTypeTitle(change.set_record_type, before);
   if (change) return changeTitle(change);
   if (contract) return contractTitle(contract);
@@ -63,6 +64,7 @@ export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Contex
   if (secret) return privateTitle(secret);
   if (custody?.share) return `Share private record ${short(custody.share.record)} with ${custody.share.with}`;
   if (custody) return `Destroy private record ${short(custody.purge?.record ?? "")}`;
+  if (withdraw) return `Withdraw the signature of ${nameOf(withdraw.user)} on proposal ${short(withdraw.proposal)}`;
   if (evidence) return evidenceTitle(evidence);
   if (record === undefined) return "Do something that this console does not know";
   return `Submit ${counted(record.contents.length, "record")}${record.type === undefined ? "" : ` of type ${record.type}`}`;

@@ -14,14 +14,16 @@ use minidlt_client::{
         patiently,
         proposals::{Proposal, missing},
     },
-    changes::result_of,
+    changes::{read_draft, result_of},
     keyed::Keys,
-    proposals::{Review, add_note},
+    proposals::{NOT_BINDING, Review, add_note, withdraw, withdrawal_of},
 };
 use minidlt_protocol::{
     proposals::{NoteKind, Outcome},
     state::ExecutionResult,
+    transaction::Operation,
     types::{Hash, Identity},
+    withdrawal,
 };
 
 use super::{
@@ -31,7 +33,7 @@ use super::{
 };
 use crate::{
     change::{
-        author::warn_if_cut_off,
+        author::{Delivery, warn_if_cut_off},
         commit::{PATIENCE, decided, follow},
     },
     commands::endorse::unseen,
@@ -86,11 +88,21 @@ pub struct Remark {
 
 /// Withdraw proposals of your own, or as an admin those of your organisation
 ///
-/// Who has a copy of one, signed by all, could still submit it.
+/// This waits until the withdrawal is on the ledger, and fails if the proposal was committed first. If you endorsed the
+/// proposal of another, it withdraws your signature. An admin withdraws all signatures of the organisation.
+///
+/// Before version 4 of the rules it only ends the proposal at the nodes: whoever has a copy can still submit it.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("ids", |ids| ids.required_unless_present("file")))]
 pub struct Withdraw {
     #[command(flatten)]
     several: Several,
+    /// Withdraw the transaction in this file, which was passed round to be endorsed
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["ids", "from"])]
+    file: Option<PathBuf>,
+    /// Write one withdrawal to FILE, to be signed by a token and sent, and submit nothing
+    #[arg(long, value_name = "FILE", conflicts_with = "from")]
+    out: Option<PathBuf>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -224,19 +236,49 @@ impl Remark {
 impl Withdraw {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.several.connect.session()?;
-        let (node, _) = session.first_alive().await?;
-        let keys = Keys::of_node(&node).await;
-        let withdraw = async |choice: &Choice| -> Result<String, Failure> {
-            if self.several.from.is_some() {
-                let review = choice.fetch(&node, &session.user.network).await?;
-                if review.proposal.ended.as_ref().is_some_and(|ending| ending.outcome == Outcome::Withdrawn) {
+        let ((node, _), user) = (session.first_alive().await?, &*session.user);
+        let draft = match (&self.file, &self.out, &self.several.ids[..]) {
+            (None, None, _) => return self.each(&session, &node).await,
+            (Some(file), ..) => read_draft(file, &user.network)?,
+            (None, _, [id]) => Review::fetch(&node, &find(id, &node).await?, &user.network).await?.draft,
+            _ => return Err(ClientError::Usage("--out holds one withdrawal: name one proposal".into()).into()),
+        };
+        let operation = Operation::Withdraw(withdrawal_of(&draft, &user.identity).into());
+        Delivery::to(self.out).carry_out(session, &node, operation).await
+    }
+
+    async fn each(&self, session: &Session, node: &NodeClient) -> Result<(), Failure> {
+        let (keys, binds) = (Keys::of_node(node).await, session.rules().await? >= withdrawal::SINCE);
+        if !binds {
+            say::warn(NOT_BINDING);
+        }
+        let act = async |choice: &Choice| -> Result<String, Failure> {
+            if binds || self.several.from.is_some() {
+                let review = choice.fetch(node, &session.user.network).await?;
+                // Its private content is gone then, so its line cannot be checked.
+                let has_ended =
+                    review.proposal.ended.as_ref().is_some_and(|ending| ending.outcome == Outcome::Withdrawn);
+                if !has_ended {
+                    choice.check(&review, &keys)?;
+                }
+                // Also if it has ended: an older client may have withdrawn it at the nodes only.
+                if binds {
+                    let withdrawal = withdrawal_of(&review.draft, &session.user.identity);
+                    let signer = withdrawal.user.clone();
+                    withdraw(session, withdrawal).await?;
+                    if signer != review.draft.body.author {
+                        return Ok(format!("no longer has the signature of {signer}"));
+                    }
+                }
+                if has_ended && self.several.from.is_some() {
                     return Ok("withdrawn before".into());
                 }
-                choice.check(&review, &keys)?;
             }
-            node.withdraw_proposal(&choice.id).await?;
+            if !binds {
+                node.withdraw_proposal(&choice.id).await?;
+            }
             Ok("withdrawn".into())
         };
-        self.several.each(&node, "withdrawn", withdraw).await
+        self.several.each(node, "withdrawn", act).await
     }
 }

@@ -97,6 +97,7 @@ pub const RULES: &[Rule] = &[
     Rule { operation: "contract.disable", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_MEMBERS },
     Rule { operation: "contract.enable", roles: CONTRACTS, same_organisation: false, endorsed_by: AND_MEMBERS },
     Rule { operation: "invoke", roles: &[], same_organisation: false, endorsed_by: CALLS },
+    Rule { operation: "withdraw", roles: &[], same_organisation: true, endorsed_by: "nobody" },
 ];
 
 /// The operations that are of several kinds.
@@ -267,6 +268,7 @@ Which [role](../govern/members.md#roles) the author of each operation needs, and
         let author = match (roles.is_empty(), rule.operation) {
             (false, _) => roles.join(" or "),
             (true, "evidence") => "any member, a node, too".into(),
+            (true, "withdraw") => "the signer, unless only an `auditor`; or an `admin`".into(),
             (true, _) => "any user".into(),
         };
         format!("| `{}` | {author}{whose} | {} |\n", rule.operation, rule.endorsed_by)

@@ -14,7 +14,7 @@ use minidlt_core::{
     types::{Name, RulesVersion},
 };
 
-/// The cost of a change of custody, in looks: when it is executed, a transaction of up to 1 MiB is read from the ledger.
+/// The cost of a change of custody or a withdrawal, in looks: a transaction of up to 1 MiB is read from the ledger.
 const CUSTODY_COST: u64 = 1 << 16;
 /// The cost of a change of members or policies, in looks: all policies are checked against all members.
 const CHANGE_COST: u64 = 1 << 16;
@@ -133,6 +133,7 @@ impl Transaction {
             | Effect::Private(_)
             | Effect::Custody(_)
             | Effect::Evidence(_)
+            | Effect::Withdraw(_)
             | Effect::Change(_) => 0,
         }
     }
@@ -143,7 +144,12 @@ impl Transaction {
             Effect::Records { records, .. } => records.count,
             Effect::Revise(edits) => edits.count(),
             Effect::Private(_) => 1,
-            Effect::Custody(_) | Effect::Evidence(_) | Effect::Change(_) | Effect::Contract(_) | Effect::Invoke(_) => 0,
+            Effect::Withdraw(_)
+            | Effect::Custody(_)
+            | Effect::Evidence(_)
+            | Effect::Change(_)
+            | Effect::Contract(_)
+            | Effect::Invoke(_) => 0,
         }
     }
 
@@ -167,7 +173,7 @@ impl Transaction {
             // The first version of the rules does not count them.
             Effect::Change(_) if registry.rules.is_first() => 0,
             Effect::Change(_) => CHANGE_COST,
-            Effect::Custody(_) => CUSTODY_COST,
+            Effect::Custody(_) | Effect::Withdraw(_) => CUSTODY_COST,
             Effect::Private(private) if private.keyed.is_some() || private.needs.is_some() => TAGGED_COST,
             Effect::Records { record_type: None, .. } | Effect::Private(_) | Effect::Evidence(_) => 0,
             Effect::Contract(_) | Effect::Invoke(_) => 0,

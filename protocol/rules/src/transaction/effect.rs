@@ -9,6 +9,7 @@ use crate::{
     private::{CustodyChange, PrivateRecord},
     record_type::{self, Records},
     registry::{Registry, Role},
+    withdrawal::Withdrawal,
 };
 use minidlt_core::{
     codec::{self, Profile},
@@ -31,6 +32,7 @@ pub enum Effect {
     Change(Box<Change>),
     Contract(Box<ContractChange>),
     Invoke(Box<Invocation>),
+    Withdraw(Box<Withdrawal>),
 }
 
 impl Effect {
@@ -51,9 +53,10 @@ impl Effect {
                 Ok(Self::Custody(change))
             }
             Operation::Evidence(evidence) => Ok(Self::Evidence(Box::new(evidence.accuse(network)?))),
-            Operation::Change(_) if size > MAX_TRANSACTION_BYTES => {
+            Operation::Change(_) | Operation::Withdraw(_) if size > MAX_TRANSACTION_BYTES => {
                 Err(Refusal::Oversized { size, limit: MAX_TRANSACTION_BYTES })
             }
+            Operation::Withdraw(withdrawal) => Ok(Self::Withdraw(withdrawal)),
             Operation::Change(change) => {
                 if let Change::SetRecordType(set) = &*change {
                     let malformed = |error| Refusal::Malformed(format!("its schema: {error}"));
@@ -85,6 +88,7 @@ impl Effect {
             Self::Records { .. } | Self::Revise(_) | Self::Private(_) => &[Role::Submitter],
             Self::Custody(change) => governance::roles_for(change.kind()),
             Self::Evidence(_) | Self::Invoke(_) => &[],
+            Self::Withdraw(_) => Withdrawal::roles(author, registry),
             Self::Change(change) => change.roles(author, registry),
             Self::Contract(change) => governance::roles_for(change.kind()),
         }

@@ -52,7 +52,7 @@ impl Transaction {
                     missing => Err(PrivateRefused::NotHeld { missing: missing.join(", ") }.into()),
                 }
             }
-            Effect::Records { record_type: None, .. } | Effect::Evidence(_) => Ok(()),
+            Effect::Records { record_type: None, .. } | Effect::Evidence(_) | Effect::Withdraw(_) => Ok(()),
             Effect::Change(change) => Ok(governance::permit(change, &self.signers(registry), registry)?),
             Effect::Contract(change) => Ok(contract::permit(change, &self.signers(registry), registry)?),
             Effect::Invoke(invoke) => Ok(contract::permit_call(invoke, &self.signers(registry), registry).map(drop)?),
@@ -81,7 +81,7 @@ impl Transaction {
             }
             Effect::Private(private) => self.explain_private(private, registry),
             Effect::Custody(change) => explain_each(change.policies(registry), &self.signers(registry), registry),
-            Effect::Evidence(_) => vec![],
+            Effect::Evidence(_) | Effect::Withdraw(_) => vec![],
             Effect::Change(change) => {
                 let explained = governance::explain(change, &self.signers(registry), registry);
                 explained.into_iter().map(|(name, explanation)| (name.to_owned(), explanation)).collect()
@@ -138,6 +138,7 @@ impl Transaction {
             Effect::Records { record_type, .. } => record_type.as_ref().is_some_and(of_type),
             Effect::Revise(edits) => edits.types().any(of_type),
             Effect::Invoke(invoke) => of_contract(&invoke.contract),
+            Effect::Withdraw(_) => false,
             // The holders are organisations, whose standing and nodes count.
             Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) | Effect::Change(_) | Effect::Contract(_) => {
                 true

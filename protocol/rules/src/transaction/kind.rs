@@ -22,6 +22,7 @@ pub enum Kind<'a> {
     Change(&'a Change),
     Contract(&'a ContractChange),
     Invoke { contract: &'a Name },
+    Withdraw,
 }
 
 impl<'a> Kind<'a> {
@@ -36,6 +37,7 @@ impl<'a> Kind<'a> {
             Self::Change(change) => ("change", Some(change.name())),
             Self::Contract(change) => ("contract", Some(change.kind())),
             Self::Invoke { .. } => ("invoke", None),
+            Self::Withdraw => ("withdraw", None),
         };
         [Some(kind), change].into_iter().flatten()
     }
@@ -46,7 +48,12 @@ impl<'a> Kind<'a> {
             Self::Record { record_type } => record_type.into_iter().collect(),
             Self::Revise { ref record_types } => record_types.clone(),
             Self::Private(private) => private.record_type.iter().collect(),
-            Self::Custody(_) | Self::Evidence | Self::Change(_) | Self::Contract(_) | Self::Invoke { .. } => vec![],
+            Self::Custody(_)
+            | Self::Evidence
+            | Self::Change(_)
+            | Self::Contract(_)
+            | Self::Invoke { .. }
+            | Self::Withdraw => vec![],
         }
     }
 
@@ -56,7 +63,7 @@ impl<'a> Kind<'a> {
             Self::Contract(change) => Some(change.name()),
             Self::Invoke { contract } => Some(contract),
             Self::Record { .. } | Self::Revise { .. } | Self::Private(_) | Self::Custody(_) => None,
-            Self::Evidence | Self::Change(_) => None,
+            Self::Evidence | Self::Change(_) | Self::Withdraw => None,
         }
     }
 }
@@ -75,6 +82,7 @@ impl Operation {
                 Kind::Revise { record_types: types.into_iter().collect() }
             }
             Self::Invoke(invoke) => Kind::Invoke { contract: &invoke.contract },
+            Self::Withdraw(_) => Kind::Withdraw,
         }
     }
 }
@@ -90,6 +98,7 @@ impl Effect {
             Self::Contract(change) => Kind::Contract(change),
             Self::Revise(edits) => Kind::Revise { record_types: edits.types().collect() },
             Self::Invoke(invocation) => Kind::Invoke { contract: &invocation.contract },
+            Self::Withdraw(_) => Kind::Withdraw,
         }
     }
 }

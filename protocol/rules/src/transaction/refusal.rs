@@ -10,6 +10,7 @@ use crate::{
     private::PrivateRefused,
     record_type::TypeRefused,
     registry::{OWN_ROLES_SINCE, Role},
+    withdrawal::WithdrawalRefused,
 };
 use minidlt_core::{
     calendar::rfc3339,
@@ -59,6 +60,8 @@ pub enum Refusal {
     Private(#[from] PrivateRefused),
     #[error(transparent)]
     Contract(#[from] ContractRefused),
+    #[error(transparent)]
+    Withdrawal(#[from] WithdrawalRefused),
     #[error(
         "documents for all members are possible from version 3 of the rules on, and version {0} is in force; the members can \
          agree on newer ones (minidlt rules adopt 3)"
@@ -112,6 +115,7 @@ impl Refusal {
             Self::Edit(reason) => reason.kind(),
             Self::Private(reason) => reason.kind(),
             Self::Contract(reason) => reason.kind(),
+            Self::Withdrawal(reason) => reason.kind(),
             Self::DocumentsTooEarly(_) => "rules-too-old",
             Self::DocumentsNotHeld(_) => "policy-not-met",
             Self::KeyReplaced(_) => "key-replaced",

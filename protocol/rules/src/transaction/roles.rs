@@ -39,7 +39,7 @@ impl Effect {
             },
             Self::Invoke(invoke) => invoke.needs.iter().collect(),
             Self::Private(private) => private.needs.iter().collect(),
-            Self::Records { .. } | Self::Revise(_) | Self::Custody(_) | Self::Evidence(_) => vec![],
+            Self::Records { .. } | Self::Revise(_) | Self::Custody(_) | Self::Evidence(_) | Self::Withdraw(_) => vec![],
         }
     }
 }

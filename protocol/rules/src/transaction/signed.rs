@@ -13,6 +13,7 @@ use crate::{
     governance::Change,
     keyed::Edit,
     private::{CustodyChange, PrivateRecord},
+    withdrawal::Withdrawal,
 };
 use minidlt_core::{
     codec::{self, CodecError},
@@ -68,6 +69,8 @@ pub enum Operation {
     Custody(Box<CustodyChange>),
     /// Creates, amends and cancels records with a key: all of these, or none.
     Revise(Vec<Edit>),
+    /// Takes back a signature on a transaction that is not committed yet.
+    Withdraw(Box<Withdrawal>),
 }
 
 impl Operation {

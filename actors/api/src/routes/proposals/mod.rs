@@ -122,7 +122,7 @@ pub async fn note(
     in_turn(&state.shown, &caller.identity, move || viewer.whole(&*inbox.add_note(&id, &note)?)).await
 }
 
-/// Withdraws a proposal. Other nodes believe this only of nodes of its author's organisation.
+/// Ends a proposal off the ledger. Other nodes believe this only of nodes of its author's organisation.
 pub async fn withdraw(
     state: web::Data<State>,
     By(caller): By,

@@ -67,11 +67,11 @@ impl Viewer {
         }
     }
 
-    /// A proposal as the next review will find it, if it has been committed or has expired since the last.
+    /// A proposal as the next review will find it, if it has been committed or withdrawn or has expired since the last.
     pub fn current(&self, proposal: &Proposal) -> Result<Proposal, Problem> {
         let ended = match self.state.api.ledger.locate(&proposal.id())? {
             Some(located) => proposal.committed(located.height, &located.outcome, self.now),
-            None => proposal.expired(self.now),
+            None => self.state.api.proposals.inbox.after_withdrawals(proposal).or_else(|| proposal.expired(self.now)),
         };
         Ok(ended.unwrap_or_else(|| proposal.clone()))
     }

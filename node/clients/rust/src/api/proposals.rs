@@ -134,6 +134,7 @@ impl NodeClient {
         self.post(&format!("/v1/proposals/{id}/notes"), JSON, given.to_string().into_bytes()).await
     }
 
+    /// Ends a proposal at the nodes, which does not bind whoever has a copy. [`crate::proposals::withdraw`] does.
     pub async fn withdraw_proposal(&self, id: &Hash) -> Result<(), ClientError> {
         let request = self.http()?.post(self.address(&format!("/v1/proposals/{id}/withdraw")));
         self.answer(request, Vec::new()).await.map(drop)

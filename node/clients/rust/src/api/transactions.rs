@@ -57,6 +57,12 @@ impl NodeClient {
         self.post("/v1/transactions/explain", JSON, body_of(draft)).await
     }
 
+    /// The same without the author's signature, so that the node cannot submit it. From release 0.4 on.
+    pub async fn explain_unsigned(&self, draft: &Draft) -> Result<PolicyReport, ClientError> {
+        let unsigned = SignedTransaction { signature: String::new(), ..(&draft.signed).into() };
+        self.post("/v1/transactions/explain", JSON, json!(unsigned).to_string().into_bytes()).await
+    }
+
     pub async fn transaction(&self, id: &Hash) -> Result<TransactionOutcome, ClientError> {
         self.get(&format!("/v1/transactions/{id}")).await
     }

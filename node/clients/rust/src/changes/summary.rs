@@ -72,6 +72,10 @@ impl From<&Operation> for Summary {
             Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },
             Operation::Contract(change) => change.as_ref().into(),
             Operation::Invoke(invoke) => Self { whom: format!("contract {}", invoke.contract), what: "invoked" },
+            Operation::Withdraw(withdrawal) => Self {
+                whom: format!("the signature of {} on {}", withdrawal.user, withdrawal.proposal),
+                what: "withdrawn",
+            },
         }
     }
 }

@@ -5,10 +5,14 @@ use minidlt_protocol::{
     proposals::{NotKept, NoteKind},
     transaction::Operation,
     types::Hash,
+    withdrawal::{self, Withdrawal},
 };
 use minidlt_wire::ProblemKind;
 
-use super::review::{Review, add_note};
+use super::{
+    review::{Review, add_note},
+    withdrawal::{NOT_BINDING, withdraw},
+};
 use crate::{
     api::{
         attachments::AttachmentFile,
@@ -45,18 +49,30 @@ impl Proposer<'_> {
         }
     }
 
-    /// Ends a proposal only for one that can take its place.
+    /// Ends a proposal only for one that can take its place. No node gets the new signature until the old one is void, so
+    /// both are never committed.
     async fn replace(&self, former: &Hash, draft: &Draft) -> Result<(), ClientError> {
         if !matches!(draft.body.operation, Operation::Private(_)) {
             check_public(former, self.session, self.node).await?;
         }
-        let (report, user) = (self.node.explain(draft).await?, &*self.session.user);
+        let (binds, user) = (self.session.rules().await? >= withdrawal::SINCE, &*self.session.user);
+        let report = if binds { self.node.explain_unsigned(draft).await? } else { self.node.explain(draft).await? };
         let obstacle = match report.refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => format!("would be refused: {}", refusal.detail),
             _ if report.waits_for.is_empty() => "needs nobody's signature; withdraw that, and submit this".into(),
             _ => {
                 let note = (NoteKind::Replace, "", Some(draft.id));
-                return add_note(self.node, (user, &user.signing_key()?.0), former, note).await.map(drop);
+                add_note(self.node, (user, &user.signing_key()?.0), former, note).await?;
+                if binds {
+                    withdraw(
+                        self.session,
+                        Withdrawal { proposal: *former, user: user.identity.clone(), replaced: true },
+                    )
+                    .await?;
+                } else {
+                    self.node.notices.warn(NOT_BINDING);
+                }
+                return Ok(());
             }
         };
         Err(ClientError::Usage(format!("proposal {former} is not replaced, because the new one {obstacle}")))

@@ -23,6 +23,7 @@ const DAY_MS = 86_400_000;
 const LIFETIME_MS = 14 * DAY_MS;
 /** From this version of the rules on, proposals may live longer than a day. */
 const LONG_LIFETIMES_SINCE = 3;
+const WITHDRAWALS_SINCE = 4;
 const CONFLICT = 409;
 
 /** Where a proposal is, as the user sees it. Each is in one folder. */
@@ -59,21 +60,26 @@ export interface ProposalResult {
 }
 
 export class Proposals {
-  #hasLongLifetimes = false;
+  #rules = 1;
 
   constructor(
     readonly connection: Connection,
     readonly user: User,
     readonly signer: () => Promise<Signer>,
+    readonly commit: (operation: Operation) => Promise<unknown>,
   ) {}
 
   async lifetimeMs(): Promise<number> {
-    if (!this.#hasLongLifetimes) {
+    return (await this.#hasRules(LONG_LIFETIMES_SINCE)) ? LIFETIME_MS : DAY_MS;
+  }
+
+  async #hasRules(version: number): Promise<boolean> {
+    if (this.#rules < version) {
       // The first release does not tell its rules.
       const { rules } = await this.connection.json<Partial<api.Status>>("/v1/status");
-      this.#hasLongLifetimes = (rules?.version ?? 1) >= LONG_LIFETIMES_SINCE;
+      this.#rules = rules?.version ?? 1;
     }
-    return this.#hasLongLifetimes ? LIFETIME_MS : DAY_MS;
+    return this.#rules >= version;
   }
 
   /** Returns the given lifetime, or begins to ask for the default. So a record can be read before anything is waited for. */
@@ -163,6 +169,18 @@ export class Proposals {
     return forAll(ids, options, (id) => this.decline(id, reason));
   }
 
+  /** Withdraws the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw. */
+  async withdraw(what: string | Draft): Promise<void> {
+    if (!(what instanceof Draft || (await this.#hasRules(WITHDRAWALS_SINCE)))) {
+      await this.connection.send("POST", route`/v1/proposals/${what}/withdraw`, { only: this.#own });
+      return warnNotBinding(what);
+    }
+    const { id, author, endorsers } = what instanceof Draft ? what : (await this.get(what, true))[1];
+    const { name, organisation } = this.user.identity;
+    const ours = [author, ...endorsers].filter((one) => one.organisation === organisation);
+    await this.commit({ withdraw: { proposal: id, user: ours.find((one) => one.name === name) ?? ours[0] ?? author } });
+  }
+
   get #own(): readonly string[] {
     return [this.user.identity.organisation];
   }
@@ -180,7 +198,12 @@ export class Proposals {
   async #replace(id: string, draft: Draft, text: string): Promise<void> {
     const [, before] = await this.get(id, true);
     const { body, signature, endorsements } = JSON.parse(draft.text) as api.SignedTransaction;
-    const asked = { type: "application/json", body: writeJson({ body, signature, endorsements }) };
+    const binds = await this.#hasRules(WITHDRAWALS_SINCE);
+    // No node gets the new signature until the old one is void, so both are never committed.
+    const asked = {
+      type: "application/json",
+      body: writeJson({ body, signature: binds ? "" : signature, endorsements }),
+    };
     const only = this.#nodesFor(draft);
     const { met, refusal } = await this.#post<api.Explained>("/v1/transactions/explain", { ...asked, only });
     if (refusal && refusal.kind !== PolicyNotMet.kind && refusal.kind !== PrivateNotHeld.kind) {
@@ -191,6 +214,8 @@ export class Proposals {
       throw new LedgerError(`nobody else must sign the correction: submit it, and withdraw proposal ${id}`);
     }
     await this.#note(id, { kind: "replace", text, replacement: draft.id }, this.#nodesFor(before) ?? only);
+    if (binds) await this.commit({ withdraw: { proposal: id, user: before.author, replaced: true } });
+    else warnNotBinding(id);
   }
 
   async #note(id: string, content: NoteContent, only: readonly string[] | undefined): Promise<api.WholeProposal> {
@@ -201,6 +226,10 @@ export class Proposals {
   #post<Answer = api.WholeProposal>(path: string, request: Request): Promise<Answer> {
     return this.connection.ask("POST", path, request, (answer) => parseJson(textOf(answer)) as Answer);
   }
+}
+
+function warnNotBinding(id: string): void {
+  console.warn(`before version 4 of the rules, whoever has a copy of proposal ${id} can still complete and submit it`);
 }
 
 /** Refuses to replace a proposal by more than one, or by none. */

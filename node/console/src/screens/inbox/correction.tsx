@@ -6,6 +6,7 @@ import { useState } from "preact/hooks";
 import { go } from "../../browser/router.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { counted } from "../../formats/words.js";
+import { NOT_BINDING, useHasWithdrawalRules } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { Holders } from "../../operations/draft-view.js";
 import { typesOf } from "../../operations/edit-titles.js";
@@ -181,6 +182,7 @@ function Files({ of: files, set }: { readonly of: readonly File[]; readonly set:
 
 function Preview({ of: { operation }, contents }: { readonly of: Draft; readonly contents: Contents }) {
   const { type, files } = contents;
+  const binds = useHasWithdrawalRules();
   const records = contents.records.filter((record) => record !== undefined);
   return (
     <>
@@ -191,6 +193,7 @@ function Preview({ of: { operation }, contents }: { readonly of: Draft; readonly
       </p>
       {operation.private && <Holders of={operation.private} />}
       <Records of={records} />
+      {!binds && <p>{NOT_BINDING}</p>}
     </>
   );
 }

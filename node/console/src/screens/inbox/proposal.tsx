@@ -5,7 +5,12 @@ import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { nameOf } from "../../formats/words.js";
-import { useHasAgreementRules, useProposalResource } from "../../ledger/proposals.js";
+import {
+  NOT_BINDING,
+  useHasAgreementRules,
+  useHasWithdrawalRules,
+  useProposalResource,
+} from "../../ledger/proposals.js";
 import { get } from "../../ledger/requests.js";
 import { type Session, hasRole, useSession } from "../../ledger/session.js";
 import { DraftView } from "../../operations/draft-view.js";
@@ -127,6 +132,10 @@ function Actions({ proposal, title, correct }: ActionsProps) {
   const { id, author, asks_you, ended, notes = [] } = proposal;
   const isOwn = nameOf(author) === nameOf(session.me.identity);
   const isDone = ended?.outcome === "committed" || notes.some(({ note }) => note.kind === "replace");
+  const binds = useHasWithdrawalRules();
+  // A decline does not void the signatures.
+  const isOpen = !ended || (binds && ended.outcome === "declined");
+  const user = isOpen && [author, ...(binds ? proposal.endorsers : [])].find((one) => mayWithdraw(session, one));
   const withdraw = () =>
     session.change("POST", `/v1/proposals/${id}/withdraw`).catch((error: unknown) => setError(asError(error)));
   return (
@@ -141,12 +150,16 @@ function Actions({ proposal, title, correct }: ActionsProps) {
         {hasNotes && asks_you && <button onClick={() => ask("decline")}>Decline</button>}
         {hasNotes && isOwn && !isDone && correct && <button onClick={correct}>Correct</button>}
         {hasNotes && <button onClick={() => ask("remark")}>Add a remark</button>}
-        {!ended && mayWithdraw(session, proposal) && <button onClick={() => ask("withdraw")}>Withdraw</button>}
+        {user && (
+          <button onClick={() => (binds ? void sign({ what: { withdraw: { proposal: id, user } } }) : ask("withdraw"))}>
+            {user === author ? "Withdraw" : "Withdraw the signature"}
+          </button>
+        )}
       </div>
       {asked === "withdraw" ? (
         <Question
           title="Withdraw this proposal?"
-          text="It ends, and nobody can sign it any more."
+          text={`It ends at the nodes. ${NOT_BINDING}`}
           button="Withdraw"
           isGrave
           answer={(isYes) => {
@@ -161,9 +174,9 @@ function Actions({ proposal, title, correct }: ActionsProps) {
   );
 }
 
-/** Its author may, and admins of the author's organisation. */
-function mayWithdraw(session: Session, { author }: api.WaitingProposal): boolean {
+/** The signer may, and admins of the signer's organisation. */
+function mayWithdraw(session: Session, signer: api.Identity): boolean {
   const { identity } = session.me;
-  if (author.organisation !== identity.organisation) return false;
-  return author.name === identity.name || hasRole(session, "admin");
+  if (signer.organisation !== identity.organisation) return false;
+  return signer.name === identity.name || hasRole(session, "admin");
 }

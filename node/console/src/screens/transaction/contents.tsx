@@ -25,7 +25,7 @@ export function Contents({ transaction }: { readonly transaction: Transaction })
   }
   const [[kind = "", what] = []] = Object.entries(operation);
   // A change has one member, which names it.
-  const [[, details] = [undefined, what]] = kind === "invoke" ? [] : Object.entries(what ?? {});
+  const [[, details] = [undefined, what]] = kind === "invoke" || kind === "withdraw" ? [] : Object.entries(what ?? {});
   const record = (operation.custody?.share ?? operation.custody?.purge)?.record;
   return (
     <section class="card" aria-labelledby="contents">

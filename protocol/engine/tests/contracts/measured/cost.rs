@@ -142,7 +142,8 @@ fn cost_of_reading_a_record() {
         let size = transaction.as_slice().len();
         let parsed = Transaction::parse(transaction.clone(), &world.network.id);
         assert!(parsed.is_ok(), "{what}: {size}, {:?}", parsed.err());
-        let committed = CommittedTransaction { height: Height::new(1), position: 0, created: NOW, transaction };
+        let committed =
+            CommittedTransaction { height: Height::new(1), position: 0, created: NOW, transaction, is_ok: true };
         let state = Arc::new(MemoryState(Default::default(), [(id, committed)].into()));
         let id: String = id.as_bytes().iter().map(|byte| format!("\\{byte:02x}")).collect();
         let module = contract(&format!(

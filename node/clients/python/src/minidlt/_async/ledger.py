@@ -78,7 +78,7 @@ class AsyncLedger:
         self.user = user
         self.connection = AsyncConnection(user, patience)
         self._reader = AsyncReader(self.connection, user.identity.organisation)
-        self._proposals = AsyncProposals(self.connection, user)
+        self._proposals = AsyncProposals(self.connection, user, self.send)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -357,10 +357,13 @@ class AsyncLedger:
         """Decline proposals in the same way."""
         return await for_all(transactions, lambda one: self.decline(one, reason), on_progress)
 
-    async def withdraw(self, transaction: str) -> None:
-        """Withdraw a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this."""
-        own = [self.user.identity.organisation]
-        await self.connection.send("POST", route("proposals", transaction, "withdraw"), only=own)
+    async def withdraw(self, transaction: str | Draft) -> None:
+        """Withdraw the user's signature on a proposal or a draft, or as an admin those of the organisation.
+
+        Wait until that is on the ledger, and raise `Failed` if the proposal was committed first. Before version 4 of
+        the rules it only ends a proposal at the nodes, and logs a warning.
+        """
+        await self._proposals.withdraw(transaction)
 
     # Contracts
 

@@ -1,0 +1,50 @@
+//! Keeps withdrawn signatures out of the pool. A transaction that does not need a withdrawn endorsement goes on without
+//! it: anybody can add one to the transaction of another.
+
+use minidlt_protocol::{
+    block::{DecidedBlock, SharedTransaction},
+    endorsement::lacks_only_peers,
+    transaction::{Effect, Refusal, Transaction},
+    types::Timestamp,
+};
+use minidlt_services::metrics::count;
+use minidlt_storage::fatal;
+
+use super::Mempool;
+
+impl Mempool {
+    pub(super) fn check_not_withdrawn(&self, transaction: &Transaction) -> Result<(), Refusal> {
+        let withdrawn = transaction.withdrawn(&*self.links.reader.state(), &self.registry);
+        withdrawn.unwrap_or_else(|error| fatal::stop(error)).map_or(Ok(()), Err)
+    }
+
+    /// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal names the cause.
+    pub(super) fn without_withdrawn(&self, transaction: SharedTransaction) -> SharedTransaction {
+        let left = transaction.not_withdrawn(&transaction.endorsements, &*self.links.reader.state(), &self.registry);
+        let left = left.unwrap_or_else(|error| fatal::stop(error));
+        if left.len() < transaction.endorsements.len()
+            && let Ok(stripped) = Transaction::endorsed(&transaction, &left, &self.registry)
+            && lacks_only_peers(&stripped, &self.registry)
+        {
+            return stripped.into();
+        }
+        transaction
+    }
+
+    /// Checks again the waiting transactions that the withdrawals of this block name.
+    pub(super) fn follow_withdrawals(&mut self, block: &DecidedBlock, now: Timestamp) {
+        for committed in &block.transactions {
+            if let Effect::Withdraw(withdrawal) = &committed.effect
+                && self.pool.get(&withdrawal.proposal).is_some_and(|named| self.check_not_withdrawn(named).is_err())
+                && let Some(named) = self.pool.remove(&withdrawal.proposal)
+                && let Err(reason) = self.admit(self.without_withdrawn(named), now)
+            {
+                count(&self.metrics.submissions_refused, &format!("waiting-{}", reason.kind()));
+                // Otherwise the same bytes may be taken again, so they must not count as rejected.
+                if matches!(reason, Refusal::Withdrawal(_)) {
+                    self.rejected.add(withdrawal.proposal, reason);
+                }
+            }
+        }
+    }
+}

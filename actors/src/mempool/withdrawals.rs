@@ -37,7 +37,7 @@ impl Mempool {
             if let Effect::Withdraw(withdrawal) = &committed.effect
                 && self.pool.get(&withdrawal.proposal).is_some_and(|named| self.check_not_withdrawn(named).is_err())
                 && let Some(named) = self.pool.remove(&withdrawal.proposal)
-                && let Err(reason) = self.admit(self.without_withdrawn(named), now)
+                && let Err(reason) = self.admit(self.without_withdrawn(named), true, now)
             {
                 count(&self.metrics.submissions_refused, &format!("waiting-{}", reason.kind()));
                 // Otherwise the same bytes may be taken again, so they must not count as rejected.

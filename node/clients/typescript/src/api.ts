@@ -498,7 +498,7 @@ export interface paths {
         };
         /**
          * The invitations that are open or wait to be confirmed
-         * @description This and the next two are for admins and userinvokers of the node's organisation.
+         * @description This and the next two are for admins and userinvokers of the node's organisation. Only admins make or withdraw an invitation whose user has or gets another role than `submitter` and `auditor`.
          */
         get: operations["listInvitations"];
         put?: never;
@@ -866,7 +866,7 @@ export interface paths {
         put?: never;
         /**
          * Decline a proposal, remark on it, or replace it
-         * @description To replace one, sign the corrected transaction, add the note that names it, and then propose it. So both are never open at once.
+         * @description To replace one, sign the corrected transaction, add the note that names it, from version 4 of the rules on commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.
          */
         post: operations["addNote"];
         delete?: never;
@@ -889,7 +889,7 @@ export interface paths {
         put?: never;
         /**
          * Withdraw a proposal
-         * @description For its author, and for admins of the author's organisation, at one of its nodes.
+         * @description For its author, and for admins of the author's organisation, at one of its nodes. This does not bind whoever has a copy: from version 4 of the rules on, submit the operation `withdraw` instead.
          */
         post: operations["withdrawProposal"];
         delete?: never;
@@ -1359,7 +1359,7 @@ export interface paths {
         put?: never;
         /**
          * Which policies it needs, and what of each is met
-         * @description Nothing is submitted. A signature that does not hold is refused.
+         * @description Nothing is submitted. A signature that does not hold is refused. If `signature` is empty, none is checked.
          */
         post: operations["explain"];
         delete?: never;
@@ -1818,10 +1818,16 @@ export interface components {
             changes?: components["schemas"]["FieldChange"][];
             /** @description For `changed`: the revision that an edit replaces. */
             current?: components["schemas"]["KeyedRecord"];
+            /** @description Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records. If it has one, commit that before this row, or with it. */
+            follows?: string[];
+            /** @description For `changed`: the fields in which the row only spells the record's amounts or times differently. The edit must keep the values of `current` there. */
+            kept?: string[];
             /** @description The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet. */
             name: string | null;
             /** @description For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties. */
             needs?: components["schemas"]["NeededSigner"][];
+            /** @description For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it to find keys that look alike in different requests. */
+            plain_name?: string;
             /** @description With `holders`, for `new` and `changed`: what the operation `private` must have for this row. */
             private?: components["schemas"]["PrivateFields"];
             /** @description For `refused`: why. */
@@ -2381,7 +2387,7 @@ export interface components {
             voter_changes?: components["schemas"]["VoterChange"][];
         };
         Invitation: {
-            /** @description The account at the provider with which it was accepted: its e-mail address, or else its subject. */
+            /** @description The account at the provider with which it was accepted: its e-mail address, user name or subject. */
             account: string | null;
             display_name: string | null;
             expires: components["schemas"]["Time"];
@@ -2569,6 +2575,8 @@ export interface components {
             passkey: components["schemas"]["NewPasskey"] | null;
             /** @description The signing key. A login counts while the ledger has this key for its user. */
             public_key: components["schemas"]["PublicKey"];
+            /** @description The id of one of the user's passkeys that has sealed it. That passkey is carried over to this key, too. */
+            sealed_by?: string;
             /** @description The signing key, encrypted under a secret that only the passkey gives. */
             sealed_key: string | null;
         };
@@ -2637,7 +2645,7 @@ export interface components {
             session: components["schemas"]["Session"];
         };
         /** @description What a transaction is to do, and for how many seconds it may wait. */
-        Operation: components["schemas"]["RecordOperation"] | components["schemas"]["EvidenceOperation"] | components["schemas"]["ChangeOperation"] | components["schemas"]["ContractOperation"] | components["schemas"]["InvokeOperation"] | components["schemas"]["ReviseOperation"];
+        Operation: components["schemas"]["RecordOperation"] | components["schemas"]["EvidenceOperation"] | components["schemas"]["ChangeOperation"] | components["schemas"]["ContractOperation"] | components["schemas"]["InvokeOperation"] | components["schemas"]["ReviseOperation"] | components["schemas"]["WithdrawOperation"];
         /** @description An organisation and its certificate authority. */
         Organisation: {
             /** @description The certificate of its CA, in PEM. */
@@ -3106,13 +3114,15 @@ export interface components {
         };
         /** @description The rows of a sheet. */
         Rows: {
+            /** @description Allow suspicious keys, and nothing else that `insist` allows. */
+            accept_keys?: boolean;
             /** @description The rows name records that are to be cancelled. Those that can be are `changed`. */
             cancel?: boolean;
             /** @description The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content. */
             fields?: string[];
             /** @description Compare with the private records that exactly these organisations hold, and the caller's. */
             holders?: components["schemas"]["Name"][];
-            /** @description Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private record with its key. */
+            /** @description Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written. */
             insist: boolean;
             rows: components["schemas"]["SheetRow"][];
         };
@@ -3196,6 +3206,8 @@ export interface components {
             provider: string | null;
             /** @description Null if the request has none. */
             session: components["schemas"]["Session"] | null;
+            /** @description Where the browser ends the person's session at the provider; null if there is none, or the provider cannot. */
+            sign_out_url: string | null;
             /** @description Where people sign in; null if this node has no such address. */
             url: string | null;
         };
@@ -3227,6 +3239,8 @@ export interface components {
             record?: components["schemas"]["Records"];
             /** @description Creates, amends and cancels records with a key: all of these, or none. */
             revise?: components["schemas"]["Edit"][];
+            /** @description Takes back a signature on a transaction that is not committed yet. */
+            withdraw?: components["schemas"]["Withdrawal"];
         };
         /** @description A proposal with its proposer and signature, which were not checked yet. */
         SignedProposal: {
@@ -3342,6 +3356,8 @@ export interface components {
         };
         /** @description A change of state that is allowed. */
         Step: {
+            /** @description Whether documents or attachments may be added with it, by the same signatures. From version 4 of the rules on. */
+            documents?: boolean;
             /** @description Fields at the top level that may change with it, by the same signatures. */
             fields?: string[];
             from: string;
@@ -3626,6 +3642,20 @@ export interface components {
             /** @description The transaction that proposed it. So an approval is valid only for what its signers have seen, not for a later proposal. */
             proposal: components["schemas"]["Hash"];
         };
+        WithdrawOperation: {
+            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            lifetime_s?: number;
+            withdraw: components["schemas"]["Withdrawal"];
+        };
+        /** @description Takes back a signature on a transaction, for good. If an admin is the author, it takes back those of all users of the organisation. It fails if that transaction has taken effect. */
+        Withdrawal: {
+            /** @description The id of the transaction, whether it waits at the nodes or in a file. */
+            proposal: components["schemas"]["Hash"];
+            /** @description Whether a correction follows. Holders then keep a private content, so that both can be compared. */
+            replaced?: boolean;
+            /** @description Its author or an endorser: the user who withdraws, or for an admin any user of the organisation. */
+            user: components["schemas"]["Identity"];
+        };
         WithdrawnProposal: {
             id: components["schemas"]["Hash"];
             /** @constant */
@@ -3879,6 +3909,8 @@ export type WaitingProposals = components['schemas']['WaitingProposals'];
 export type WhichBlock = components['schemas']['WhichBlock'];
 export type WholeProposal = components['schemas']['WholeProposal'];
 export type WithdrawContract = components['schemas']['WithdrawContract'];
+export type WithdrawOperation = components['schemas']['WithdrawOperation'];
+export type Withdrawal = components['schemas']['Withdrawal'];
 export type WithdrawnProposal = components['schemas']['WithdrawnProposal'];
 export type ResponseBusy = components['responses']['Busy'];
 export type ResponseProblem = components['responses']['Problem'];
@@ -6714,7 +6746,7 @@ export interface operations {
                 from?: number;
                 /** @description Most transactions of a page. */
                 limit?: number;
-                /** @description `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract` or `invoke`; or one kind of change, such as `enrol_user` or `contract.deploy`. */
+                /** @description `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of change, such as `enrol_user` or `contract.deploy`. */
                 operation?: string;
                 /** @description `asc`: The oldest first. `desc`: The newest first. */
                 order?: "asc" | "desc";
@@ -6730,7 +6762,7 @@ export interface operations {
                 until?: components["schemas"]["Time"];
                 /** @description With `field`. */
                 value?: string;
-                /** @description `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other operators, a number is compared only with numbers, and anything else only with text, by code points. In a list, any item may match; the bounds on one field must hold for one item. */
+                /** @description `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other operators, a number is compared with numbers and decimal text, and anything else with text, by code points. Times with an offset are compared in UTC. With a type, its fields of `format: decimal` are always compared by value. In a list, any item may match; the bounds on one field must hold for one item. */
                 where?: string[];
             };
             header?: never;
@@ -6821,7 +6853,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `unknown-author`, `node-author`, `author-standing`, `role-missing`, `gateway-not-permitted`, `other-organisation`, `policy-not-met`, `endorsement-not-needed`, `not-an-invoker`, `author-no-holder`, `gateway-no-holder`, `private-not-held`. */
+            /** @description Such as `unknown-author`, `node-author`, `author-standing`, `role-missing`, `gateway-not-permitted`, `other-organisation`, `policy-not-met`, `endorsement-not-needed`, `withdrawal-not-permitted`, `not-an-invoker`, `author-no-holder`, `gateway-no-holder`, `private-not-held`. */
             403: {
                 headers: {
                     [name: string]: unknown;
@@ -6830,7 +6862,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `suspicious-key`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;

@@ -227,6 +227,16 @@ export class KeyReplaced extends Refused {
   static override readonly kind = "key-replaced";
 }
 
+/** A signature that the transaction needs was withdrawn on the ledger. Make a new transaction. */
+export class SignatureWithdrawn extends Refused {
+  static override readonly kind = "signature-withdrawn";
+}
+
+/** The author may not withdraw this signature. Ask the signer, or an admin of that organisation. */
+export class WithdrawalNotPermitted extends Refused {
+  static override readonly kind = "withdrawal-not-permitted";
+}
+
 /** It is on the ledger. Submitting it again gives its status, and not this problem. Nothing. */
 export class AlreadyCommitted extends Refused {
   static override readonly kind = "already-committed";
@@ -300,6 +310,11 @@ export class EarlierRevision extends Refused {
 /** A row would be public, and its organisation holds a private record with its key. Name the holders. To publish it for ever, insist. */
 export class HeldPrivately extends Refused {
   static override readonly kind = "held-privately";
+}
+
+/** A row's new key looks like another key, or like one that a spreadsheet has damaged. Correct the key. If it is meant, set accept_keys. */
+export class SuspiciousKey extends Refused {
+  static override readonly kind = "suspicious-key";
 }
 
 /** An amendment changes a field that the type fixes. Leave it as it is, or cancel the record and make a new one. */

@@ -610,7 +610,7 @@ class Identity(TypedDict):
 
 class Invitation(TypedDict):
     account: str | None
-    """The account at the provider with which it was accepted: its e-mail address, or else its subject."""
+    """The account at the provider with which it was accepted: its e-mail address, user name or subject."""
     display_name: str | None
     expires: Time
     invited_by: Identity
@@ -712,6 +712,8 @@ class NewLogin(TypedDict):
     """If left out, the login is the one of the session."""
     public_key: PublicKey
     """The signing key. A login counts while the ledger has this key for its user."""
+    sealed_by: NotRequired[str]
+    """The id of one of the user's passkeys that has sealed it. That passkey is carried over to this key, too."""
     sealed_key: str | None
     """The signing key, encrypted under a secret that only the passkey gives."""
 
@@ -1052,6 +1054,8 @@ class ReviseOperation(TypedDict):
 class Rows(TypedDict):
     """The rows of a sheet."""
 
+    accept_keys: NotRequired[bool]
+    """Allow suspicious keys, and nothing else that `insist` allows."""
     cancel: NotRequired[bool]
     """The rows name records that are to be cancelled. Those that can be are `changed`."""
     fields: NotRequired[list[str]]
@@ -1059,7 +1063,7 @@ class Rows(TypedDict):
     holders: NotRequired[list[Name]]
     """Compare with the private records that exactly these organisations hold, and the caller's."""
     insist: bool
-    """Allow a row to bring an earlier revision back, or to be public although the caller's organisation holds a private record with its key."""
+    """Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written."""
     rows: list[SheetRow]
 
 
@@ -1112,6 +1116,8 @@ class SignIn(TypedDict):
     """The company's provider. With one, passkeys only unlock keys."""
     session: Session | None
     """Null if the request has none."""
+    sign_out_url: str | None
+    """Where the browser ends the person's session at the provider; null if there is none, or the provider cannot."""
     url: str | None
     """Where people sign in; null if this node has no such address."""
 
@@ -1160,6 +1166,7 @@ class Simulation(TypedDict):
 Step = TypedDict(
     "Step",
     {
+        "documents": NotRequired[bool],
         "fields": NotRequired[list[str]],
         "from": str,
         "policy": NotRequired[Policy],
@@ -1271,6 +1278,17 @@ class WholeProposalContent(TypedDict):
     """32 random bytes, which only the holders know."""
 
 
+class Withdrawal(TypedDict):
+    """Takes back a signature on a transaction, for good. If an admin is the author, it takes back those of all users of the organisation. It fails if that transaction has taken effect."""
+
+    proposal: Hash
+    """The id of the transaction, whether it waits at the nodes or in a file."""
+    replaced: NotRequired[bool]
+    """Whether a correction follows. Holders then keep a private content, so that both can be compared."""
+    user: Identity
+    """Its author or an endorser: the user who withdraws, or for an admin any user of the organisation."""
+
+
 class Acceptance(TypedDict):
     login: NewLogin
     token: str
@@ -1362,10 +1380,16 @@ class ComparedRow(TypedDict):
     """How it differs from the record."""
     current: NotRequired[KeyedRecord]
     """For `changed`: the revision that an edit replaces."""
+    follows: NotRequired[list[str]]
+    """Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records. If it has one, commit that before this row, or with it."""
+    kept: NotRequired[list[str]]
+    """For `changed`: the fields in which the row only spells the record's amounts or times differently. The edit must keep the values of `current` there."""
     name: str | None
     """The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet."""
     needs: NotRequired[list[NeededSigner]]
     """For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties."""
+    plain_name: NotRequired[str]
+    """For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it to find keys that look alike in different requests."""
     private: NotRequired[PrivateFields]
     """With `holders`, for `new` and `changed`: what the operation `private` must have for this row."""
     refusal: NotRequired[Refusal]
@@ -1748,6 +1772,12 @@ class ToldContractChange(TypedDict):
     withdraw: NotRequired[WithdrawContract]
 
 
+class WithdrawOperation(TypedDict):
+    lifetime_s: NotRequired[int]
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    withdraw: Withdrawal
+
+
 class AddOrganisation(TypedDict):
     """A new organisation with its first admin."""
 
@@ -2017,7 +2047,13 @@ class Introduction(TypedDict):
 
 
 Operation: TypeAlias = (
-    RecordOperation | EvidenceOperation | ChangeOperation | ContractOperation | InvokeOperation | ReviseOperation
+    RecordOperation
+    | EvidenceOperation
+    | ChangeOperation
+    | ContractOperation
+    | InvokeOperation
+    | ReviseOperation
+    | WithdrawOperation
 )
 """What a transaction is to do, and for how many seconds it may wait."""
 
@@ -2096,6 +2132,8 @@ class SignedOperation(TypedDict):
     record: NotRequired[Records]
     revise: NotRequired[list[Edit]]
     """Creates, amends and cancels records with a key: all of these, or none."""
+    withdraw: NotRequired[Withdrawal]
+    """Takes back a signature on a transaction that is not committed yet."""
 
 
 class StateProof(TypedDict):

@@ -321,6 +321,20 @@ class KeyReplaced(Refused, kind="key-replaced"):
     """
 
 
+class SignatureWithdrawn(Refused, kind="signature-withdrawn"):
+    """A signature that the transaction needs was withdrawn on the ledger.
+
+    Make a new transaction.
+    """
+
+
+class WithdrawalNotPermitted(Refused, kind="withdrawal-not-permitted"):
+    """The author may not withdraw this signature.
+
+    Ask the signer, or an admin of that organisation.
+    """
+
+
 class AlreadyCommitted(Refused, kind="already-committed"):
     """It is on the ledger. Submitting it again gives its status, and not this problem.
 
@@ -423,6 +437,13 @@ class HeldPrivately(Refused, kind="held-privately"):
     """A row would be public, and its organisation holds a private record with its key.
 
     Name the holders. To publish it for ever, insist.
+    """
+
+
+class SuspiciousKey(Refused, kind="suspicious-key"):
+    """A row's new key looks like another key, or like one that a spreadsheet has damaged.
+
+    Correct the key. If it is meant, set accept_keys.
     """
 
 

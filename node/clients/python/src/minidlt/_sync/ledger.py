@@ -79,7 +79,7 @@ class Ledger:
         self.user = user
         self.connection = Connection(user, patience)
         self._reader = Reader(self.connection, user.identity.organisation)
-        self._proposals = Proposals(self.connection, user)
+        self._proposals = Proposals(self.connection, user, self.send)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -358,10 +358,13 @@ class Ledger:
         """Decline proposals in the same way."""
         return for_all(transactions, lambda one: self.decline(one, reason), on_progress)
 
-    def withdraw(self, transaction: str) -> None:
-        """Withdraw a proposal of the user, or as an admin one of the organisation. Only its own nodes can do this."""
-        own = [self.user.identity.organisation]
-        self.connection.send("POST", route("proposals", transaction, "withdraw"), only=own)
+    def withdraw(self, transaction: str | Draft) -> None:
+        """Withdraw the user's signature on a proposal or a draft, or as an admin those of the organisation.
+
+        Wait until that is on the ledger, and raise `Failed` if the proposal was committed first. Before version 4 of
+        the rules it only ends a proposal at the nodes, and logs a warning.
+        """
+        self._proposals.withdraw(transaction)
 
     # Contracts
 
@@ -525,7 +528,8 @@ class Ledger:
     def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:
         """Prove some fields of a private record to anybody, and tell nothing of the others."""
         found, receipt = self._private(transaction), self.receipt(transaction)
-        return Proof(disclose(receipt.text, found["content"], list(fields)), self.user.genesis, transaction)
+        disclosure = disclose(receipt.text, found["content"], list(fields))
+        return Proof(disclosure, self.user.genesis, transaction, receipt.superseded)
 
     def _private(self, transaction: str) -> api.PrivateContent:
         own = [self.user.identity.organisation]

@@ -13,8 +13,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ..errors import BadRows, LedgerError
+from ..order import batches_of
 from ..refusals import OversizedTransaction, PayloadTooLarge
-from ..sheet import Change, Comparison, LoadReport, Per, Row, by_parties, change_of, cut_of, faults_of, overtaken
+from ..sheet import Change, Comparison, LoadReport, Per, Row, change_of, cut_of, faults_of, overtaken
 from ..user import User
 from .proposals import check_replacement
 from .submission import Submission
@@ -36,6 +37,7 @@ class Load:
     table: Table
     fields: list[str] | None
     insist: bool
+    accept_keys: bool
     amend: bool
     propose: bool
     endorsers: Sequence[User]
@@ -61,7 +63,9 @@ class Load:
         idle = 0
         seen: dict[int, int] = {}
         while rows:
-            compared = self.table.compare(rows, fields=self.fields, insist=self.insist)
+            compared = self.table.compare(
+                rows, fields=self.fields, insist=self.insist, accept_keys=self.accept_keys or None
+            )
             faults = faults_of(compared, amend=self.amend, ask_people=self.propose or bool(self.endorsers))
             if faults := faults or overtaken(compared, seen):
                 raise BadRows(faults, self.table.holders is not None)
@@ -78,14 +82,17 @@ class Load:
         loaded = []
         for row, verdict in compared:
             if (status := verdict["status"]) in {"new", "changed"}:
-                loaded.append((row, verdict))
+                loaded.append(change_of(self.table.record_type, row, verdict, self.fields))
             else:
                 setattr(self._report, status, getattr(self._report, status) + 1)
         parts: list[Part] = []
-        for group in by_parties(loaded):
-            changes = [change_of(self.table.record_type, row, verdict, self.fields) for row, verdict in group]
-            per: Per = "row" if self.table.holders else self.per if self._is_proposed(changes) else "parties"
-            parts += cut_of(changes, per, lambda change: change.edit)
+        for batch in batches_of(loaded):
+            if self.table.holders:
+                parts += [[change] for group in batch for change in group]
+                continue
+            per: Per = self.per if self._is_proposed(batch[0]) else "parties"
+            cut = cut_of(batch, per, lambda group: [change.edit for change in group])
+            parts += [[change for group in part for change in group] for part in cut]
         check_replacement(self.replaces, self.reason, sum(map(self._is_proposed, parts)))
         return parts
 
@@ -97,12 +104,15 @@ class Load:
             self._again = [change.row for [change] in parts]
             self.table.make_secret()
             return
-        # One part may name records of a later one, so a conflict does not end the round.
         for part in parts:
             self._send(part)
         self._settle()
 
     def _send(self, part: Part) -> None:
+        # Without the rows that failed, a key could mean another organisation's record.
+        if self._again and any(change.verdict.get("follows") for change in part):
+            self._again += [change.row for change in part]
+            return
         endorsers = self.endorsers if part[0].verdict.get("waits_for") else ()
         try:
             if self._is_proposed(part):

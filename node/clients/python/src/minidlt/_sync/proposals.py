@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from hashlib import sha256
@@ -21,11 +22,14 @@ from .batch import Progress, each_of
 from .connection import Connection, route
 from .io import aside
 from .node import Answer, Node
+from .submission import Submission
 from .upload import Upload
 
 _LIFETIME = 14 * DAY
 # From this version of the rules on, proposals may live longer than a day.
 _LONG_LIFETIMES_SINCE = 3
+_WITHDRAWALS_SINCE = 4
+_NOT_BINDING = "before version 4 of the rules, whoever has a copy of proposal %s can still complete and submit it"
 # A node waits for a change for 20 s at most.
 _CHANGE_TIMEOUT = 35.0
 _CONFLICT = 409
@@ -34,21 +38,27 @@ _CONFLICT = 409
 class Proposals:
     """The proposals, as one user sees them."""
 
-    def __init__(self, connection: Connection, user: User) -> None:
+    def __init__(
+        self, connection: Connection, user: User, send: Callable[[Mapping[str, Any]], Submission]
+    ) -> None:
         self._connection = connection
         self._user = user
         self._own = [user.identity.organisation]
-        self._has_long_lifetimes = False
+        self._send = send
+        self._rules = 1
 
     def lifetime(self, given: float | None = None) -> float:
         """Return the given lifetime, or else the default."""
         if given is not None:
             return given
-        if not self._has_long_lifetimes:
+        return _LIFETIME if self._has_rules(_LONG_LIFETIMES_SINCE) else DAY
+
+    def _has_rules(self, version: int) -> bool:
+        if self._rules < version:
             status: dict[str, Any] = self._connection.json("/v1/status")
             # The first release does not tell its rules.
-            self._has_long_lifetimes = status.get("rules", {}).get("version", 1) >= _LONG_LIFETIMES_SINCE
-        return _LIFETIME if self._has_long_lifetimes else DAY
+            self._rules = status.get("rules", {}).get("version", 1)
+        return self._rules >= version
 
     def page(self, **query: str | int | None) -> api.WaitingProposals:
         """Return one page."""
@@ -136,6 +146,19 @@ class Proposals:
             return found
         return self.propose(aside(draft.endorse, self._user))
 
+    def withdraw(self, what: str | Draft, **more: bool) -> None:
+        """Withdraw the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw."""
+        if not isinstance(what, Draft):
+            if not self._has_rules(_WITHDRAWALS_SINCE):
+                self._connection.send("POST", route("proposals", what, "withdraw"), only=self._own)
+                logging.getLogger("minidlt").warning(_NOT_BINDING, what)
+                return
+            _, what = self.get(what, ended=True)
+        me = self._user.identity
+        user = min((what.author, *what.endorsers), key=lambda one: (one != me, one.organisation != me.organisation))
+        submission = self._send({"withdraw": {"proposal": what.id, "user": str(user), **more}})
+        submission.committed()
+
     def _nodes_for(self, draft: Draft) -> list[str] | None:
         """Return whose nodes may learn more of a proposal than its id, unless all may."""
         return self._own if "private" in draft.operation else None
@@ -145,6 +168,9 @@ class Proposals:
         _, before = self.get(transaction, ended=True)
         file, only = json.loads(draft.text), self._nodes_for(draft)
         signed = {name: file[name] for name in ("body", "signature", "endorsements")}
+        if binds := self._has_rules(_WITHDRAWALS_SINCE):
+            # No node gets the new signature until the old one is void, so both are never committed.
+            signed["signature"] = ""
         report: api.Explained = self._post("/v1/transactions/explain", signed, only)
         if (refusal := report["refusal"]) and refusal["kind"] not in {PolicyNotMet.kind, PrivateNotHeld.kind}:
             problem = {"type": f"urn:minidlt:problem:{refusal['kind']}", "detail": refusal["detail"]}
@@ -153,6 +179,10 @@ class Proposals:
         if report["met"] and not draft.endorsers:
             raise LedgerError(f"nobody else must sign the correction: submit it, and withdraw proposal {transaction}")
         self._note(transaction, self._nodes_for(before) or only, kind="replace", text=text, replacement=draft.id)
+        if binds:
+            self.withdraw(before, replaced=True)
+        else:
+            logging.getLogger("minidlt").warning(_NOT_BINDING, transaction)
 
     def _note(self, transaction: str, only: list[str] | None, **content: str) -> api.WholeProposal:
         signed = aside(sign_note, self._user, transaction, content)

@@ -57,6 +57,7 @@ class KeyedRecords:
         *,
         amend: bool = False,
         insist: bool = False,
+        accept_keys: bool = False,
         fields: Iterable[str] | None = None,
         propose: bool = False,
         per: Per = "parties",
@@ -70,9 +71,9 @@ class KeyedRecords:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or would bring an earlier revision back or publish a private record without
-        `insist`. Many rows take several transactions: put those first that others of them name. `on_progress` gets the
-        report after each.
+        from its record without `amend`, or without `insist` has a suspicious key, would bring an earlier revision back
+        or would publish a private record. Rows may name each other in any order. Many rows take several transactions,
+        and `on_progress` gets the report after each. `accept_keys` allows suspicious keys, and nothing else.
 
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
@@ -83,14 +84,23 @@ class KeyedRecords:
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
         """
         proposing = per, [Path(path) for path in attachments], lifetime, replaces, reason
-        load = Load(self._table, _names(fields), insist, amend, propose, endorsers, on_progress, *proposing)
+        load = Load(
+            self._table, _names(fields), insist, accept_keys, amend, propose, endorsers, on_progress, *proposing
+        )
         return load.run(read_rows(rows))
 
     def compare(
-        self, rows: Iterable[Mapping[str, Json]], *, insist: bool = False, fields: Iterable[str] | None = None
+        self,
+        rows: Iterable[Mapping[str, Json]],
+        *,
+        insist: bool = False,
+        accept_keys: bool = False,
+        fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        compared = self._table.compare(read_rows(rows), fields=_names(fields), insist=insist)
+        compared = self._table.compare(
+            read_rows(rows), fields=_names(fields), insist=insist, accept_keys=accept_keys or None
+        )
         return [verdict for _, verdict in compared]
 
     def set(

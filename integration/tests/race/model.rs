@@ -31,6 +31,9 @@ pub struct Model {
     pub height: u64,
 }
 
+/// Signers may not have seen a record that is younger than this.
+const RECENT_MILLIS: u64 = 60_000;
+
 /// The words by which the reason of a failed transaction tells each fault.
 const REASONS: [(&str, &str); 6] = [
     ("record-exists", "the key is taken"),
@@ -101,13 +104,17 @@ impl Model {
         let endorsers = items(&transaction["endorsements"]).iter().map(|one| text(&one["endorser"]["organisation"]));
         let signers: BTreeSet<&str> = endorsers.chain([author]).collect();
         let (mut faults, mut made) = (Faults::new(), BTreeMap::new());
+        let mut is_alone = true;
         for edit in items(&transaction["operation"]["revise"]) {
             let (record_type, before, content) = (text(&edit["type"]), edit.get("before"), edit.get("content"));
             let owner = edit["owner"].as_str().unwrap_or(author);
             let last = content.or(before).expect("an edit has a content");
             let id = self.id(record_type, last, owner);
             match signers_of(&self.types[record_type], owner, before, content) {
-                Ok(needed) => faults.extend((!needed.is_subset(&signers)).then_some("policy-not-met")),
+                Ok(needed) => {
+                    is_alone &= needed.iter().all(|signer| *signer == author);
+                    faults.extend((!needed.is_subset(&signers)).then_some("policy-not-met"));
+                }
                 Err(fault) => faults.extend([fault]),
             }
             let history = self.history(&id, height);
@@ -119,12 +126,25 @@ impl Model {
         // References see all edits of their transaction.
         let all = made.clone();
         let current = |id: &Id| all.get(id).or(self.history(id, height).last());
+        let is_known = |id: &Id| all.contains_key(id) || (is_alone && id.2.as_deref() == Some(author));
+        let is_contested = |id: &Id| {
+            let target = &current(id).expect("it was found").origin;
+            let is_rival = |other: Id| match self.history(&other, height) {
+                [] => false,
+                [only] if !all.contains_key(&other) => only.origin["height"].as_u64() <= target["height"].as_u64(),
+                _ => true,
+            };
+            let others = self.organisations.iter().map(|owner| (id.0.clone(), id.1.clone(), Some(owner.clone())));
+            let time = |of: &Value| of["created"].as_u64().expect("a time");
+            time(target) + RECENT_MILLIS >= time(transaction) && others.filter(|other| other != id).any(is_rival)
+        };
         for ((record_type, ..), revision) in made.iter_mut().filter(|(_, revision)| !revision.cancelled) {
             let kept = std::mem::take(&mut revision.links);
             for (field, target) in self.types[record_type]["references"].as_object().into_iter().flatten() {
                 for name in items(&revision.content[field]).iter().map(text) {
-                    match kept.get(name).cloned().or_else(|| self.resolve(text(target), name, &revision.owner, current))
-                    {
+                    let is_certain = |id: &Id| name.contains('@') || is_known(id) || !is_contested(id);
+                    let found = || self.resolve(text(target), name, &revision.owner, current).filter(is_certain);
+                    match kept.get(name).cloned().or_else(found) {
                         Some(id) => drop(revision.links.insert(name.to_owned(), id)),
                         None => faults.extend(["bad-reference"]),
                     }

@@ -66,7 +66,9 @@ impl Racer {
         let endorsements: Vec<Value> = endorsers.clone().map(|one| json!({"endorser": one.identity})).collect();
         Attempt {
             id: author.id(&body),
-            transaction: json!({"author": author.identity, "endorsements": endorsements, "operation": operation}),
+            transaction: json!({
+                "author": author.identity, "created": body.created, "endorsements": endorsements, "operation": operation,
+            }),
             bytes: author.sign_with(&body, endorsers),
             fate: Fate::default(),
             answer: Value::Null,

@@ -276,10 +276,11 @@ fn released_network_is_opened_and_continues() {
             third::has_the_same_records(&cluster);
         }
         memory.add(adopts_new_rules(&cluster));
-        uses_new_rules(&cluster);
         if third::is_in(&cluster) {
             third::continues(&cluster);
         }
+        // Afterwards, because a new key ends its user's waiting proposal.
+        uses_new_rules(&cluster);
         proves_the_same_once_pruned(&cluster, &values);
         is_copied(&cluster);
         let verdict = checker::check(&mut cluster, &memory);

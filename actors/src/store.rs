@@ -61,7 +61,7 @@ impl Handler<Commit> for Store {
     fn handle(&mut self, Commit(block): Commit, _: &mut Self::Context) -> Self::Result {
         let began = thread_time();
         let committed = self.writer.commit(&block);
-        self.shares.refund_fuel(block.transactions.iter().map(|one| &***one), thread_time().saturating_sub(began));
+        self.shares.settle_block(block.transactions.iter().map(|one| &***one), thread_time().saturating_sub(began));
         match committed {
             Ok(head) => MessageResult(CommittedBlock { head, block, registry: self.writer.registry() }),
             Err(error) => fatal::stop(format_args!("block {} cannot be committed: {error}", block.header.height)),

@@ -209,6 +209,11 @@ impl Mempool {
     /// not fit is passed over, and the others go on. This cannot keep a large transaction waiting for ever: its author
     /// has then waited longer than those who went on, and comes before them in the next blocks.
     pub fn pick(&self, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
+        self.pick_within(u64::MAX, created, registry)
+    }
+
+    /// The same, with a budget of fuel that only the first call may exceed.
+    pub fn pick_within(&self, fuel: u64, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
         let mut lines: Vec<_> = self.by_author.values().map(|own| own.line(created).peekable()).collect();
         let first = lines.iter_mut().enumerate().filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
         let mut turns: BinaryHeap<_> = first.map(Reverse).collect();
@@ -218,7 +223,8 @@ impl Mempool {
         {
             let Some((_, transaction)) = lines[at].next() else { continue };
             let own = BlockUsage::of(transaction, registry);
-            if !load.plus(own).fits() {
+            let is_over_budget = own.fuel > 0 && load.fuel > 0 && load.plus(own).fuel > fuel;
+            if is_over_budget || !load.plus(own).fits() {
                 continue;
             }
             load = load.plus(own);

@@ -19,6 +19,8 @@ use minidlt_protocol::{
 use minidlt_storage::ledger::thread_time;
 use tokio::sync::OwnedMutexGuard;
 
+use crate::fuel_budget::FuelBudget;
+
 /// Limit: an organisation's costly checks, modules and calls may take this fraction of one core: 16 means a sixteenth.
 /// Beyond it: 429.
 const CPU_SHARE: u32 = 16;
@@ -71,6 +73,7 @@ pub struct CpuShares {
     accounts: Arc<Mutex<BTreeMap<(Name, bool), Account>>>,
     checked_proposals: Arc<Mutex<BTreeSet<Hash>>>,
     prepaid_calls: Arc<Mutex<BTreeSet<Hash>>>,
+    pub fuel_budget: FuelBudget,
 }
 
 impl CpuShares {
@@ -167,10 +170,12 @@ impl CpuShares {
         Ok(())
     }
 
-    /// Gives back what the transactions of a block have prepaid beyond their part of the time that it took.
-    pub fn refund_fuel<'a>(&self, block: impl Iterator<Item = &'a Transaction>, took: Duration) {
+    /// Notes the time that a block took, and gives back what its transactions have prepaid beyond their part of it.
+    pub fn settle_block<'a>(&self, block: impl ExactSizeIterator<Item = &'a Transaction>, took: Duration) {
+        let transactions = block.len();
         let calls: Vec<_> = block.filter(|one| one.fuel() > 0).collect();
         let total: u64 = calls.iter().map(|call| call.fuel()).sum();
+        self.fuel_budget.adjust(transactions, total, took);
         for call in calls {
             let Some(price) = fuel_price(call).filter(|_| lock(&self.prepaid_calls).remove(&call.id)) else { continue };
             let unused = price.saturating_sub(took.mul_f64(call.fuel() as f64 / total as f64).saturating_sub(FREE));

@@ -10,6 +10,7 @@
 //! | [`tls`] | holds the certificate and the trusted CAs of this moment, and takes up renewed ones |
 //! | [`quota`] | keeps one user, node or source from using more than its quota |
 //! | [`cpu_shares`] | limits the time that one organisation's costly work may take |
+//! | [`fuel_budget`] | limits the time that the calls in a proposed block take |
 //! | [`metrics`] | counts, for `/metrics` |
 //! | [`disk`] | measures the disk, and warns before it is full |
 //! | [`throttle`] | spreads large transfers over time |
@@ -27,6 +28,7 @@ pub mod clocks;
 pub mod cpu_shares;
 pub mod disk;
 mod error;
+pub mod fuel_budget;
 pub mod gateway;
 pub mod ledger;
 pub mod ledger_clock;

@@ -369,7 +369,8 @@ impl Handler<SelectTransactions> for Mempool {
     type Result = MessageResult<SelectTransactions>;
 
     fn handle(&mut self, SelectTransactions { created }: SelectTransactions, _: &mut Self::Context) -> Self::Result {
-        let mut picked = self.pool.pick(created, &self.registry);
+        let fuel = self.links.members.cpu_shares().fuel_budget.get();
+        let mut picked = self.pool.pick_within(fuel, created, &self.registry);
         let mut committed = self.are_committed(&picked).into_iter();
         // A transaction may have been committed while its module was being compiled. It then entered the pool too late,
         // and leaves it here.

@@ -13,7 +13,7 @@ use minidlt_integration::{
     contracts::deploy,
     figures::{count, knob},
 };
-use minidlt_protocol::contract::{MAX_FUEL, ModuleBytes};
+use minidlt_protocol::contract::{DEFAULT_FUEL, MAX_FUEL, ModuleBytes};
 use serde_json::{Map, Value, json};
 
 const NODES: usize = 4;
@@ -32,7 +32,7 @@ const PREPARE: &str = "/v1/transactions/prepare";
 /// Its name, the user, the route, the status that it gets within the share, and the operation for a nonce.
 type Input = (&'static str, &'static str, &'static str, u16, fn(u64) -> Value);
 
-const INPUTS: [Input; 9] = [
+const INPUTS: [Input; 10] = [
     ("proposed_schemas", "admin", PROPOSE, 202, |n| new_type(n, 4, "^.{150}")),
     ("refused_schemas", "admin", SUBMIT, 422, |n| new_type(n, 40, "^(?:.?){60}")),
     ("prepared_schemas", "admin", PREPARE, 422, |n| new_type(n, 40, "^(?:.?){60}")),
@@ -51,6 +51,14 @@ const INPUTS: [Input; 9] = [
             json!({"name": format!("c{n}"), "version": "1", "module": module, "policy": {"majority": "admin"}});
         json!({"contract": {"deploy": deploy}})
     }),
+    // Last, because it leaves a full mempool.
+    (
+        "many_calls",
+        "trader",
+        SUBMIT,
+        202,
+        |_| json!({"invoke": {"contract": "spin", "function": "f", "fuel": DEFAULT_FUEL}}),
+    ),
 ];
 
 fn new_type(nonce: u64, patterns: usize, start: &str) -> Value {

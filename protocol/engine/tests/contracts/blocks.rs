@@ -181,6 +181,8 @@ fn fuel_of_a_block_is_limited() {
         pool.pick(world.ledger.head.created, &world.ledger.registry).len() as u64,
         MAX_FUEL_PER_BLOCK / MAX_FUEL
     );
+    let within = |fuel| pool.pick_within(fuel, world.ledger.head.created, &world.ledger.registry).len();
+    assert_eq!([1, 2 * MAX_FUEL].map(within), [1, 2], "no budget keeps a call out for ever");
     let header = world.network.certified(&world.ledger.head, &all, &[0, 1, 2, 3]).block.header;
     let checked = header.check_transactions(all.iter().map(|one| &***one), &world.ledger.registry);
     assert_eq!(checked, Err(BlockError::TooMuchFuel { fuel: 12 * MAX_FUEL }));

@@ -1,0 +1,72 @@
+//! How much fuel this node puts into a block that it proposes.
+//!
+//! Ordinary calls use little of the fuel that they declare, so a block may declare much. Calls that use all of it would
+//! keep everybody waiting for seconds. The budget therefore follows the time that the last blocks took.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use minidlt_protocol::load::BLOCK;
+
+/// Limit: the processor time that the calls in one block should take. Further calls wait for the next blocks.
+const CALL_TIME: Duration = Duration::from_millis(20);
+/// What a transaction takes apart from running a contract. Blocks of ordinary calls stay below it, and are never cut.
+const TRANSACTION_TIME: Duration = Duration::from_micros(150);
+/// About what the slowest instructions use in [`CALL_TIME`]. If a block with less takes longer, its calls are not the cause.
+const LEAST_FUEL: u64 = 4_000_000;
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct FuelBudget(Arc<AtomicU64>);
+
+impl Default for FuelBudget {
+    fn default() -> Self {
+        Self(Arc::new(AtomicU64::new(BLOCK.fuel)))
+    }
+}
+
+impl FuelBudget {
+    pub fn get(&self) -> u64 {
+        self.0.load(Relaxed)
+    }
+
+    /// Adjusts the budget to a committed block. It falls at once and rises slowly, so that a few cheap calls do not make
+    /// room for many costly ones.
+    pub fn adjust(&self, transactions: usize, fuel: u64, took: Duration) {
+        if fuel == 0 {
+            return;
+        }
+        let calls_took = took.saturating_sub(TRANSACTION_TIME * transactions as u32);
+        let budget = self.get();
+        let next = if calls_took > CALL_TIME {
+            (fuel as f64 * CALL_TIME.div_duration_f64(calls_took)) as u64
+        } else {
+            budget + fuel.min(budget) / 8
+        };
+        self.0.store(next.clamp(LEAST_FUEL, BLOCK.fuel), Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fuel_budget_falls_after_slow_calls_and_rises_with_fast_ones() {
+        let budget = FuelBudget::default();
+        budget.adjust(500, BLOCK.fuel, 500 * TRANSACTION_TIME);
+        budget.adjust(1, 0, 100 * CALL_TIME);
+        assert_eq!(budget.get(), BLOCK.fuel, "ordinary calls and slow records");
+        budget.adjust(500, BLOCK.fuel, 500 * TRANSACTION_TIME + 32 * CALL_TIME);
+        assert_eq!(budget.get(), BLOCK.fuel / 32);
+        budget.adjust(1, BLOCK.fuel, Duration::ZERO);
+        assert!(budget.get() < BLOCK.fuel / 16, "one cheap call that declares much");
+        (0..30).for_each(|_| budget.adjust(1, budget.get(), Duration::ZERO));
+        assert_eq!(budget.get(), BLOCK.fuel);
+    }
+}

@@ -1,24 +1,25 @@
 /** What this person can do with a record: the steps from its state, amend, cancel and prove. */
 
-import { type KeyedRecord, type Ledger, type api, visible } from "minidlt/browser";
+import { type Fields, type KeyedRecord, type Ledger, type api, visible } from "minidlt/browser";
+import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
-import { enumerate } from "../../formats/words.js";
 import { send } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
-import { isActive } from "../../registry/registry.js";
+import { WithRegistry, isActive } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { stateOf } from "../../ui/record-item.js";
 import { Proofs } from "./proofs.js";
 import { recordsOf } from "./reading.js";
+import { StepForm } from "./step-form.js";
 
 /** A step, and what the node says of it. */
 interface Choice {
   readonly step: api.Step;
-  readonly change: Readonly<Record<string, string>>;
+  readonly change: Fields;
   readonly verdict: api.ComparedRow;
 }
 
@@ -42,23 +43,26 @@ export function Actions({ record, type, title, again }: ActionsProps) {
   // What the node said of an earlier revision does not hold for this one.
   const { choices = [], cancellation } =
     (advice.state === "ready" && advice.value?.revision === revision && advice.value) || {};
-  const edit = async (change: Choice["change"] | null, { waits_for }: api.ComparedRow) => {
+  const [opened, open] = useState<string>();
+  const edit = async (change: Fields | null, { waits_for }: api.ComparedRow) => {
     await sign({
       what: { draft: (ledger, options) => recordsOf(ledger, record).draft(record, change, options) },
-      ...(waits_for !== "" && { warning: `It also needs ${waits_for}, so it becomes a proposal.` }),
+      ...(waits_for && { warning: `It also needs ${waits_for}, so it becomes a proposal.` }),
     });
     again();
   };
   return (
     <div class="stack" role="group" aria-label="Actions">
       <div class="row">
-        {choices
-          .filter(({ verdict }) => verdict.status === "changed")
-          .map(({ step, change, verdict }) => (
-            <button key={step.to} class={verdict.waits_for ? "" : "main"} onClick={() => void edit(change, verdict)}>
-              {verdict.waits_for ? "Propose as" : "Mark as"} <bdi>{visible(step.to)}</bdi>
-            </button>
-          ))}
+        {choices.filter(isOffered).map(({ step, change, verdict }) => (
+          <button
+            key={step.to}
+            class={verdict.waits_for ? "" : "main"}
+            onClick={() => (step.fields?.length ? open(`${revision} ${step.to}`) : void edit(change, verdict))}
+          >
+            {verdict.waits_for ? "Propose as" : "Mark as"} <bdi>{visible(step.to)}</bdi>
+          </button>
+        ))}
         {mayEdit && (
           <a class="button" href={href("submit", type.name, "amend", name, ...(holders ? [holders.join()] : []))}>
             Amend
@@ -75,23 +79,32 @@ export function Actions({ record, type, title, again }: ActionsProps) {
         )}
         <Proofs record={record} type={type} title={title} />
       </div>
-      {choices.map((choice) => (
-        <Condition key={choice.step.to} of={choice} type={type} />
-      ))}
+      {choices.map((choice) =>
+        opened === `${revision} ${choice.step.to}` ? (
+          <WithRegistry key={opened}>
+            <StepForm {...{ ...choice, record, type }} submit={(change) => edit(change, choice.verdict)} />
+          </WithRegistry>
+        ) : (
+          <Condition key={choice.step.to} {...choice} />
+        ),
+      )}
       {advice.state === "failed" && <ResourceView of={advice} again={askAgain} />}
     </div>
   );
 }
 
-/** What there is to know of a step besides its button. */
-function Condition({ of: { step, verdict }, type }: { readonly of: Choice; readonly type: RecordType }) {
-  const titles = (step.fields ?? []).map((name) => type.fields.find((field) => field.name === name)?.title ?? name);
-  const sentences = [
-    verdict.refusal && `“${step.to}” is not possible now: ${verdict.refusal.detail}.`,
-    verdict.waits_for && `“${step.to}” needs ${verdict.waits_for}.`,
-    titles.length > 0 && `To give ${enumerate(titles, "or")} with “${step.to}”, choose Amend.`,
-  ].filter(Boolean);
-  return sentences.length === 0 ? null : <p class="quiet small">{visible(sentences.join(" "))}</p>;
+/** The new state may require the fields that the step's form asks for. */
+function isOffered({ step, verdict: { status, refusal } }: Choice): boolean {
+  return status === "changed" || (refusal?.kind === "record-does-not-fit" && Boolean(step.fields?.length));
+}
+
+/** Says why a step is not possible, or who must sign it. */
+function Condition(choice: Choice) {
+  const { refusal, waits_for } = choice.verdict;
+  const text = isOffered(choice)
+    ? waits_for && `needs ${waits_for}`
+    : refusal && `is not possible now: ${refusal.detail}`;
+  return text ? <p class="quiet small">{visible(`“${choice.step.to}” ${text}.`)}</p> : null;
 }
 
 /** Asks the node whom each step and a cancellation would need. */

@@ -1,0 +1,36 @@
+/** Asks for the fields that go with a step, such as the payment date for “paid”. */
+
+import type { Fields, KeyedRecord, api } from "minidlt/browser";
+import { useState } from "preact/hooks";
+
+import type { RecordType } from "../../registry/record-types.js";
+import { activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { recordIn } from "../submit/form/check.js";
+import { RecordForm } from "../submit/form/form.js";
+import { type Shape, shapeOf, withFieldsOf } from "../submit/form/shape.js";
+import { memberOf, writtenOf } from "../submit/form/value.js";
+
+interface StepFormProps {
+  readonly record: KeyedRecord;
+  readonly type: RecordType;
+  readonly step: api.Step;
+  /** Sets the new state. */
+  readonly change: Fields;
+  readonly submit: (change: Fields) => Promise<void>;
+}
+
+export function StepForm({ record: { content, owner, holders }, type, step, change, submit }: StepFormProps) {
+  const pick = (value: (name: string) => unknown) =>
+    Object.fromEntries(step.fields?.map((name) => [name, value(name)]) ?? []);
+  const setting = { organisations: activeOrganisations(useRegistry()), owner, amended: content };
+  const whole = withFieldsOf(shapeOf(type, setting), { ...pick(() => ""), ...content }) as Shape & { is: "group" };
+  const shape = { ...whole, fields: whole.fields.filter(({ name }) => step.fields?.includes(name)) };
+  const [written, set] = useState(writtenOf(shape, { ...content, ...change }));
+  const check = async () => {
+    const value = (await recordIn(shape, written, { schema: type.schema, private: holders ? [] : null })) as Fields;
+    await submit({ ...pick((name) => memberOf(value, name)), ...change });
+  };
+  return (
+    <RecordForm label={step.to} shape={shape} written={written} set={set} action="Check and sign" submit={check} />
+  );
+}

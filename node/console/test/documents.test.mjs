@@ -36,11 +36,11 @@ describe("documents", { skip }, () => {
     if (amend) await page.getByLabel("Amend 1 record").check();
     await page.getByRole("button", { name: "Sign and submit" }).click();
     const dialog = page.getByRole("dialog");
-    await dialog.getByText(`for all members and for ever: ${name}`).waitFor();
+    await dialog.getByText(`permanently, for all members: ${name}`).waitFor();
     const key = dialog.locator("input[type=file]");
     if ((await key.count()) > 0) await key.setInputFiles(await keyOf(directory));
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     for await (const { transactions } of ledger.blocks({ start })) if (transactions[0]) return transactions[0].id;
   }
 

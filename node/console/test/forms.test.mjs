@@ -90,12 +90,12 @@ describe("forms", { skip }, () => {
     const week = await readFile(new URL("farm-lots.csv", FOOD), "utf8");
     const drop = async (content, verdict) => {
       await page.locator(".drop input").setInputFiles(file("lots.csv", content));
-      await page.getByRole("group", { name: "Verdict" }).filter({ hasText: verdict }).waitFor();
+      await page.getByRole("group", { name: "Comparison" }).filter({ hasText: verdict }).waitFor();
     };
     await drop(week, /^20 new0 changed0 unchanged0 refused$/);
     await page.getByRole("button", { name: "Sign and submit" }).click();
     await agree(page);
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     await drop(week, /^0 new0 changed20 unchanged0 refused$/);
     await page.getByText("There is nothing to sign.").waitFor();
     await look(page, "sheet-twice");
@@ -129,7 +129,7 @@ describe("forms", { skip }, () => {
     }
     await input(page, "Made from 1").focus();
     await page.keyboard.type("l-004");
-    await page.getByText("There are more. Type on.").first().waitFor();
+    await page.getByText("Keep typing to narrow the list.").first().waitFor();
     const second = page.getByRole("listbox").getByRole("option").nth(1);
     await second.filter({ hasText: "L-0041 of Org01 rye · Weight (kg) 440 · Aug 5, 2026" }).waitFor();
     await look(page, "reference");
@@ -164,7 +164,7 @@ describe("forms", { skip }, () => {
     await faultAt(input(page, "Made on"), "This is not complete.");
     await input(page, "Made on").fill("2026-08-10");
     await check(page);
-    await faultAt(input(page, "Number"), "A record has this key already.");
+    await faultAt(input(page, "Number"), "A record with this key already exists.");
     await input(page, "Number").fill("F-2");
     await input(page, "Made from 1").fill("L-9");
     await page.keyboard.press("Escape");
@@ -182,7 +182,7 @@ describe("forms", { skip }, () => {
     await page.getByLabel("The key is correct").check();
     await check(page);
     await agree(page);
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     assert.equal((await lots.get("007")).content.kg, 2);
   });
 

@@ -67,7 +67,7 @@ describe("proposals", { skip }, () => {
     const ids = await page.locator("td a[title]").evaluateAll((links) => links.map(({ title }) => title));
     const lots = await Promise.all(ids.map(async (id) => (await ledger.private(id)).record.lot));
     assert.deepEqual(lots.sort(), [0, 1]);
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
   });
 
   test("a file becomes proposals for its parties, and one person signs or declines many in one step", async () => {
@@ -77,15 +77,15 @@ describe("proposals", { skip }, () => {
     await plan.getByText(/^1 proposal with 52 records for .*admin.* of Org02/).waitFor();
     await plan.getByLabel("One proposal for").selectOption("row");
     await plan.getByLabel("Days to sign").fill("91");
-    assert.ok(await button(page, "Sign, and ask the others").isDisabled());
+    assert.ok(await button(page, "Sign and propose").isDisabled());
     await plan.getByLabel("Days to sign").fill("90");
     await look(page, "plan");
-    await button(page, "Sign, and ask the others").click();
+    await button(page, "Sign and propose").click();
     await page.getByRole("dialog").getByText("You make 53 proposals, to be signed within 90 days").waitFor();
     await sign(page, "trader", "Sign and submit");
     await page.getByText("You made 53 proposals").waitFor();
     await page.getByText("All of them are on the ledger.").waitFor();
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     const own = await ledger.proposals({ folder: "yours" });
     const of = (lot) => own.find(({ operation }) => operation.record?.contents[0].lot === lot);
     assert.equal(Math.round((of(0).expires - of(0).created) / DAY_MS), 90);
@@ -149,7 +149,7 @@ describe("proposals", { skip }, () => {
       return operation;
     };
     const { record } = await correct(all, async (page) => {
-      await page.getByLabel("Leave this record out").check();
+      await page.getByLabel("Skip this record").check();
       await button(page, "Next").click();
     });
     assert.deepEqual(record.contents, [{ lot: 9, to: "Org02" }, contents[2]]);
@@ -161,10 +161,10 @@ describe("proposals", { skip }, () => {
     await page
       .getByLabel("Attachments")
       .setInputFiles([file("order.pdf", "%PDF 100 kg"), file("terms.pdf", "%PDF net")]);
-    await button(page, "Sign, and ask the others").click();
+    await button(page, "Sign and propose").click();
     await sign(page, "trader", "Sign and submit");
     await page.getByRole("link", { name: "See who is missing" }).click();
-    await page.getByText(/It waits for .*admin.* of Org02/).waitFor();
+    await page.getByText(/Waiting for .*admin.* of Org02/).waitFor();
     const id = await page.getByRole("article").getAttribute("data-id");
 
     // Neither a record nor a file is taken on the node's word.

@@ -83,8 +83,8 @@ describe("records with a key", { skip }, () => {
   }
 
   async function map(page, fields) {
-    await page.getByLabel("Fields of columns").fill(fields);
-    await page.getByLabel("Order of dates").fill("dmy");
+    await page.getByLabel("Column mapping").fill(fields);
+    await page.getByLabel("Date order").fill("dmy");
     await page.getByRole("button", { name: "Read it again" }).click();
   }
 
@@ -99,12 +99,12 @@ describe("records with a key", { skip }, () => {
     await part(page, "Progress").getByText(summary).waitFor();
   }
 
-  const submit = (page) => page.getByRole("button", { name: /^Sign(,| and submit)/ });
-  const others = (page) => page.getByRole("button", { name: "Submit others" }).click();
+  const submit = (page) => page.getByRole("button", { name: "Sign and submit" });
+  const others = (page) => page.getByRole("button", { name: "Submit more" }).click();
 
   test("a sheet is loaded again: only what is new, and what differs if the person says so", async () => {
     const page = await drop(LOT, sheet("week1.csv", [HEADING, ...lots(300)]));
-    await page.getByText("say “Order of dates” dmy").first().waitFor();
+    await page.getByText("say “Date order” dmy").first().waitFor();
     await map(page, "Weight=kg, Remark=");
     await page.getByRole("button", { name: "300 new" }).waitFor();
     await submit(page).click();
@@ -123,7 +123,7 @@ describe("records with a key", { skip }, () => {
     await look(page, "sheet");
     await rows.getByLabel("picked, line 8").fill("2024-01-02");
     await rows.getByLabel("picked, line 8").blur();
-    await rows.getByRole("row", { name: "line 2 has the same key" }).getByRole("button", { name: "Leave out" }).click();
+    await rows.getByRole("row", { name: "line 2 has the same key" }).getByRole("button", { name: "Skip" }).click();
     await page.getByText("10 new, 1 changed, 299 unchanged").waitFor();
     assert.ok(await submit(page).isDisabled());
     await page.getByLabel("Amend 1 record").check();
@@ -133,7 +133,7 @@ describe("records with a key", { skip }, () => {
       .getByRole("row", { name: /^kg .*480 .*510$/ })
       .waitFor();
     await look(page, "consent");
-    await agree(page, "10 created, 1 amended, 299 passed over.");
+    await agree(page, "10 created, 1 amended, 299 skipped.");
     await look(page, "loaded");
     await others(page);
     const { revision, content } = await ledger.records(LOT).get("L-0042");
@@ -149,7 +149,7 @@ describe("records with a key", { skip }, () => {
     await page.getByRole("heading", { name: `L-0005: farm.town "Ely" → "${MARKUP}"` }).waitFor();
     await page.getByRole("dialog").getByText(MARKUP, { exact: true }).waitFor();
     await records.set("L-0005", { farm: { town: "Ely", field: "south" } });
-    await agree(page, "Somebody changed some of these records");
+    await agree(page, "Some records changed after you reviewed them");
     await page.getByRole("button", { name: "Compare again" }).click();
     await page.getByLabel("Amend 1 record").check();
     await submit(page).click();
@@ -159,14 +159,15 @@ describe("records with a key", { skip }, () => {
     assert.deepEqual([revision, content.kg, content.farm], [3, 443, { town: MARKUP, field: "south" }]);
   });
 
-  test("a step that another must sign is told in the inbox", async () => {
+  test("a step asks for its fields, and is signed by another person in the inbox", async () => {
     await ledger.records(SHIPMENT).load([{ number: "S-1", status: "packed", lots: ["L-0041", "L-0042"] }]);
-    const page = await drop(SHIPMENT, sheet("arrived.csv", ["number,status", "S-1,received"]));
-    await page.getByLabel("Amend 1 record").check();
-    await page.getByRole("button", { name: "Sign, and ask the others" }).click();
-    await agree(page, "1 proposed.");
-    await others(page);
-    const title = `Amend ${SHIPMENT} S-1: status "packed" → "received"`;
+    const page = await people.show("trader", `record/${SHIPMENT}/S-1`);
+    await page.getByRole("button", { name: "Propose as received" }).click();
+    await page.getByRole("form").getByLabel("note").fill("wet");
+    await look(page, "step");
+    await page.getByRole("button", { name: "Check and sign" }).click();
+    await sign(page, "trader");
+    const title = new RegExp(`Amend ${SHIPMENT} S-1: (?=.*status "packed" → "received")(?=.*note none → "wet")`);
     const inbox = (await people.read("admin-Org02", title)).page();
     await inbox
       .getByRole("article", { name: title })
@@ -272,7 +273,7 @@ describe("records with a key", { skip }, () => {
       .waitFor();
     await people.show("admin-Org02", "ledger/operation/private");
     await outsider
-      .getByText(`Make the secret that hides the keys of private ${LOT} records of Org01 and Org03`)
+      .getByText(`Create the secret that hides the keys of private ${LOT} records of Org01 and Org03`)
       .waitFor();
     await people.show("trader", `transaction/${first}`);
     const disclosure = part(page, "Prove single fields");

@@ -247,7 +247,7 @@ describe("members", { skip }, () => {
     await page.getByRole("button", { name: "Remove" }).click();
     await sign(page, "admin");
     const there = await people.read("admin-Org02", "Remove organisation Org04");
-    await there.getByText("all revoked, for ever").waitFor();
+    await there.getByText("all revoked permanently").waitFor();
     await people.show("admin", "inbox/yours");
     await part(page, "Proposed by you").getByRole("link", { name: "Remove organisation Org04" }).click();
     const mine = page.getByRole("article");

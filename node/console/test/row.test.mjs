@@ -38,7 +38,7 @@ test("an empty cell is no change to an empty text, but a written null is", () =>
 test("a number that people read in two ways is refused", () => {
   const read = { place: "line 2", value: { lot: 7, buyer: "Beta" }, cells: [], fault: null };
   const lot = (text) => withCells(reader, columns, read, new Map([["lot", text]]));
-  assert.equal(lot("1.250").fault, "lot: “1.250” may mean two numbers. Write 1250 or 1.2500");
+  assert.equal(lot("1.250").fault, "lot: “1.250” is ambiguous. Write 1250 or 1.2500");
   for (const [text, value] of Object.entries({ 1250: 1250, "1.2500": 1.25, 0.125: 0.125, 1250.125: 1250.125 })) {
     assert.deepEqual([lot(text).value.lot, lot(text).fault], [value, null], text);
   }

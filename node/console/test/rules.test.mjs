@@ -88,7 +88,7 @@ describe("rules", { skip }, () => {
     await form.getByLabel("Field of the record").selectOption("seller");
     await form.getByRole("button", { name: "Make" }).click();
     await sign(page, "admin");
-    const title = `Make record type ${name}`;
+    const title = `Create record type ${name}`;
     const proposal = await people.read("admin-Org02", title);
     await proposal.getByText("at least 0.5").waitFor();
     await people.signInInbox(title, "admin-Org02", "admin-Org03");

@@ -79,7 +79,7 @@ describe("signing", { skip }, () => {
     await page
       .locator(".drop input")
       .setInputFiles({ name: "a.json", mimeType: "", buffer: Buffer.from('{"lot": 7}') });
-    const ask = page.getByRole("button", { name: "Sign, and ask the others" });
+    const ask = page.getByRole("button", { name: "Sign and propose" });
     await ask.click();
     const dialog = page.getByRole("dialog", { name: "Submit 1 record" });
     await dialog.getByRole("definition").getByText("7", { exact: true }).first().waitFor();
@@ -105,7 +105,7 @@ describe("signing", { skip }, () => {
     const contents = Array.from({ length: 300 }, (_, lot) => ({ lot }));
     // The page is there before the time of the proposal begins.
     const page = await open(browser, user, "inbox");
-    await page.getByText("Nothing waits for your signature").waitFor();
+    await page.getByText("Nothing is waiting for your signature").waitFor();
     const signed = await Draft.sign(ledger.user, { record: { type, contents } }, { lifetimeMs: 20_000 });
     await ledger.propose(signed);
     await page.locator(`[data-id="${signed.id}"]`).getByRole("link").click();

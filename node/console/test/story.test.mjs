@@ -27,7 +27,7 @@ M-3,L-0042,2026-08-09,17
 
 const link = (within, name) => within.getByRole("link", { name, exact: true });
 const choose = (page, entry) => page.getByRole("navigation").getByRole("link", { name: entry }).first().click();
-const verdict = (page, words) => page.getByRole("group", { name: "Verdict" }).filter({ hasText: words }).waitFor();
+const verdict = (page, words) => page.getByRole("group", { name: "Comparison" }).filter({ hasText: words }).waitFor();
 const total = (page, figure) =>
   part(page, "Totals").getByRole("definition").getByText(figure, { exact: true }).waitFor();
 
@@ -70,7 +70,7 @@ test("people work on the food chain without a certificate or a terminal", { skip
   await button(clerk, "Sign and submit").click();
   await signDialog(clerk);
   await clerk.getByText("10 created, 20 passed over.").waitFor();
-  await button(clerk, "Submit others").click();
+  await button(clerk, "Submit more").click();
   await drop(clerk, "week-2.csv", week);
   await verdict(clerk, /^0 new0 changed30 unchanged/);
 
@@ -121,7 +121,7 @@ test("people work on the food chain without a certificate or a terminal", { skip
   await farmer.getByRole("form").getByRole("button", { name: "Make", exact: true }).click();
   await signDialog(farmer);
   for (const admin of [baker, grocer]) {
-    await part(admin, "Waits for you").getByRole("link", { name: "Make record type" }).click();
+    await part(admin, "Waits for you").getByRole("link", { name: "Create record type" }).click();
     await button(admin, "Read and sign").click();
     await signDialog(admin);
   }

@@ -139,7 +139,7 @@ describe("the screen Submit", { skip }, () => {
     // The entry of the type is shown when the next block is there.
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     await drop(page, "trades.xlsx", await readFile(WORKBOOK));
-    await page.getByText("2 with faults").waitFor();
+    await page.getByText("2 with errors").waitFor();
     const submit = page.getByRole("button", { name: "Sign and submit" });
     assert.ok(await submit.isDisabled());
     await page.getByText("price: Must be at most 40.").waitFor();
@@ -164,7 +164,7 @@ describe("the screen Submit", { skip }, () => {
   });
 
   test("a record is written in a form", async () => {
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     await page.getByLabel("price").fill("50");
     await page.getByLabel("qty").fill("60");
@@ -193,7 +193,7 @@ describe("the screen Submit", { skip }, () => {
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     const rows = Array.from({ length: 120 }, (_, at) => `${at / 4},${at === 80 ? "" : 60 + at},lot ${at}`);
     await drop(page, "lots.csv", ["price,qty,lot", ...rows].join("\n"));
-    await page.getByText("1 with faults").waitFor();
+    await page.getByText("1 with errors").waitFor();
     assert.equal(await page.locator(".record-table tbody").count(), 1);
     const qty = page.getByLabel("qty, line 82");
     await qty.fill("75");
@@ -258,7 +258,7 @@ describe("the screen Submit", { skip }, () => {
     await page.getByLabel("price, line 2").waitFor();
     await drop(page, "none.csv", "price,qty\n");
     await question.getByRole("button", { name: "Read the file" }).click();
-    await page.getByText("none.csv: there is no record in it.").waitFor();
+    await page.getByText("none.csv contains no records.").waitFor();
     assert.deepEqual(faultsOf(page), []);
     await shut(page);
   });
@@ -277,8 +277,8 @@ describe("the screen Submit", { skip }, () => {
 
     await drop(page, "broker.csv", '"Price, net",,Fee\n5,EUR,1\n6,USD,2\n');
     const names = String.raw`Price\, net,column 2,Fee`;
-    await page.getByText(`say “Rows” 2- and “Names of columns” ${names}`).waitFor();
-    await choose({ Rows: "2-", "Names of columns": names });
+    await page.getByText(`say “Rows” 2- and “Column names” ${names}`).waitFor();
+    await choose({ Rows: "2-", "Column names": names });
     await page.getByText("2 records ready").waitFor();
     await page.getByRole("columnheader", { name: "Price, net" }).waitFor();
     assert.deepEqual(faultsOf(page), []);
@@ -341,7 +341,7 @@ describe("the screen Submit", { skip }, () => {
     const told = part(page, "Interrupted");
     const numberOf = async (text) =>
       Number(/[\d,]+/.exec(await told.getByText(text).textContent())[0].replace(",", ""));
-    const [sent, missing] = [await numberOf("perhaps on the ledger"), await numberOf("not sent")];
+    const [sent, missing] = [await numberOf("possibly on the ledger"), await numberOf("not sent")];
     assert.ok(sent > 0 && missing > 0 && sent + missing <= 1200, `${sent}, ${missing}`);
     const sending = { data: late.postDataBuffer(), headers: { "content-type": late.headers()["content-type"] } };
     assert.ok((await page.context().request.post(late.url(), sending)).ok());
@@ -377,7 +377,7 @@ describe("the screen Submit", { skip }, () => {
     page.on("dialog", (dialog) => dialog.accept());
     const batch = `held ${Date.now()}`;
     await interrupt(page, "lot.json", [{ batch }]);
-    await page.getByText("1 record signed, and perhaps on the ledger").waitFor();
+    await page.getByText("1 record signed and possibly on the ledger").waitFor();
     // As on a full disk.
     await page.evaluate(() => {
       IDBObjectStore.prototype.put = () => {
@@ -425,7 +425,7 @@ describe("the screen Submit", { skip }, () => {
     await missing("secret.json");
     await page.reload();
     await submitRest("open.json", open_, "All members can read it.");
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     await submitRest("secret.json", secret, "Only Org01, Org03 can read the record.", true);
     assert.equal(await keptIn(page), 0);
 
@@ -456,7 +456,7 @@ describe("the screen Submit", { skip }, () => {
     await page.getByLabel("Org03").check();
     await interrupt(page, "secret.json", records);
     await finish(page);
-    await page.getByRole("button", { name: "Submit others" }).click();
+    await page.getByRole("button", { name: "Submit more" }).click();
     await page.getByLabel("Org03").waitFor();
     await assertPrivate();
 
@@ -560,7 +560,7 @@ describe("the screen Submit", { skip }, () => {
     // The browser may take a moment to notice.
     await other.waitForFunction(() => {
       dispatchEvent(new Event("focus"));
-      return document.body.innerText.includes("perhaps on the ledger");
+      return document.body.innerText.includes("possibly on the ledger");
     });
     await finish(other);
     assert.equal((await recordsOf(ledger, { where: [["batch", "eq", batch]], from })).length, 1);
@@ -571,7 +571,7 @@ describe("the screen Submit", { skip }, () => {
     page = await open(browser, directory, "submit");
     page.on("dialog", (dialog) => dialog.accept());
     await interrupt(page, "lot.json", [{ batch: `forgotten ${Date.now()}` }]);
-    await page.getByText("1 record signed, and perhaps on the ledger").waitFor();
+    await page.getByText("1 record signed and possibly on the ledger").waitFor();
     assert.ok((await keptIn(page)) > 0);
     await page.evaluate(() => (location.hash = "#/key"));
     await page.getByLabel("Your signing key").setInputFiles(await keyOf(directory));

@@ -71,7 +71,7 @@ async function check(files: readonly File[]): Promise<void> {
     if (await add(file)) continue;
     const hashed = await attachmentOf(file);
     documents.set(`${hashed.sha256} ${hashed.name}`, hashed);
-    remarks.push(`${file.name} is neither a proof nor a genesis file: it is taken for a document.`);
+    remarks.push(`${file.name} is neither a proof nor a genesis file: it is treated as a document.`);
   }
   if (genesis === undefined) {
     say(...remarks, "Now choose the genesis file of the network, genesis.yaml. Every member of the network has it.");

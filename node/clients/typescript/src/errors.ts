@@ -48,7 +48,7 @@ export class BadDraft extends LedgerError {}
  */
 export class ChainReplaced extends LedgerError {
   constructor(what: string) {
-    const advice = "build the copy anew, from block 1";
+    const advice = "rebuild the copy from block 1";
     super(`${what}; what was read before may not be on the ledger any more: ${advice}`);
   }
 }

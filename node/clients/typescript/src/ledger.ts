@@ -160,7 +160,7 @@ export class Ledger {
   async #signRecord(record: unknown, options: SubmitOptions, lifetimeMs: Lifetime): Promise<Submission> {
     const { recordType, privateTo, keepForMs } = options;
     if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
-    if (keepForMs !== undefined) throw new TypeError("only private records have a term: give privateTo");
+    if (keepForMs !== undefined) throw new TypeError("only private records have a retention period: give privateTo");
     return this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs);
   }
 
@@ -259,7 +259,7 @@ export class Ledger {
     { attachments, ...options }: ProposeOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<api.WholeProposal> {
     if (!attachments) return this.#proposals.propose(what, options);
-    if (what instanceof Draft) throw new TypeError("a draft has its attachments: leave them out");
+    if (what instanceof Draft) throw new TypeError("a draft already has its attachments: omit the option");
     const { lifetimeMs, ...others } = known(options, PROPOSE_OPTIONS);
     const signed = await this.#signPublic(what, what, { attachments }, this.#proposals.lifetimeOr(lifetimeMs));
     return this.#proposals.propose(await Draft.ofKept(signed.kept, this.user.genesis), others);
@@ -492,7 +492,7 @@ export class Ledger {
       : [];
   }
 
-  /** Returns one of them. A node that gives other bytes than were signed is passed over. */
+  /** Returns one of them. A node that gives other bytes than were signed is skipped. */
   async document(transaction: string, name: string): Promise<Uint8Array> {
     const signed = (await this.documents(transaction)).find((one) => one.name === name);
     if (!signed) throw new TypeError(`transaction ${transaction} has no document of this name: see its documents`);

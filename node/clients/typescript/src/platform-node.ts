@@ -24,7 +24,7 @@ export const platform: Platform = {
 
 async function write<Result>(path: string, fill: (keep: Receive) => Promise<Result>): Promise<Result> {
   const found = await lstat(path).catch(() => undefined);
-  if (found && !found.isFile()) throw new TypeError(`${path} is no ordinary file: name one`);
+  if (found && !found.isFile()) throw new TypeError(`${path} is not a regular file`);
   return writeWhole(path, 0o600, (file) =>
     fill(async (piece, at) => {
       if (at === 0) await file.truncate();

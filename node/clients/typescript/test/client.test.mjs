@@ -228,7 +228,7 @@ describe("a transaction", () => {
   const suspended = { ...validator("Org04"), standing: "suspended" };
   for (const [state, members, error, nodes = four] of [
     ["idle", { peers: others(7, 7, null) }, Expired],
-    ["agreeing on a block", { consensus: { active: true } }, /the time of .* is over, but a block may still hold it/],
+    ["agreeing on a block", { consensus: { active: true } }, /has expired, but may already be in a block/],
     ["about to begin one", { mempool: { transactions: 1 } }, Unreachable],
     ["split", { peers: others(7, 8, null) }, Unreachable],
     ["cut off from its only validator", { peers: others(7, 7, null) }, Unreachable, onlyLast],
@@ -598,7 +598,7 @@ describe("a chain that was replaced", { timeout: 10_000 }, () => {
     constructor: ChainReplaced,
     message:
       `${url}: block 2 has the hash another, but hash 2 was expected; what was read before may not be on the ledger any ` +
-      "more: build the copy anew, from block 1",
+      "more: rebuild the copy from block 1",
   });
 
   test("ends the stream of its blocks, whichever node tells", async () => {
@@ -653,7 +653,7 @@ describe("a chain that was replaced", { timeout: 10_000 }, () => {
       assert.deepEqual([value.hash, value.recovery], [`hash ${height}`, height === 3 ? recovery : undefined]);
     }
     assert.equal(told.mock.callCount(), 1);
-    assert.match(told.mock.calls[0].arguments[0], /recovered after block 2: this stream goes on/);
+    assert.match(told.mock.calls[0].arguments[0], /recovered after block 2: this stream continues/);
   });
 
   test("is one of which a recovery left out what was read", async () => {

@@ -63,7 +63,7 @@ test("a file that others can read, which is told once", async (context) => {
   }
   const texts = told.mock.calls.map(({ arguments: [text] }) => text);
   assert.equal(texts.length, 1);
-  assert.match(texts[0], /^others than its owner can read .*shared.key, or change it: run chmod 600 /);
+  assert.match(texts[0], /^other users can read or change .*shared.key: run chmod 600 /);
 });
 
 test("a text that is no key of these kinds", () => {

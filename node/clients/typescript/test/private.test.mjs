@@ -100,7 +100,7 @@ for (const [name, read] of Object.entries(READERS)) {
 
     test("is an error that says how to go on if it is lost for good", async () => {
       const answer = ({ path }) => (path.endsWith("/private") ? later() : shown({ content: null }));
-      const advice = /lost for good, read on with blocks\({ withoutLost: true }\), or have it purged$/;
+      const advice = /lost for good, continue with blocks\({ withoutLost: true }\), or have it purged$/;
       await assert.rejects(readBehind(answer, { patienceMs: 100 }), { constructor: Unreachable, message: advice });
     });
 

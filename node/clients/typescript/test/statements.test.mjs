@@ -94,21 +94,21 @@ describe("what a node gives", () => {
     const moved = (time) => new Date(time.getTime() + 1);
     await writeFile(out, "earlier");
     for (const other of [{ organisation: "Org01" }, { since: moved(asked.since) }, { until: moved(asked.until) }]) {
-      await assert.rejects(ledger.statement("trade", { ...asked, ...other, out }), /about something else/);
+      await assert.rejects(ledger.statement("trade", { ...asked, ...other, out }), /about something other/);
     }
-    await assert.rejects(ledger.statement("lot", { ...asked, out }), /about something else/);
-    await assert.rejects(ledger.records("trade").statement("L-1", { out }), /about something else/);
+    await assert.rejects(ledger.statement("lot", { ...asked, out }), /about something other/);
+    await assert.rejects(ledger.records("trade").statement("L-1", { out }), /about something other/);
     const cut = at(await giving(trades.file.subarray(0, -1), "Org01"));
     await assert.rejects(cut.statement("trade", { ...asked, out }), BadProof);
     await assert.rejects(at(await giving(Buffer.alloc(1 << 20))).statement("trade", { out }), /not a statement/);
     const lacking = await node(() => problem("wrong-operation", 422));
     await assert.rejects(at(lacking).statement("trade", { out }), refusals.WrongOperation);
-    await assert.rejects(ledger.statement("trade", { ...asked, out: folder }), /no ordinary file/);
+    await assert.rejects(ledger.statement("trade", { ...asked, out: folder }), /not a regular file/);
     assert.deepEqual([await readdir(folder), await readFile(out, "utf8")], [["q1.statement"], "earlier"]);
 
     const records = at(await giving(lot.file)).records("lot");
     for (const name of ["L-1", "L-1@Org01"]) assert.equal((await records.statement(name)).summary.says, lot.says);
-    for (const name of ["L-2", "L-1@Org02"]) await assert.rejects(records.statement(name), /about something else/);
+    for (const name of ["L-2", "L-1@Org02"]) await assert.rejects(records.statement(name), /about something other/);
   });
 
   test("begins anew at another node if it breaks off", async () => {

@@ -23,17 +23,16 @@ const TEXTS = [12, 19, 20, 22];
 /** RFC 5280, section 4.1. */
 export async function readCertificate(text: string): Promise<Certificate> {
   const count = text.split("-----BEGIN CERTIFICATE-----").length - 1;
-  if (count > 1)
-    throw new TypeError(`This file holds ${count} certificates. Choose one that holds only the right one.`);
+  if (count > 1) throw new TypeError(`This file contains ${count} certificates. Choose a file with only one.`);
   const block = pemBlock(text, "CERTIFICATE");
-  if (block === undefined) throw new TypeError("This file holds no certificate as PEM.");
+  if (block === undefined) throw new TypeError("This file contains no PEM certificate.");
   const [whole] = partsIn(block.der);
   const [signed] = whole ? partsIn(whole.content) : [];
   const fields = signed ? partsIn(signed.content).filter(({ tag }) => tag !== VERSION) : [];
   const [, , , validity, subject] = fields;
-  if (!validity || !subject) throw new TypeError("This file holds no certificate that can be read.");
+  if (!validity || !subject) throw new TypeError("This file contains no readable certificate.");
   const expires = timeOf(partsIn(validity.content)[1]);
-  if (Number.isNaN(expires)) throw new TypeError("This certificate does not say when it ends.");
+  if (Number.isNaN(expires)) throw new TypeError("This certificate has no expiry date.");
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", block.der));
   return {
     pem: block.pem,

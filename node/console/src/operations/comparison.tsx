@@ -54,7 +54,7 @@ function Rows({ operation, isComplete = false }: ComparisonProps) {
       {note !== undefined && <p>{note}</p>}
       {said !== now && !isComplete && (
         <p class="notice warn">
-          Somebody has changed this entry since the proposal was made. So it will be refused, and has to be made anew.
+          This entry has changed since the proposal was made. The proposal will be refused, so create a new one.
         </p>
       )}
       <RowTable rows={rows} />
@@ -92,7 +92,7 @@ function compare(operation: DraftOperation, registry: Registry): Difference {
 function callRows({ arguments: given = null, needs }: api.Invocation): readonly Row[] {
   return [
     { what: "Arguments", then: given === null ? "none" : <ExactValue of={given} /> },
-    ...(needs ? [policyRow(needs, null, "Who has to sign it besides")] : []),
+    ...(needs ? [policyRow(needs, null, "Additional signers")] : []),
   ];
 }
 

@@ -14,8 +14,8 @@ export function contractRows(change: api.ToldContractChange, now?: api.Contract)
   if (disable ?? enable) return [{ what: "State", now: now?.standing, then: disable ? "disabled" : "active" }];
   const { proposal } = (approve ?? withdraw)!;
   // Another proposal may have taken its place.
-  if (now?.proposal !== proposal) return [{ what: "Proposal", then: "it is gone, or another one took its place" }];
-  if (withdraw) return [{ what: "Proposal", then: "taken back" }];
+  if (now?.proposal !== proposal) return [{ what: "Proposal", then: "withdrawn or replaced" }];
+  if (withdraw) return [{ what: "Proposal", then: "withdrawn" }];
   // Of a new contract nothing is in force yet: its entry is what is proposed.
   return now.proposed ? setRows(now.proposed, now) : setRows(now);
 }

@@ -27,7 +27,7 @@ export function DraftView({ draft, isSettled = false }: DraftViewProps) {
       ) : record ? (
         <Records of={[record]} />
       ) : (
-        <Notice>The proposal has its content no more.</Notice>
+        <Notice>The proposal’s content is no longer available.</Notice>
       )}
       <Attachments of={attachments} fetch={(name) => ledger.proposalAttachment(draft, name)} />
     </>

@@ -42,7 +42,7 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
                 <span class="quiet">
                   {edit.owner && ` of ${edit.owner}`}
                   {verbOf(edit) !== "Create" && `, at revision ${edit.replaces}`}
-                  {verbOf(edit) === "Cancel" && ". This is for ever, and its key stays taken."}
+                  {verbOf(edit) === "Cancel" && ". This is permanent, and the key cannot be reused."}
                 </span>
               </p>
               {verbOf(edit) === "Amend" ? <Amendment of={edit} /> : <ExactValue of={edit.content ?? edit.before} />}

@@ -22,7 +22,7 @@ export function History({ kind, name, revision = 0 }: HistoryProps) {
       <ResourceView of={changes} again={again}>
         {(changes) =>
           changes.length === 0 ? (
-            <p class="quiet">It is as it was when the network was founded.</p>
+            <p class="quiet">Unchanged since the network was created.</p>
           ) : (
             <Table
               columns={["What", "Block", "Who", "Endorsed by", "When"]}

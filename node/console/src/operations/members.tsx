@@ -65,5 +65,5 @@ export function replacedCaRows({ ca }: api.ChangeOrganisation, now?: api.Organis
 }
 
 export function removedRows(organisation: string, registry: Registry): readonly Row[] {
-  return [{ what: "Members", now: lostMembers(registry, organisation), then: "all revoked, for ever" }];
+  return [{ what: "Members", now: lostMembers(registry, organisation), then: "all revoked permanently" }];
 }

@@ -10,7 +10,7 @@ import { SchemaTable } from "../registry/schema-table.js";
 import { More } from "../ui/more.js";
 import type { Row } from "./rows.js";
 
-const TALLY = "The ledger counts its records from then on and for ever, so that statements can be made.";
+const TALLY = "The ledger counts its records from now on, which enables statements. This cannot be undone.";
 
 export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): Row {
   return {

@@ -18,8 +18,8 @@ export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["revise", "Records with a key"],
   ["private", "Private records"],
   ["custody", "Private records shared or destroyed"],
-  ["invoke", "Calls of contracts"],
-  ["contract", "Changes of contracts"],
+  ["invoke", "Contract calls"],
+  ["contract", "Contract changes"],
   ["change", "Changes of members, policies and record types"],
   ["withdraw", "Withdrawals of proposals"],
   ["evidence", "Evidence against validators"],
@@ -66,7 +66,7 @@ export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Contex
   if (custody) return `Destroy private record ${short(custody.purge?.record ?? "")}`;
   if (withdraw) return `Withdraw the signature of ${nameOf(withdraw.user)} on proposal ${short(withdraw.proposal)}`;
   if (evidence) return evidenceTitle(evidence);
-  if (record === undefined) return "Do something that this console does not know";
+  if (record === undefined) return "Unknown operation";
   return `Submit ${counted(record.contents.length, "record")}${record.type === undefined ? "" : ` of type ${record.type}`}`;
 }
 
@@ -74,7 +74,7 @@ function privateTitle(secret: api.PrivateRecord): string {
   const { type = "record", holders } = secret;
   const edit = privateEditOf(secret);
   const who = enumerate(holders);
-  if (edit?.is === "secret") return `Make the secret that hides the keys of private ${type} records of ${who}`;
+  if (edit?.is === "secret") return `Create the secret that hides the keys of private ${type} records of ${who}`;
   if (edit?.is === "amend") return `Amend a private ${type} of ${who}: revision ${edit.revision}`;
   if (edit?.is === "cancel") return `Cancel a private ${type} of ${who}`;
   return `${edit ? "Create" : "Submit"} a private ${type} for ${who}`;
@@ -119,7 +119,7 @@ function changeTitle(change: api.Change): string {
 
 function recordTypeTitle(set: api.SetRecordType, before: RecordType | undefined): string {
   const { name, revision, schema, policy = null, standing } = set;
-  if (revision === undefined) return `Make record type ${name}`;
+  if (revision === undefined) return `Create record type ${name}`;
   if (before === undefined) return `Change record type ${name}${standing ? `: now ${standing}` : ""}`;
   const { standing: then = "active" } = set;
   const verb = then === (before.standing ?? "active") ? "Change" : STANDINGS[then];

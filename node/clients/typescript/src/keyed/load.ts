@@ -52,9 +52,9 @@ export interface LoadReport {
   new: number;
   changed: number;
   unchanged: number;
-  /** Passed over: the row is as it was exported, and its record has changed since. */
+  /** Skipped: the row is as it was exported, and its record has changed since. */
   outdated: number;
-  /** Passed over: the record had this content when it was cancelled. */
+  /** Skipped: the record had this content when it was cancelled. */
   cancelled: number;
   /** New or changed, but not on the ledger until people have signed. */
   proposed: number;
@@ -115,7 +115,7 @@ export class Load {
     return this.#report;
   }
 
-  /** Counts the rows that are passed over, and returns the others. Rows that need different signatures are apart. */
+  /** Counts the rows that are skipped, and returns the others. Rows that need different signatures are apart. */
   #plan(compared: readonly Comparison[]): Part[] {
     const changes: Change[] = [];
     for (const one of compared) {

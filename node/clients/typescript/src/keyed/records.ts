@@ -214,7 +214,7 @@ export class KeyedRecords<Content extends object = Fields> {
 
   #path(name: string): string {
     // These would lead to another route.
-    if (["", ".", ".."].includes(name)) throw new TypeError(`${JSON.stringify(name)} is no key`);
+    if (["", ".", ".."].includes(name)) throw new TypeError(`${JSON.stringify(name)} is not a valid key`);
     return route`/v1/records/${this.type}/${name}`;
   }
 

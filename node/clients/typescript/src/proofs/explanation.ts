@@ -30,7 +30,7 @@ export function adviceFor(reason: string): string {
     return "It is from another network than the genesis file. Choose the genesis file of its network: after a recovery, the newest.";
   }
   if (/^(receipt: )?(it rests on block |the last block's hash: )/.test(reason)) {
-    return "It is from the end of a former chain, which the members did not carry on. Check it with the genesis file of that time.";
+    return "It is from the end of a former chain, which the members did not continue. Check it with the genesis file of that time.";
   }
   return "The file was changed, or is damaged. It proves nothing. Ask for it again.";
 }
@@ -55,7 +55,7 @@ function explainTransaction(proven: ProvenTransaction | ProvenFields): Summary {
   }
   const summary = `The transaction of ${who} was committed in ${block}.`;
   if (operation.revise) {
-    const current = "Whether a record is still so, only a proof of that record shows.";
+    const current = "Only a proof of a record shows whether it is still current.";
     return { summary: `${summary} It ${effectOf(operation.revise)}.`, rows, limits: `${limits} ${current}` };
   }
   const revision = revisionOf(operation.private?.keyed);
@@ -107,7 +107,7 @@ function explainRecord({ type, key, owners, record, height, created }: ProvenRec
   ];
   const named = links.map((link) => `${link.type} ${visible(link.key)}${link.owner ? ` of ${link.owner}` : ""}`);
   if (named.length > 0) rows.push(["It names", named.join("\n")]);
-  const standing = cancelled ? "stood cancelled, which is for ever" : `was at revision ${revision}, which is this`;
+  const standing = cancelled ? "was permanently cancelled" : `was at revision ${revision}, which is this`;
   const limits = `That what it says is true${cancelled ? "" : ", and that nobody has amended or cancelled it since"}.`;
   return { summary: `${when} ${what} of ${owner} ${standing}.`, rows, limits };
 }

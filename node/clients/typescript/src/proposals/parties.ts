@@ -69,7 +69,8 @@ export async function proposeAll(
   options: ProposeAllOptions,
 ): Promise<RowsResult[]> {
   const { per, privateTo, keepForMs, replaces, reason, onProgress, signal } = options;
-  if (keepForMs !== undefined && !privateTo) throw new TypeError("only private records have a term: give privateTo");
+  if (keepForMs !== undefined && !privateTo)
+    throw new TypeError("only private records have a retention period: give privateTo");
   const { proposals, user } = table.session;
   const compared = await compare(table, records);
   if (compared.some(({ verdict }) => verdict.name !== null)) {

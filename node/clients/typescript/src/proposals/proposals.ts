@@ -135,7 +135,7 @@ export class Proposals {
     const { replaces, reason, lifetimeMs } = known(options, PROPOSE_OPTIONS);
     checkReplacement(options, 1);
     if (what instanceof Draft && lifetimeMs !== undefined)
-      throw new TypeError("a draft has its lifetime: leave it out");
+      throw new TypeError("a draft already has a lifetime: omit lifetimeMs");
     const draft = what instanceof Draft ? what : await this.#draft(what, lifetimeMs);
     if (replaces !== undefined) await this.#replace(replaces, draft, reason ?? "");
     const terms = draft.operation.private;

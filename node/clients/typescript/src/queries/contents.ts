@@ -105,7 +105,7 @@ export class Contents {
     } catch (error) {
       if (!mayPass(error)) throw error;
       const what = `only nodes of ${this.organisation} can show the private record of transaction ${one.id}`;
-      const advice = "if the record is lost for good, read on with blocks({ withoutLost: true }), or have it purged";
+      const advice = "if the record is lost for good, continue with blocks({ withoutLost: true }), or have it purged";
       const then = options.lostAt === undefined ? `; ${advice}` : "";
       throw new Unreachable(`${what}: ${error.message}${then}`, { cause: error });
     }

@@ -34,7 +34,7 @@ export function networkCheck(own: string | undefined): NonNullable<StreamOptions
       const recovered = `the network was recovered after block ${height}`;
       if (wasServed && next > height + 1) throw new ChainReplaced(`${recovered}, without the later ones`);
       [network, former] = [id, recoveries.map(({ before }) => before)];
-      platform.warn(`${recovered}: this stream goes on; to submit, replace the genesis file by the members' successor`);
+      platform.warn(`${recovered}: this stream continues; to submit, install the new genesis file`);
     }
     wasServed = true;
   };

@@ -104,7 +104,7 @@ async function fetchStatement(
     const summary = pass.end();
     const showsAll = disclose.every((name) => summary.disclosed.includes(name));
     if (summary.type === type && showsAll && isAnswered(summary)) return summary;
-    throw new BadProof(`${node}: its statement is about something else than was asked: ${summary.says}`);
+    throw new BadProof(`${node}: its statement is about something other than what was requested: ${summary.says}`);
   };
   if (out !== undefined) return statementOf(await platform.write(out, download), out, user.genesis);
   // A browser may move these to its disk.

@@ -201,7 +201,7 @@ export class Draft {
   async endorse(...endorsers: readonly Member[]): Promise<Draft> {
     if (endorsers.length > 0 && this.operation.private && !this.record) {
       throw new BadDraft(
-        `transaction ${this.id} lacks its private content, so nobody sees what he signs; get the proposal from a node of a holder`,
+        `transaction ${this.id} lacks its private content, so it cannot be reviewed; get the proposal from a holder's node`,
       );
     }
     const { body } = JSON.parse(this.text) as { body: string };

@@ -197,9 +197,7 @@ export class Submission {
     // The node advises to sign it anew, but it could be committed twice then.
     const error =
       cause instanceof ExpiredTransaction
-        ? new Unreachable(
-            `the time of transaction ${this.id} is over, but a block may still hold it: wait for it again`,
-          )
+        ? new Unreachable(`transaction ${this.id} has expired, but may already be in a block: wait for it again`)
         : new Unreachable(`transaction ${this.id} ${fate}${because}`, { cause });
     error.submissions = [this];
     return error;
@@ -250,7 +248,7 @@ export class Submission {
     if (height < recovery.height) return;
     throw new Rejected(
       `transaction ${this.id} is not committed, and never will be: the network was recovered after block ` +
-        `${recovery.height}; sign it anew, with the members' successor as the genesis file`,
+        `${recovery.height}; sign it again with the new genesis file`,
     );
   }
 

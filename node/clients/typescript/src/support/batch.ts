@@ -33,7 +33,7 @@ export async function eachOf<Item extends { error?: Error }>(
       const item = items[next++] as Item;
       try {
         signal?.throwIfAborted();
-        if (obstacle) throw new LedgerError(`it was not tried, after this: ${obstacle.message}`);
+        if (obstacle) throw new LedgerError(`it was not tried because of an earlier error: ${obstacle.message}`);
         await work(item);
       } catch (error) {
         item.error = error as Error;

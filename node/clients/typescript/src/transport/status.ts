@@ -14,7 +14,7 @@ const PATIENCE_MS = 10_000;
 export async function statusOf(node: Node, signal: AbortSignal): Promise<api.Status> {
   const late = new AbortController();
   using end = new AnySignal(signal, late.signal);
-  const watchdog = new Watchdog(() => late.abort(new Unanswered(`${node.url}: it did not tell its status in time`)));
+  const watchdog = new Watchdog(() => late.abort(new Unanswered(`${node.url}: its status request timed out`)));
   watchdog.expect(PATIENCE_MS);
   try {
     const answer = await node.ask({ method: "GET", path: "/v1/status", signal: end.signal });

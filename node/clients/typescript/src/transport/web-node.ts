@@ -61,7 +61,7 @@ class WebNode implements Node {
       // The browser tells a page no more, whatever the reason.
       const isOwn = new URL(this.url).origin === location.origin;
       const hint = isOwn
-        ? "the node is away, or your certificate has expired"
+        ? "the node is unreachable, or your certificate has expired"
         : "its api_origins must name this page, and the browser needs the user's certificate";
       throw new Unanswered(`${this.url}: ${error.message}; ${hint}`, { cause: error });
     } finally {

@@ -16,7 +16,7 @@ const warned = new Set<string>();
 export async function readKey(path: string): Promise<Key> {
   if (!warned.has(path) && (await isExposed(path))) {
     warned.add(path);
-    process.emitWarning(`others than its owner can read ${path}, or change it: run chmod 600 ${path}`);
+    process.emitWarning(`other users can read or change ${path}: run chmod 600 ${path}`);
   }
   const key = createPrivateKey(await readFile(path));
   // Node.js signs up to 20 times faster than what browsers use.

@@ -137,7 +137,7 @@ function Editor({ of: draft, before, close }: EditorProps) {
               checked={leftOut[at] === true}
               onChange={() => setLeftOut({ ...leftOut, [at]: !leftOut[at] })}
             />
-            Leave this record out
+            Skip this record
           </label>
         </div>
       ) : (
@@ -164,7 +164,7 @@ function Files({ of: files, set }: { readonly of: readonly File[]; readonly set:
       ))}
       <li>
         <label>
-          Attach files. One with the same name takes the other’s place.
+          Attach files. A file with the same name is replaced.
           <input
             type="file"
             multiple
@@ -187,7 +187,7 @@ function Preview({ of: { operation }, contents }: { readonly of: Draft; readonly
   return (
     <>
       <p>
-        The proposal ends, and its signatures with it. In its place you propose {counted(records.length, "record")} of
+        This ends the proposal and discards its signatures. Instead, you propose {counted(records.length, "record")} of
         type {type}
         {files.length > 0 && `, with ${visible(files.map(({ name }) => name).join(", "))}`}:
       </p>

@@ -26,7 +26,7 @@ export function Differences({ before, after }: { readonly before: string; readon
     <section class="notice stack" aria-label="What is corrected">
       <p>
         It corrects <a href={href("inbox", before)}>an earlier proposal</a>
-        {loaded.state === "ready" && (changes.length > 0 ? ":" : ", and does the same.")}
+        {loaded.state === "ready" && (changes.length > 0 ? ":" : ", with no differences.")}
         {loaded.state === "failed" && `, and cannot be compared with it: ${loaded.error.message}.`}
       </p>
       {loaded.state === "loading" && <p class="quiet loading">Loading …</p>}

@@ -13,10 +13,10 @@ import { type Report, ReportNotice, Review } from "./review.js";
 import { ProposalTable, type Selection } from "./table.js";
 
 export const FOLDERS: Readonly<Record<Folder, { readonly title: string; readonly none: string }>> = {
-  asks_you: { title: "Waits for you", none: "Nothing waits for your signature." },
-  yours: { title: "Proposed by you", none: "No proposal of yours waits." },
-  others: { title: "Waits for others", none: "Nothing else waits." },
-  ended: { title: "Ended", none: "Nothing has ended lately." },
+  asks_you: { title: "Waits for you", none: "Nothing is waiting for your signature." },
+  yours: { title: "Proposed by you", none: "You have no pending proposals." },
+  others: { title: "Waits for others", none: "There are no other pending proposals." },
+  ended: { title: "Ended", none: "No proposals have ended recently." },
 };
 
 /** Limit: most proposals that “Select all” takes: the oldest. */

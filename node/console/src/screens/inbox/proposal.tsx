@@ -76,7 +76,7 @@ function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
       {policies.length > 0 && (
         <WithRegistry>
           <div class="stack">
-            <h3>Signatures that it needs</h3>
+            <h3>Required signatures</h3>
             {policies.map((policy) => (
               <SignaturesTree key={policy.policy} explained={policy} />
             ))}
@@ -113,8 +113,8 @@ function Standing({ of: { id, ended, complete, refusal, waits_for, notes } }: { 
     );
   }
   if (refusal) return <Notice tone="bad">It would be refused: {refusal.detail}</Notice>;
-  if (complete) return <Notice>Everybody has signed. The nodes commit it now, by themselves.</Notice>;
-  return <Notice>It waits for {waits_for}.</Notice>;
+  if (complete) return <Notice>Everybody has signed. It will be committed automatically.</Notice>;
+  return <Notice>Waiting for {waits_for}.</Notice>;
 }
 
 interface ActionsProps {
@@ -159,7 +159,7 @@ function Actions({ proposal, title, correct }: ActionsProps) {
       {asked === "withdraw" ? (
         <Question
           title="Withdraw this proposal?"
-          text={`It ends at the nodes. ${NOT_BINDING}`}
+          text={`The nodes will discard it. ${NOT_BINDING}`}
           button="Withdraw"
           isGrave
           answer={(isYes) => {

@@ -84,8 +84,8 @@ export function Review({ ids, verb, end }: ReviewProps) {
       decline={() => end()}
     >
       {verb === "decline" && <NoteField label={REASON} text={reason} set={setReason} />}
-      {loaded.state === "loading" && <progress aria-label="Proposals that are read" max={ids.length} value={read} />}
-      <Failures title="These cannot be read, and are left out:" of={unread} />
+      {loaded.state === "loading" && <progress aria-label="Loading proposals" max={ids.length} value={read} />}
+      <Failures title="These could not be loaded and will be skipped:" of={unread} />
       <PlaceholderProvider value={addPlaceholder}>
         <ResourceView of={loaded} again={again}>
           {({ drafts }) => <Groups drafts={drafts} />}
@@ -171,7 +171,7 @@ export function ReportNotice({ of: { verb, done, failures } }: { readonly of: Re
           You have {WORDS[verb].done} {counted(done, "proposal")}.
         </Notice>
       )}
-      <Failures title={`These are not ${WORDS[verb].done}:`} of={failures} />
+      <Failures title={`These were not ${WORDS[verb].done}:`} of={failures} />
     </>
   );
 }

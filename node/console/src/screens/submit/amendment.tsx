@@ -101,13 +101,13 @@ function Editor({ type, first, read, page }: EditorProps) {
   /** Takes up a revision that was made meanwhile. Returns whether there is one. */
   const isOvertaken = async () => {
     const now = await read();
-    if (now.cancelled) throw new Error("Somebody has cancelled this record meanwhile.");
+    if (now.cancelled) throw new Error("This record has been cancelled since you opened it.");
     setRecord(now);
     return now.revision !== revision;
   };
   /** Nodes compare no rows that change nothing, so they say only afterwards whether others must sign. */
   const attach = async () => {
-    const text = `It gets a revision with the same fields.${attachedInWords(terms)} If others must sign, they are asked.`;
+    const text = `This adds a revision without changing any field.${attachedInWords(terms)} If others must sign, they are asked.`;
     const title = `Add documents to ${type.name} ${visible(record.key)}`;
     if (!(await consent({ title, action: "Sign and submit", preview: <p>{text}</p> }))) return;
     const [revise, { attachments = [] }] = [[edits.set(record, {})], terms];
@@ -141,7 +141,7 @@ function Editor({ type, first, read, page }: EditorProps) {
       await (changes.length > 0 ? amend(value) : attach());
     } catch (error) {
       if (!(await isOvertaken())) throw error;
-      throw new Error("The record was amended meanwhile. Look at it before you sign again.", {
+      throw new Error("The record has changed since you opened it. Review it before you sign again.", {
         cause: error,
       });
     }
@@ -159,7 +159,8 @@ function Editor({ type, first, read, page }: EditorProps) {
     <section class="card">
       {revision !== first.revision && (
         <div class="notice warn stack" role="status">
-          {nameOf(record.author)} has amended this record meanwhile. The form has that now, with your changes on top.
+          {nameOf(record.author)} amended this record after you opened it. The form now shows that revision with your
+          changes applied.
           <ChangeList of={changesOf(first.content, content)} fields={type.fields} />
         </div>
       )}
@@ -176,7 +177,7 @@ function Editor({ type, first, read, page }: EditorProps) {
         isReady={isReady}
         beside={!isReady && <span class="quiet small">Change a field{!terms.privateTo && ", or add a document"}.</span>}
       >
-        <More title="Documents, and days for others to sign">
+        <More title="Documents and signing deadline">
           {() => (
             <div class="fields">
               <AttachmentChoice

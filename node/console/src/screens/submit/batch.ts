@@ -209,7 +209,7 @@ export class Batch extends Observable {
 
   async *#fromFile(reader: Reader, file: File, isLast: () => boolean): AsyncGenerator<readonly ReadRecord[], void> {
     if (file.size > MAX_FILE_BYTES) {
-      throw new Error(`${file.name} has more than 128 MiB. Submit it with the command minidlt submit.`);
+      throw new Error(`${file.name} is larger than 128 MiB. Submit it with the command minidlt submit.`);
     }
     const bytes = new Uint8Array(await file.arrayBuffer());
     await turn();

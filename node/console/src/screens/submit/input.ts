@@ -22,7 +22,7 @@ export function typed(kind: Kind, text: string): Input {
   if (value === "") return {};
   if (kind === "number") {
     if (AMBIGUOUS.test(value)) {
-      return { wrong: `“${text}” may mean two numbers. Write ${value.replace(".", "")} or ${value}0` };
+      return { wrong: `“${text}” is ambiguous. Write ${value.replace(".", "")} or ${value}0` };
     }
     return NUMBER.test(value) ? { json: value } : { wrong: `“${text}” is not a number. Write it like 1234.5` };
   }

@@ -16,22 +16,19 @@ export function Interruption({ log, resume }: InterruptionProps) {
   const { sent, committed, missing } = log.counts;
   return (
     <section class="card" aria-label="Interrupted">
-      <h2>The page was closed before all was submitted</h2>
+      <h2>The page was closed before the submission finished</h2>
       <p>
-        Of {nameOf(log)}, begun at <Time ms={log.of.time} />:
+        Submission of {nameOf(log)}, started at <Time ms={log.of.time} />:
       </p>
       <ul>
         {committed > 0 && <li>{counted(committed, "record")} on the ledger</li>}
-        <li>{counted(sent, "record")} signed, and perhaps on the ledger</li>
+        <li>{counted(sent, "record")} signed and possibly on the ledger</li>
         {missing > 0 && <li>{counted(missing, "record")} not sent. You can submit them afterwards.</li>}
       </ul>
-      <p>
-        To finish, exactly what you signed is sent again. Nothing gets onto the ledger twice by that, and your key is
-        not needed.
-      </p>
+      <p>Finishing resends the signed transactions. This creates no duplicates and does not need your key.</p>
       <div class="row">
         <Action run={resume} class="main">
-          Finish, and see what is on the ledger
+          Finish the submission
         </Action>
       </div>
     </section>
@@ -44,10 +41,9 @@ export function MissingRecords({ log }: { readonly log: Log }) {
   return (
     <div class="notice warn stack" role="status">
       <span>
-        Not all was submitted. {counted(missing, "record")} of {nameOf(log)} {missing === 1 ? "is" : "are"} not on the
-        ledger, and not submitted by {missing === 1 ? "itself" : "themselves"}:{" "}
-        {log.of.file === undefined ? "enter them" : "drop the file"} again.
-        {committed > 0 && ` What is on the ledger is left out then: ${counted(committed, "record")}.`}
+        The submission is incomplete. {counted(missing, "record")} of {nameOf(log)} {missing === 1 ? "is" : "are"} not
+        on the ledger. To continue, {log.of.file === undefined ? "enter them" : "drop the file"} again.
+        {committed > 0 && ` What is already on the ledger will be skipped: ${counted(committed, "record")}.`}
       </span>
       <div>
         <Action run={() => log.forget()}>Do not submit the rest</Action>

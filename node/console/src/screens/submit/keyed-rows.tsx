@@ -53,8 +53,8 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
     terms.keepForMs !== undefined && NO_SET_TIME,
     terms.attachments?.[0] && all.length > 1 && "Attachments belong to a single record.",
     plan.problem,
-    bad > 0 && "Correct the refused rows, or leave them out.",
-    changed.length > 0 && !amend && "Tick Amend, or leave the changed rows out.",
+    bad > 0 && "Correct or skip the refused rows.",
+    changed.length > 0 && !amend && "Tick Amend, or skip the changed rows.",
     agreed.length === 0 && "There is nothing to submit.",
   ].find((text) => typeof text === "string");
   const summary = (["new", "changed", "unchanged", "outdated", "cancelled"] as const).flatMap((status) => {
@@ -63,7 +63,9 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   });
   return (
     <>
-      {isAllThere && <Notice tone="good">The ledger has all of this already. There is nothing to sign.</Notice>}
+      {isAllThere && (
+        <Notice tone="good">All of these rows are already on the ledger. There is nothing to sign.</Notice>
+      )}
       <Rows batch={batch} fields={type.fields} verdicts={verdicts} />
       <PlanChoice plan={plan} isPrivate={privateTo !== undefined} chosen={chosen} choose={choose} />
       {error && (
@@ -88,12 +90,13 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
           {(insist || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
             <label class="check">
               <input type="checkbox" checked={insist} onChange={() => setInsist(!insist)} />
-              Rows may bring earlier revisions back{!privateTo && ", publish private records,"} or have suspicious keys
+              Allow rows to restore earlier revisions{!privateTo && ", publish private records,"} or have suspicious
+              keys
             </label>
           )}
           {!isBusy && problem && <span class="quiet small">{problem}</span>}
           <Action class="main" disabled={isBusy || problem !== undefined} run={submit}>
-            {plan.sets.length > 0 ? "Sign, and ask the others" : "Sign and submit"}
+            {plan.sets.length > 0 ? "Sign and propose" : "Sign and submit"}
           </Action>
         </div>
       )}

@@ -14,8 +14,8 @@ import { fieldsOf } from "./row.js";
 import { type Sheet, type Verdict, editOf } from "./sheet.js";
 import { attachedInWords } from "./terms.js";
 
-export const NO_SET_TIME = "Records with a key are kept for no set time.";
-const SECRET = " With the first record of this type for them, you also make the secret that hides their keys.";
+export const NO_SET_TIME = "Records with a key cannot have a retention period.";
+const SECRET = " If this is their first record of this type, you also create the secret that hides the keys.";
 
 /** The function gives nothing if the person does not sign. */
 export function useKeyedSubmission(): (what: PreviewProps, passedOver?: number) => Promise<Load | undefined> {
@@ -48,7 +48,7 @@ function Preview({ sheet, type, agreed, plan, terms }: PreviewProps) {
   return (
     <>
       <p>
-        Each revision stays on the ledger for ever.{" "}
+        Each revision stays on the ledger permanently.{" "}
         {holders ? `Only ${holders} can read it.${created.length > 0 ? SECRET : ""}` : "All members can read it."}
         {attachedInWords(terms)}
       </p>

@@ -22,7 +22,7 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
   const [created, amended, proposed] = [load.count("new"), load.count("changed"), load.count("proposed")];
   const meanwhile = load.count("unchanged") + load.count("outdated") + load.count("cancelled");
   const done = created + amended + proposed + meanwhile;
-  const counts = { created, amended, proposed, "passed over": passedOver + meanwhile };
+  const counts = { created, amended, proposed, skipped: passedOver + meanwhile };
   const summary = Object.entries(counts).flatMap(([what, count]) =>
     count > 0 ? [`${count.toLocaleString()} ${what}`] : [],
   );
@@ -39,17 +39,17 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
           <progress max={agreed.length} value={done} />
         </label>
       )}
-      {!isDone && <p class="quiet">You can look at other screens meanwhile. Do not close the page.</p>}
+      {!isDone && <p class="quiet">You can use other screens while this runs. Do not close the page.</p>}
       {isDone && summary.length > 0 && <Notice {...(!error && { tone: "good" })}>{summary.join(", ")}.</Notice>}
       {proposed > 0 && (
         <Notice tone="warn">
-          What is proposed is not on the ledger until the others have signed.{" "}
+          Proposed records are not on the ledger until the others have signed.{" "}
           <a href={href("inbox", "yours")}>See who is missing</a>
         </Notice>
       )}
       {error && (
         <Notice tone="bad">
-          {error.message.replace(/\.?$/, ".")} Compare the rows again: what is on the ledger is passed over.
+          {error.message.replace(/\.?$/, ".")} Compare the rows again: those already on the ledger will be skipped.
         </Notice>
       )}
       {isDone && !error && proposed === 0 && (
@@ -79,7 +79,7 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
       )}
       {isDone && (
         <div class="row">
-          <button onClick={end}>{error ? "Compare again" : "Submit others"}</button>
+          <button onClick={end}>{error ? "Compare again" : "Submit more"}</button>
           {!sheet.privateTo && <a href={href("records", sheet.type)}>All records of this type</a>}
         </div>
       )}

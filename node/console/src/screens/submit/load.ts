@@ -11,7 +11,7 @@ import type { Plan } from "./plan.js";
 import { type Sheet, type Verdict, optionsOf, recordsOf } from "./sheet.js";
 import { UnloadGuard } from "./unload-guard.js";
 
-const OVERTAKEN = "Somebody changed some of these records after you had seen them. These were not touched";
+const OVERTAKEN = "Some records changed after you reviewed them, and were not amended";
 
 export class Load extends Observable {
   /** One for the new rows, and one for those that differ. */

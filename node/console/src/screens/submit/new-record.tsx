@@ -68,7 +68,9 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
     }
     if (name !== null && (status === "refused" ? changes.length > 0 : status !== "new")) {
       setTaken(href("record", type.name, name, ...holdersOf(sheet, owner)));
-      throw new BadFields(new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record has this key already."]]));
+      throw new BadFields(
+        new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record with this key already exists."]]),
+      );
     }
     checkVerdict(type, value as Fields, verdict);
     const loading = await sendKeyed({ sheet, type, agreed: [verdict], plan: planOf(setsOf([verdict])), terms });
@@ -95,7 +97,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
           const value = await recordIn(shape, written, rulesOf(type, terms));
           await (type?.keyed ? submitKeyed(type, value) : submitPlain(value));
         }}
-        beside={taken && <a href={taken}>Open the record that has this key</a>}
+        beside={taken && <a href={taken}>Open the existing record</a>}
       >
         {doubt && (
           <label class="check">
@@ -104,7 +106,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
               checked={doubt.isConfirmed}
               onChange={() => setDoubt({ ...doubt, isConfirmed: !doubt.isConfirmed })}
             />
-            The key is correct: make a new record
+            The key is correct: create a new record
           </label>
         )}
         {type?.policy && (

@@ -22,7 +22,7 @@ interface OutcomesProps {
 
 export function Outcomes({ of: outcomes, only, show }: OutcomesProps) {
   return (
-    <div class="verdicts" role="group" aria-label="Verdict">
+    <div class="verdicts" role="group" aria-label="Comparison">
       {OUTCOMES.map((outcome) => {
         const count = outcomes.filter((one) => one === outcome).length;
         return (

@@ -53,7 +53,7 @@ export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
     setAllThere(runs === "there");
     if (typeof runs === "object") begin(runs);
   };
-  const unsure = parties.state === "ready" ? undefined : "The node has not said yet who must sign.";
+  const unsure = parties.state === "ready" ? undefined : "Checking who must sign …";
   const problem = problemOf(batch, terms) ?? unsure ?? plan.problem;
   return (
     <>
@@ -68,10 +68,10 @@ export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
           {batch.isReading && "Reading … "}
           {counted(batch.good, "record")} ready
         </span>
-        {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with faults</Mark>}
+        {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with errors</Mark>}
         {problem !== undefined && <span class="quiet small">{problem}</span>}
         <Action class="main" disabled={problem !== undefined || batch.isReading} run={submit}>
-          {plan.sets.length > 0 ? "Sign, and ask the others" : "Sign and submit"}
+          {plan.sets.length > 0 ? "Sign and propose" : "Sign and submit"}
         </Action>
       </div>
     </>
@@ -81,8 +81,8 @@ export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
 /** Why the records cannot be submitted yet. */
 function problemOf({ bad, good }: Batch, terms: Terms): string | undefined {
   const { attachments = [] } = terms;
-  if (bad > 0) return "Correct the faults, leave these records out, or drop the file again.";
-  if (good === 0) return "There is no record.";
+  if (bad > 0) return "Correct the errors, skip these records, or drop the file again.";
+  if (good === 0) return "There are no records.";
   if (attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
   return undefined;
 }

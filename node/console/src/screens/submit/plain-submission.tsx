@@ -83,12 +83,12 @@ function Preview({ records, alone, plan, terms, warning, leftOut, changed, ...sh
   const { recordType, privateTo, keepForMs } = terms;
   const holders = [...new Set([own, ...(privateTo ?? [])])].join(", ");
   const each =
-    alone < records.length ? "Each record that needs nobody else" : alone === 1 ? "The record" : "Each record";
+    alone < records.length ? "Each record that needs no other signature" : alone === 1 ? "The record" : "Each record";
   const ofType = recordType === undefined ? "" : ` of the type ${recordType}`;
   return (
     <>
       <p>
-        {alone > 0 && `${each} becomes a transaction${ofType}, which stays on the ledger for ever. `}
+        {alone > 0 && `${each} becomes a transaction${ofType}, which stays on the ledger permanently. `}
         {privateTo ? `Only ${holders} can read the record.` : "All members can read it."}
         {keepForMs !== undefined && ` They destroy it after ${keepForMs / 86_400_000} days.`}
         {attachedInWords(terms)}
@@ -97,12 +97,11 @@ function Preview({ records, alone, plan, terms, warning, leftOut, changed, ...sh
       {warning !== undefined && <Notice tone="warn">{warning}</Notice>}
       {changed > 0 && (
         <Notice tone="warn">
-          {counted(changed, "record")} of the interrupted submission {changed === 1 ? "is" : "are"} on the ledger, and
-          not found among these. If you corrected rows in this page then, leave them out now. Otherwise they get onto
-          the ledger twice.
+          {counted(changed, "record")} of the interrupted submission {changed === 1 ? "is" : "are"} on the ledger, but
+          not among these records. If you corrected rows on this page last time, skip them now to avoid duplicates.
         </Notice>
       )}
-      {leftOut > 0 && <p>{counted(leftOut, "other record")} of them left out, because they are on the ledger.</p>}
+      {leftOut > 0 && <p>{counted(leftOut, "other record")} skipped: already on the ledger.</p>}
       <p class="quiet">
         You sign {records.length === 1 ? "this record" : `all of these ${counted(records.length, "record")}`}:
       </p>
@@ -118,7 +117,7 @@ export function warningOf(duplicates: Duplicates | undefined, all: number): stri
   const [were, them, theyAre] = count === 1 ? ["was", "it", "it is"] : ["were", "them", "they are"];
   const which = all === 1 ? "This record" : `${count === all ? "All" : count.toLocaleString()} of these records`;
   return (
-    `${which} ${were} submitted from this browser already, the last time on ${new Date(time).toLocaleString()}. ` +
+    `${which} ${were} submitted from this browser already, most recently on ${new Date(time).toLocaleString()}. ` +
     `If you submit ${them} again, ${theyAre} on the ledger twice.`
   );
 }

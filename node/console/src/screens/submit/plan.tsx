@@ -44,7 +44,7 @@ export function usePlanner(
   // The client leaves a private record half of its time on the ledger.
   const lifetimeMs = Math.min(days * DAY_MS, (keepForMs ?? Infinity) / 2);
   const problem = [
-    !(days >= 1 && days <= MAX_DAYS) && `A proposal waits from 1 to ${MAX_DAYS} days.`,
+    !(days >= 1 && days <= MAX_DAYS) && `Allow 1 to ${MAX_DAYS} days for signing.`,
     privateTo && !hasRules && "Others must sign these private records. That needs version 3 of the rules.",
   ].find((text) => typeof text === "string");
   const options = { per: privateTo ? "row" : chosen.per, lifetimeMs };
@@ -72,7 +72,7 @@ export function PlanChoice({ plan, isPrivate, chosen, choose }: PlanChoiceProps)
               onChange={({ currentTarget: { value } }) => choose({ ...chosen, per: value as Per })}
             >
               <option value="parties">each set of parties: they sign all of it, or nothing</option>
-              <option value="row">each record: they can leave single ones out</option>
+              <option value="row">each record: they can sign each separately</option>
             </select>
           </label>
         )}
@@ -116,7 +116,7 @@ export function PlanView({ of: { sets, options } }: { readonly of: Plan }) {
         ))}
       </ul>
       {!isEach && sets.some(({ count }) => count > MANY) && (
-        <p class="quiet small">One that is too large for a transaction is cut into several.</p>
+        <p class="quiet small">A proposal that is too large for one transaction is split.</p>
       )}
     </div>
   );

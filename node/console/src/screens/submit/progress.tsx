@@ -30,13 +30,13 @@ export function Progress({ run, next }: ProgressProps) {
           of {count.toLocaleString()} {count === 1 ? "record" : "records"} committed
           <progress max={count} value={committed.length} />
         </label>
-        {!isDone && <p class="quiet">You can look at other screens meanwhile. Do not close the page.</p>}
+        {!isDone && <p class="quiet">You can use other screens while this runs. Do not close the page.</p>}
         {isDone && committed.length === count && <Notice tone="good">All of them are on the ledger.</Notice>}
         {isDone && lost.length > 0 && (
           <div class="notice warn row" role="alert">
             <span>
-              No answer came about {lost.length.toLocaleString()}. They may be committed all the same, so do not submit
-              them again.
+              No response for {lost.length.toLocaleString()} of the records. They may still be committed, so do not
+              submit them again.
             </span>
             <button onClick={() => run.wait()}>Ask again</button>
           </div>
@@ -44,7 +44,7 @@ export function Progress({ run, next }: ProgressProps) {
         {refused.length > 0 && <Refusals run={run} next={next} />}
         {isDone && lost.length === 0 && (
           <div class="row">
-            <button onClick={() => next([])}>Submit others</button>
+            <button onClick={() => next([])}>Submit more</button>
             {committed.length > 0 && <button onClick={() => saveList(committed)}>Save the list (CSV)</button>}
           </div>
         )}

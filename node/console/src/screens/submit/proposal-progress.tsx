@@ -21,7 +21,7 @@ export function ProposalProgress({ run, again }: ProposalProgressProps) {
           of {counted(total, "proposal")} made
           <progress max={total} value={done} />
         </label>
-        <p class="quiet">You can look at other screens meanwhile. Do not close the page.</p>
+        <p class="quiet">You can use other screens while this runs. Do not close the page.</p>
       </section>
     );
   }
@@ -31,7 +31,7 @@ export function ProposalProgress({ run, again }: ProposalProgressProps) {
     <section class="card" aria-label="Proposals made">
       {made.length > 0 && (
         <Notice tone="good">
-          You made {counted(made.length, "proposal")}. Nothing of that is on the ledger until the others have signed.{" "}
+          You made {counted(made.length, "proposal")}. The records are not on the ledger until the others have signed.{" "}
           <a href={href("inbox", (made.length === 1 && made[0]?.id) || "yours")}>See who is missing</a>
         </Notice>
       )}

@@ -91,14 +91,11 @@ export class ReaderUnavailable extends Error {}
 async function fetched(): Promise<WebAssembly.Module> {
   // It stands beside this file.
   const response = await fetch(new URL("./reader.wasm", import.meta.url)).catch((cause: unknown) => {
-    throw new ReaderUnavailable(
-      "This node does not answer, so no file can be read. It is read when the node answers.",
-      {
-        cause,
-      },
-    );
+    throw new ReaderUnavailable("The node is not responding. The file will be read when it responds.", {
+      cause,
+    });
   });
-  if (!response.ok) throw new ReaderUnavailable(`the reader of files cannot be loaded: HTTP status ${response.status}`);
+  if (!response.ok) throw new ReaderUnavailable(`the file reader cannot be loaded: HTTP status ${response.status}`);
   return WebAssembly.compile(await response.arrayBuffer());
 }
 
@@ -178,6 +175,6 @@ export class Reader {
 /** What dependencies have for other uses. Nothing calls it. */
 function needless(name: string): () => never {
   return () => {
-    throw new Error(`the reader of files asked for ${name}, which it does not need`);
+    throw new Error(`the file reader asked for ${name}, which it does not need`);
   };
 }

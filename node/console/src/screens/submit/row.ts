@@ -103,7 +103,7 @@ export function fieldAt(fields: readonly RecordField[], steps: readonly string[]
 export function refusalOf(columns: readonly Column[], [name, text]: readonly [column: string, text: string]): string {
   const { kind = "number" } = columns.find((column) => column.name === name) ?? {};
   // The file may write numbers in another way than people do here.
-  const otherwise = kind === "number" ? "may mean two numbers. Write it like 1234.5" : "does not fit this field";
+  const otherwise = kind === "number" ? "is ambiguous. Write it like 1234.5" : "does not fit this field";
   return `${name}: ${typedCell(kind, text).wrong ?? `“${text}” ${otherwise}`}`;
 }
 

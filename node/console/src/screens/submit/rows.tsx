@@ -72,8 +72,8 @@ export function Rows({ batch, fields, verdicts }: RowsProps) {
         <table class="record-table">
           <thead>
             <tr>
-              <th>Place</th>
-              <th>{verdicts ? "Verdict" : <span class="unseen">State</span>}</th>
+              <th>Position</th>
+              <th>{verdicts ? "Comparison" : <span class="unseen">State</span>}</th>
               {columns?.map((column) => (
                 <th key={column.name} class={classOf(column)}>
                   <bdi>{visible(fieldAt(fields, pathOf(column)).title)}</bdi>
@@ -148,7 +148,7 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
   };
   const leaveOut = (
     <button class="plain" onClick={() => change(() => batch.leaveOut(at, !isLeftOut))}>
-      {isLeftOut ? "Take in again" : "Leave out"}
+      {isLeftOut ? "Include" : "Skip"}
     </button>
   );
   return (

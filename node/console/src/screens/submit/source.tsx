@@ -39,7 +39,7 @@ export function DropZone({ batch, hint }: DropZoneProps) {
       {asked && (
         <Question
           title={`Read ${asked.name}?`}
-          text="It takes the place of the records below. What you changed there is lost."
+          text="It replaces the records below, and your corrections will be lost."
           button="Read the file"
           answer={(isYes) => {
             setAsked(undefined);
@@ -65,10 +65,10 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
       {refusal && <Refusal of={refusal} />}
       {batch.isWithoutRecords && (
         <Notice tone="warn">
-          {file.name}: there is no record in it.{" "}
+          {file.name} contains no records.{" "}
           {batch.columns.length > 0
-            ? "It has a heading, and no row below it. Add rows to the file, or choose another one."
-            : "Look whether it is the right file and was saved, or choose another one."}
+            ? "It has only a header row. Add rows to the file, or choose another one."
+            : "Check that it is the right file and was saved, or choose another one."}
         </Notice>
       )}
       {notes.length > 0 && (
@@ -116,14 +116,14 @@ function Refusal({ of: refusal }: { readonly of: Error }) {
 
 /** The choices, by the flags of the command line, which the reader names. */
 const CHOICES = {
-  map: { label: "Fields of columns", hint: "Weight=kg, Remark=" },
-  dates: { label: "Order of dates", hint: "dmy, mdy or ymd" },
-  "utc-offset": { label: "Zone of times", hint: "+01:00, or Z for UTC" },
-  decimal: { label: "Decimal sign", hint: "point or comma" },
-  number: { label: "Columns of numbers", hint: "price, volume" },
-  text: { label: "Columns of text", hint: "lot, account" },
-  rows: { label: "Rows", hint: "3-562, or 3- for all from there on" },
-  names: { label: "Names of columns", hint: "date, lot, price" },
+  map: { label: "Column mapping", hint: "Weight=kg, Remark=" },
+  dates: { label: "Date order", hint: "dmy, mdy or ymd" },
+  "utc-offset": { label: "Time zone", hint: "+01:00, or Z for UTC" },
+  decimal: { label: "Decimal separator", hint: "point or comma" },
+  number: { label: "Number columns", hint: "price, volume" },
+  text: { label: "Text columns", hint: "lot, account" },
+  rows: { label: "Rows", hint: "3-562, or 3- for row 3 onwards" },
+  names: { label: "Column names", hint: "date, lot, price" },
   sheet: { label: "Sheet", hint: "Trades" },
   separator: { label: "Separator", hint: "; or tab" },
   encoding: { label: "Encoding", hint: "windows-1252" },
@@ -172,7 +172,7 @@ function Choices({ read }: { readonly read: (reading: Reading) => void }) {
       </div>
       <div class="row">
         <button>Read it again</button>
-        <span class="quiet small">What you leave empty is found out.</span>
+        <span class="quiet small">Empty settings are detected automatically.</span>
       </div>
     </form>
   );

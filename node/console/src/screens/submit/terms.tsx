@@ -94,7 +94,7 @@ function PrivateTerms({ terms, choose }: TermsProps) {
       </fieldset>
       <div class="columns">
         <label>
-          Destroyed after so many days (empty: never)
+          Days until destroyed (empty: never)
           <input
             type="number"
             min="1"
@@ -123,7 +123,7 @@ export function AttachmentChoice({
       <div class="row">
         {attachments.map(({ name }) => name).join(", ")}
         <button type="button" onClick={() => choose({ attachments: undefined })}>
-          Choose others
+          Choose other files
         </button>
       </div>
     </fieldset>
@@ -142,7 +142,7 @@ export function AttachmentChoice({
 /** Says which files are signed with a record. Empty if there are none. */
 export function attachedInWords({ privateTo, attachments = [] }: Terms): string {
   const files = attachments.map(({ name, size }) => `${visible(name)} (${sizeInWords(size)})`).join(", ");
-  return files && ` Attached${privateTo ? "" : ", for all members and for ever"}: ${files}.`;
+  return files && ` Attached${privateTo ? "" : " permanently, for all members"}: ${files}.`;
 }
 
 /** What records of a type must satisfy on these terms. */

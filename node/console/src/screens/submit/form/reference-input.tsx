@@ -61,8 +61,8 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
     isOpen && answer.state === "failed"
       ? answer.error.message
       : found?.records.length === 0
-        ? "No key begins so."
-        : found && found.records.length > OFFERED && "There are more. Type on.";
+        ? "No matching keys."
+        : found && found.records.length > OFFERED && "Keep typing to narrow the list.";
   return (
     <div class="combobox">
       <input

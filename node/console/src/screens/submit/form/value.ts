@@ -29,7 +29,7 @@ export function isEmpty(written: FormValue | undefined): boolean {
   return Array.isArray(written) ? written.every(isBlank) : Object.values(written).every(isEmpty);
 }
 
-/** Whether a row of a list is passed over. */
+/** Whether a row of a list is skipped. */
 export const isBlank = (row: FormValue) => typeof row === "string" && row.trim() === "";
 
 /** The rows of a list, and the members of a group. There are none at first. */

@@ -565,3 +565,34 @@ fn manual_pages_are_short() {
     let long: Vec<_> = counted.filter(|(_, words)| *words > PAGE_WORDS).collect();
     assert!(long.is_empty(), "more than {PAGE_WORDS} words: {long:#?}");
 }
+
+#[test]
+fn manual_uses_standard_terms() {
+    let retired = [
+        ("pass over", "skip"),
+        ("passed over", "skipped"),
+        ("passes over", "skips"),
+        ("goes on", "continues"),
+        ("mend", "repair"),
+        ("mends", "repairs"),
+        ("anew", "again"),
+        ("for ever", "permanently"),
+        ("patience", "timeout"),
+        ("door", "sign-in page"),
+        ("node's word", "unverified"),
+        ("rule of blocks", "block validity rule"),
+    ];
+    let mut found = Vec::new();
+    for (page, text) in pages().into_iter().filter(|(_, text)| !text.starts_with("<!-- Generated")) {
+        // Code and quoted output are exempt: released names and messages cannot change.
+        let prose = text.split('`').step_by(2).flat_map(str::split_whitespace);
+        let words: Vec<_> = prose.map(|word| word.trim_matches(|letter: char| !letter.is_alphanumeric())).collect();
+        let prose = format!(" {} ", words.join(" ").to_lowercase());
+        for (phrase, standard) in retired {
+            if prose.contains(&format!(" {phrase} ")) {
+                found.push(format!("{}: write '{standard}', not '{phrase}'", page.display()));
+            }
+        }
+    }
+    assert!(found.is_empty(), "{found:#?}");
+}

@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type ScreenProps, usePath } from "./browser/router.js";
 import { Connection } from "./frame/connection.js";
 import { ErrorBoundary } from "./frame/error-boundary.js";
-import { GuestNotice } from "./frame/guest.js";
+import { ForeignNodeNotice } from "./frame/foreign-node.js";
 import { InterruptionNotice } from "./frame/interruption.js";
 import { LagNotice } from "./frame/lag.js";
 import { Menu, type Section } from "./frame/menu.js";
@@ -22,7 +22,7 @@ import { Inbox } from "./screens/inbox/screen.js";
 import { YourKey } from "./screens/key/screen.js";
 import { LedgerScreen } from "./screens/ledger/screen.js";
 import { Members } from "./screens/members/screen.js";
-import { Operation } from "./screens/operation/screen.js";
+import { Maintenance } from "./screens/maintenance/screen.js";
 import { Overview } from "./screens/overview/screen.js";
 import { Policies } from "./screens/policies/screen.js";
 import { RecordScreen } from "./screens/record/screen.js";
@@ -32,8 +32,8 @@ import { SearchField } from "./screens/search/field.js";
 import { Search } from "./screens/search/screen.js";
 import { Submit } from "./screens/submit/screen.js";
 import { Transaction } from "./screens/transaction/screen.js";
-import { Door } from "./sign-in/door.js";
-import { useEntrance } from "./sign-in/entrance.js";
+import { SignInPage } from "./sign-in/page.js";
+import { useSignInFlow } from "./sign-in/flow.js";
 import { PasskeyOffer } from "./sign-in/passkey-offer.js";
 import { SigningProvider } from "./signing/provider.js";
 import { useResource } from "./ui/load.js";
@@ -67,8 +67,8 @@ const SCREENS: Readonly<Record<string, Screen>> = {
   contracts: { title: "Contracts", screen: Contracts },
   key: { title: "Your key", screen: YourKey },
   operation: {
-    title: "Operation",
-    screen: Operation,
+    title: "Maintenance",
+    screen: Maintenance,
     isFor: (session) => hasRole(session, "admin") && !session.isSignedIn,
     isEarly: true,
   },
@@ -84,14 +84,14 @@ const MENU: readonly (readonly [Section, readonly string[]])[] = [
 /** For addresses that name no screen, and at first. */
 const UNKNOWN: Screen = { title: "Home", screen: Home, below: "home", isEarly: true };
 
-/** Between two questions for the node's status. The overview must name a node that is gone at once. */
+/** The polling interval for the node's status. The overview must name a node that is gone at once. */
 const STATUS_PAUSE_MS = { overview: 1000, others: 5000 };
 
 export function App() {
-  const [stage, again, arrive] = useEntrance();
+  const [stage, again, signInWith] = useSignInFlow();
   if (stage.state === "ready") {
     const { value } = stage;
-    if (value.at !== "inside") return <Door stage={value} arrive={arrive} />;
+    if (value.at !== "signed-in") return <SignInPage stage={value} signInWith={signInWith} />;
     return <Frame session={value.session} isByLink={value.isByLink} />;
   }
   return (
@@ -114,7 +114,7 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
   const opened = useRef(address);
   useLayoutEffect(() => {
     document.title = `${title} · minidlt`;
-    // So that keyboards and screen readers go on there. At first they begin at the top. At once: later, it would take the
+    // So that keyboards and screen readers continue there. At first they begin at the top. At once: later, it would take the
     // focus from somebody who types already.
     if (opened.current !== address) place.current?.focus({ preventScroll: true });
   }, [title, address]);
@@ -141,7 +141,7 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
       >
         <SigningProvider>
           <button class="skip" onClick={() => place.current?.focus()}>
-            Skip the menu
+            Skip to content
           </button>
           <div class="frame">
             <Menu links={links} type={type} title={(SCREENS[below] ?? UNKNOWN).title} who={session.me.identity} />
@@ -149,12 +149,12 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
               <SearchField text={name === "search" ? path.join("/") : ""} />
               {/* The overview tells it itself. */}
               {Component !== Overview && <Connection />}
-              <GuestNotice />
+              <ForeignNodeNotice />
               <LagNotice />
               <InterruptionNotice />
               {isByLink && <PasskeyOffer />}
               {isFor?.(session) === false ? (
-                <NotForYou title={title} needsCertificate={Component === Operation && session.isSignedIn} />
+                <AccessDenied title={title} needsCertificate={Component === Maintenance && session.isSignedIn} />
               ) : isEarly || genesis.state === "ready" ? (
                 <ErrorBoundary key={name}>
                   <Component path={path} />
@@ -202,14 +202,14 @@ function Providers(given: {
   );
 }
 
-function NotForYou({ title, needsCertificate }: { readonly title: string; readonly needsCertificate: boolean }) {
+function AccessDenied({ title, needsCertificate }: { readonly title: string; readonly needsCertificate: boolean }) {
   return (
     <>
       <h1>{title}</h1>
       <Notice>
         {needsCertificate
-          ? "Administering a node needs a certificate. Open the address of its API with yours."
-          : "Your roles do not allow anything here. An administrator of your organisation can give you others."}
+          ? "Administering a node requires a client certificate. Open the node’s API address with your certificate."
+          : "You do not have access to this page. Ask an administrator of your organisation for the required role."}
       </Notice>
     </>
   );

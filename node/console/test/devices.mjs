@@ -114,7 +114,7 @@ export async function invite(admin, name, displayName = "") {
   await button(admin, "Invite a person").click();
   await admin.getByLabel("User name").fill(name);
   await admin.getByLabel("Display name").fill(displayName);
-  await button(admin, "Make the link").click();
+  await button(admin, "Create the link").click();
   const link = await linkOn(admin);
   await admin.getByRole("region", { name: "The link for" }).getByRole("button", { name: "Close" }).click();
   return link;

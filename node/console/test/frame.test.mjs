@@ -17,7 +17,7 @@ describe("the frame", { skip }, () => {
 
   test("leads everywhere on a phone, and says where one is", async () => {
     const page = await open(browser, directory, "overview", { viewport: { width: 390, height: 800 } });
-    const menu = page.getByRole("button", { name: "Menu, now at" });
+    const menu = page.getByRole("button", { name: "Menu, current page:" });
     assert.match(await menu.innerText(), /Overview/);
     assert.equal(await page.getByRole("link", { name: "Contracts" }).isVisible(), false);
     await menu.click();
@@ -30,7 +30,7 @@ describe("the frame", { skip }, () => {
     await page.getByRole("link", { name: "Contracts" }).waitFor({ state: "hidden" });
     assert.match(await menu.innerText(), /Contracts/);
     await page.evaluate(() => (location.hash = "#/nodes"));
-    await page.getByRole("button", { name: "Menu, now at Members" }).waitFor();
+    await page.getByRole("button", { name: "Menu, current page: Members" }).waitFor();
     await shut(page);
   });
 
@@ -48,8 +48,8 @@ describe("the frame", { skip }, () => {
 
   test("hides from a trader what is for admins", async () => {
     const page = await open(browser, beside("trader"), "operation");
-    await page.getByText("Your roles do not allow anything here.").waitFor();
-    assert.equal(await page.getByRole("link", { name: "Operation" }).count(), 0);
+    await page.getByText("You do not have access to this page.").waitFor();
+    assert.equal(await page.getByRole("link", { name: "Maintenance" }).count(), 0);
     assert.equal(await page.getByRole("link", { name: "Submit" }).count(), 1);
     assert.deepEqual(faultsOf(page), []);
     await shut(page);
@@ -64,7 +64,7 @@ describe("the frame", { skip }, () => {
       await route.continue();
     });
     await page.reload();
-    await page.getByText(/^The network commits/).waitFor();
+    await page.getByText(/^The network is running/).waitFor();
     await page.getByRole("link", { name: "Policies" }).click();
     await page.getByText("Loading").waitFor();
     goOn();
@@ -102,7 +102,7 @@ describe("the frame", { skip }, () => {
     const page = await open(browser, directory, "overview");
     await page.route("**/v1/activity", (route) => route.fulfill({ json: { every_s: 30, samples: [null] } }));
     await page.reload();
-    await page.getByText("This screen cannot be shown").waitFor();
+    await page.getByText("This page cannot be shown").waitFor();
     await page.getByRole("link", { name: "Policies" }).click();
     await page.getByRole("heading", { name: "Policies", exact: true }).waitFor();
     assert.equal(await page.locator("main").count(), 1);

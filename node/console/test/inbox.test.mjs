@@ -106,7 +106,7 @@ describe("proposals", { skip }, () => {
     await look(inbox, "review");
     // One ends while the person reads.
     await ledger.withdraw(of(0).id);
-    await inbox.getByRole("link", { name: "Waits for you 51", includeHidden: true }).waitFor();
+    await inbox.getByRole("link", { name: "Waiting for you 51", includeHidden: true }).waitFor();
     await sign(inbox, SELLER);
     await inbox.getByText("You have signed 50 proposals.").waitFor();
     await inbox.getByRole("alert").getByText(of(0).id.slice(0, 12)).waitFor();

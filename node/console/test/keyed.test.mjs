@@ -188,7 +188,7 @@ describe("records with a key", { skip }, () => {
     const page = await people.show("trader", `transaction/${first.transaction}`);
     await page.getByRole("heading", { name: `Create 300 records of type ${LOT}` }).waitFor();
     const receipt = part(page, "Receipt");
-    await receipt.getByText("This receipt holds").waitFor();
+    await receipt.getByText("This receipt is valid").waitFor();
     await receipt.getByText("3 of its 300 revisions are superseded.").waitFor();
     await receipt.getByText("L-0300@Org01 is superseded by revision 2, which cancels it.").waitFor();
     await look(page, "superseded");
@@ -276,7 +276,7 @@ describe("records with a key", { skip }, () => {
       .getByText(`Create the secret that hides the keys of private ${LOT} records of Org01 and Org03`)
       .waitFor();
     await people.show("trader", `transaction/${first}`);
-    const disclosure = part(page, "Prove single fields");
+    const disclosure = part(page, "Prove selected fields");
     await disclosure.getByRole("checkbox").first().check();
     await disclosure.getByRole("button", { name: "Download proof" }).click();
     await disclosure.getByText("This revision is superseded.").waitFor();
@@ -285,8 +285,8 @@ describe("records with a key", { skip }, () => {
     await part(page, "Receipt").getByRole("listitem").filter({ hasText: "P-1" }).getByRole("link").click();
     await part(page, "History").getByRole("link", { name: "Revision 2" }).click();
     await page.getByRole("heading", { name: `Amend a private ${LOT} of Org01 and Org03: revision 2` }).waitFor();
-    await page.getByText("For ever, with all its revisions, at all holders.").waitFor();
-    await page.getByText("This receipt holds").waitFor();
+    await page.getByText("and all its revisions from all holders.").waitFor();
+    await page.getByText("This receipt is valid").waitFor();
     await look(page, "private");
   });
 
@@ -298,8 +298,8 @@ describe("records with a key", { skip }, () => {
     await type.getByText("Each organisation has its own keys.").waitFor();
 
     await people.show("admin", `record-types/${SHIPMENT}`);
-    await type.getByText("packed → received, with which note may change").waitFor();
-    await type.getByText(`lots names records of type ${LOT}`).waitFor();
+    await type.getByText("packed → received, which may also change note").waitFor();
+    await type.getByText(`lots refers to records of type ${LOT}`).waitFor();
     await look(page, "type");
     const dialog = page.getByRole("dialog");
     await page.getByRole("button", { name: "Suspend" }).click();
@@ -307,7 +307,7 @@ describe("records with a key", { skip }, () => {
     await dialog.getByRole("button", { name: "Cancel" }).click();
     await page.getByRole("button", { name: "Change" }).click();
     await page.getByRole("button", { name: "Add a field" }).click();
-    await page.getByLabel("Name of the field").last().fill("carrier");
+    await page.getByLabel("Field name").last().fill("carrier");
     await look(page, "form");
     await page.getByRole("form").getByRole("button", { name: "Change" }).click();
     await sign(page, "admin");

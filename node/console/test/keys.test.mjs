@@ -57,8 +57,8 @@ test("no key is taken or made at another organisation's node, or before the node
   const [early, guest] = [1, 2].map(() => new Keyring({ identity, user: { public_key: parseKey(pem).publicKey } }));
   await guest.locate("Org02");
   for (const keys of [early, guest]) {
-    await assert.rejects(keys.open(new File([pem], "user.key")), /Sign only at a node of Org01/);
-    await assert.rejects(keys.make(), /Sign only at a node of Org01/);
+    await assert.rejects(keys.open(new File([pem], "user.key")), /sign only on a node of Org01/);
+    await assert.rejects(keys.make(), /sign only on a node of Org01/);
   }
 });
 
@@ -96,8 +96,8 @@ test("many signatures take one touch, and a sealed key counts only if the ledger
     async () => async () => sealed.shift(),
   );
   await keys.locate("Org01");
-  await assert.rejects(keys.keep(other), /not the key that the ledger has/);
-  await assert.rejects(keys.sign(message), /not the key that the ledger has/);
+  await assert.rejects(keys.keep(other), /not the registered key/);
+  await assert.rejects(keys.sign(message), /not the registered key/);
   const signatures = await Promise.all(Array.from({ length: 100 }, () => keys.sign(message)));
   assert.ok(signatures.every((signature) => verify(null, message, own, signature)));
 });

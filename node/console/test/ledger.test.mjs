@@ -80,7 +80,7 @@ describe("the console", { skip }, () => {
         // The blocks stand still under a pointer.
         await page.mouse.move(0, 0);
         await newest.getByRole("link", { name: `Block ${height + 1} empty` }).click();
-        await page.getByText(`It is there to confirm the results of block ${height}`).waitFor();
+        await page.getByText(`It confirms the results of block ${height}`).waitFor();
         await page.getByRole("link", { name: "Remove block" }).waitFor();
         assert.equal(await page.getByText("Nothing was found").count(), 0);
         assert.deepEqual(await violations(page), []);
@@ -108,25 +108,25 @@ describe("the console", { skip }, () => {
       let address;
       await on(own, async (page) => {
         await search(page, `run = ${run}, price >= 27, price < 30`);
-        await page.getByText("That is all: 2 transactions.").waitFor();
+        await page.getByText("End of results: 2 transactions.").waitFor();
         address = new URL(page.url()).hash.slice(2);
         await page.getByRole("link", { name: "Remove price < 30" }).click();
-        await page.getByText("That is all: 3 transactions.").waitFor();
+        await page.getByText("End of results: 3 transactions.").waitFor();
         await search(page, "text = 28");
         await page.getByText("Nothing was found").waitFor();
         await search(page, "a = 1, b = 1, c = 1, d = 1, e = 1, f = 1");
-        await page.getByText("There may be 8 conditions at most").waitFor();
+        await page.getByText("at most 8 conditions").waitFor();
         await search(page, "price != 3");
         await page.getByRole("link", { name: "price < 3" }).waitFor();
         await page.getByRole("link", { name: "Remove all" }).click();
-        await page.getByRole("list", { name: "What is searched for" }).waitFor({ state: "detached" });
+        await page.getByRole("list", { name: "Active filters" }).waitFor({ state: "detached" });
         await rows(page).first().waitFor();
         await page.getByRole("button", { name: "Author" }).click();
         await page.locator('th[aria-sort="descending"]').getByText("Author").waitFor();
-        await page.getByText(/(table are|found is) sorted/).waitFor();
+        await page.getByText(/(table are|results are) sorted/).waitFor();
       });
       await on(address, async (page) => {
-        await page.getByText("That is all: 2 transactions.").waitFor();
+        await page.getByText("End of results: 2 transactions.").waitFor();
         await page.getByRole("button", { name: "price" }).last().click();
         await page.locator('th[aria-sort="descending"]').getByText("price").waitFor();
         assert.match(await rows(page).first().innerText(), /27\.5/);
@@ -143,7 +143,7 @@ describe("the console", { skip }, () => {
         await page.getByLabel("Organisation").selectOption(ledger.user.identity.organisation);
         await page.getByLabel("From", { exact: true }).fill("2020-01-01T00:00");
         await page.getByRole("button", { name: "Search" }).click();
-        await page.getByText("That is all: 1 transaction.").waitFor();
+        await page.getByText("End of results: 1 transaction.").waitFor();
         assert.match(await rows(page).first().locator("a").first().getAttribute("href"), new RegExp(id));
         await page.getByLabel("Until", { exact: true }).fill("2020-01-02T00:00");
         await page.getByRole("button", { name: "Search" }).click();
@@ -158,9 +158,9 @@ describe("the console", { skip }, () => {
         await page.getByRole("heading", { name: `Block ${height}` }).waitFor();
         await rows(page).first().waitFor();
         await search(page, "Larkspur");
-        const question = page.getByText("In which field is “Larkspur”?");
+        const question = page.getByText("Which field contains “Larkspur”?");
         await question.waitFor();
-        await page.getByRole("link", { name: "Block before" }).click();
+        await page.getByRole("link", { name: "Previous block" }).click();
         await page.getByRole("heading", { name: `Block ${height - 1}` }).waitFor();
         assert.equal(await question.count(), 0, "it was asked elsewhere");
         await search(page, id.toUpperCase());
@@ -182,7 +182,7 @@ describe("the console", { skip }, () => {
           await route.fulfill({ response, json: isFirst ? { ...answer, transactions: [], next: "more" } : answer });
         });
         await page.evaluate((own) => (location.hash = `#/${own}/where/paged/eq/1`), own);
-        await page.getByText("That is all: 1 transaction.").waitFor();
+        await page.getByText("End of results: 1 transaction.").waitFor();
         assert.equal(asked, 2);
       });
     });
@@ -199,7 +199,7 @@ describe("the console", { skip }, () => {
       await on("overview", async (page) => {
         await page.route(/\/v1\/transactions\?.*colour/, refuse);
         await page.evaluate(() => (location.hash = "#/ledger/where/colour/eq/red"));
-        await page.getByText("This node has no index of it").waitFor();
+        await page.getByText("without an index").waitFor();
         await page.getByRole("link", { name: "Search only the last 24 hours" }).click();
         await page.waitForURL(/colour\/eq\/red\/since\//);
       });
@@ -223,7 +223,7 @@ describe("the console", { skip }, () => {
         assert.match(line, new RegExp(`^${height},\\d+,0,\\d{13},${id},.+,,ok,`));
         assert.ok(line.endsWith(`,ok,9007199254740993,"'=HYPERLINK(""x"")",-5,"a,b"`), line);
         assert.equal(end, "");
-        await page.getByLabel("All that the search finds").check();
+        await page.getByLabel("All search results").check();
         await page.getByLabel("JSON, for programs").check();
         const text = await downloaded(page, button);
         assert.match(text, /"count":9007199254740993\b/);
@@ -238,7 +238,7 @@ describe("the console", { skip }, () => {
       const { text } = await ledger.receipt(id);
       await on(`transaction/${id}`, async (page) => {
         await page.getByText("9007199254740993", { exact: true }).waitFor();
-        await page.getByText("This receipt holds").waitFor();
+        await page.getByText("This receipt is valid").waitFor();
         await page.getByText("That what it says is true").waitFor();
         const receipt = await downloaded(page, page.getByRole("button", { name: "Download receipt" }));
         const genesis = await downloaded(page, page.getByRole("button", { name: "Download genesis file" }));
@@ -254,7 +254,7 @@ describe("the console", { skip }, () => {
       t.after(() => rm(folder, { recursive: true }));
       const files = [];
       await on(`transaction/${id}`, async (page) => {
-        for (const text of ["Download page for auditors", "Download genesis file", "Download receipt"]) {
+        for (const text of ["Download verification page", "Download genesis file", "Download receipt"]) {
           const [download] = await Promise.all([page.waitForEvent("download"), page.getByText(text).click()]);
           files.push(join(folder, download.suggestedFilename()));
           await download.saveAs(files.at(-1));
@@ -266,7 +266,7 @@ describe("the console", { skip }, () => {
       const page = await browser.newPage({ offline: true });
       await page.goto(pathToFileURL(join(folder, "verify.html")).href);
       await page.getByLabel("Choose files").setInputFiles(files.slice(1));
-      await page.getByText("1 of 2 proofs hold.").waitFor();
+      await page.getByText("1 of 2 proofs are valid.").waitFor();
       assert.match(await page.locator("#results .good").innerText(), /"audited": 1/);
       await page.close();
     });
@@ -285,7 +285,7 @@ describe("the console", { skip }, () => {
         await page.evaluate((id) => (location.hash = `#/transaction/${id}`), id);
         await page.getByText("Waiting for the next block").waitFor();
         isReady = true;
-        await page.getByText("This receipt does not hold").waitFor();
+        await page.getByText("This receipt is invalid").waitFor();
       });
     });
 
@@ -302,10 +302,10 @@ describe("the console", { skip }, () => {
           return route.fulfill({ response });
         });
         await page.evaluate((id) => (location.hash = `#/transaction/${id}`), id);
-        await page.getByText("waits for a block").waitFor();
+        await page.getByText("waiting for a block").waitFor();
         isPending = false;
         await submit({ next: 1 });
-        await page.getByText("This receipt holds").waitFor();
+        await page.getByText("This receipt is valid").waitFor();
       });
     });
 
@@ -318,7 +318,7 @@ describe("the console", { skip }, () => {
           await route.fulfill({ response, json: { ...found, result: { status: "failed", reason: "out of fuel" } } });
         });
         await page.evaluate((id) => (location.hash = `#/transaction/${id}`), id);
-        await page.getByText("it changed nothing. The reason: out of fuel").waitFor();
+        await page.getByText("changed nothing. Reason: out of fuel").waitFor();
       });
     });
 
@@ -328,9 +328,9 @@ describe("the console", { skip }, () => {
       const { id } = await (await ledger.submit(record)).committed();
       const file = (content) => ({ name: "trades.openings.jsonl", mimeType: "", buffer: Buffer.from(content) });
       await on(`transaction/${id}`, async (page) => {
-        const input = page.getByLabel("File of openings");
+        const input = page.getByLabel("Openings file");
         await input.setInputFiles(file(lines.replace("Northwind", "Southwind")));
-        await page.getByText("does not fit").waitFor();
+        await page.getByText("does not match").waitFor();
         assert.equal(await page.getByText("Southwind Bank").count(), 0);
         await input.setInputFiles(file(lines));
         await page.getByText("This is the hash of: Northwind Bank").waitFor();
@@ -392,8 +392,8 @@ describe("the console", { skip }, () => {
         await page.getByRole("button", { name: "Share" }).click();
         await page.locator('dialog input[type="file"]').setInputFiles(await keyOf(directory));
         await page.getByRole("button", { name: "Sign", exact: true }).click();
-        const told = await page.getByText(/^Share private record .* done in block/).textContent();
-        const shared = Number(/done in block (\d+)/.exec(told)[1]);
+        const told = await page.getByText(/^Share private record .* committed in block/).textContent();
+        const shared = Number(/committed in block (\d+)/.exec(told)[1]);
         // The node of the others may be behind, and their page does not ask again.
         await reached(shared, user);
       });
@@ -435,7 +435,7 @@ describe("the console", { skip }, () => {
           const { height } = await (await ledger.send(await ledger.proposal(proposal), { endorsers })).committed();
           await reached(height, holder);
           await dialog.getByRole("button", { name: "Sign", exact: true }).click();
-          await dialog.getByText("it is on the ledger already").waitFor();
+          await dialog.getByText("is already on the ledger").waitFor();
         };
         await on(`inbox/${proposal}`, signLate, { user: holder });
         // The page does not ask again by itself.

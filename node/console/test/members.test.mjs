@@ -82,7 +82,7 @@ describe("members", { skip }, () => {
     await page.getByRole("link", { name: organisation }).click();
     await page.getByRole("region", { name: "History" }).getByText(joining).waitFor();
     await page.getByRole("button", { name: "Remove" }).click();
-    await page.getByText("This revokes its 1 user and 0 nodes for ever.").waitFor();
+    await page.getByText("This permanently revokes its 1 user and 0 nodes.").waitFor();
     await sign(page, "admin");
     await people.signInInbox(`Remove organisation ${organisation}`, "admin-Org02", "admin-Org03");
     await page.getByRole("region", { name: "Organisation" }).getByText("revoked").waitFor();
@@ -95,12 +95,12 @@ describe("members", { skip }, () => {
     const form = page.getByRole("form");
     await form.getByLabel("Name").fill(name);
     await form.getByLabel("Public key, as text").fill("02abc");
-    await form.getByText("This is no public key").waitFor();
+    await form.getByText("This is not a valid public key").waitFor();
     assert.ok(await form.getByRole("button", { name: "Enrol" }).isDisabled());
     await form.getByLabel("Public key, as text").fill(newKey());
     await form.getByRole("button", { name: "Enrol" }).click();
     await sign(page, "admin");
-    await page.getByText(/done in block \d+/).waitFor();
+    await page.getByText(/committed in block \d+/).waitFor();
 
     // A long name cuts nothing off.
     const size = page.viewportSize();
@@ -116,10 +116,10 @@ describe("members", { skip }, () => {
     await page.getByRole("form").getByRole("button", { name: "Change" }).click();
     await sign(page, "admin");
     const entry = page.getByRole("region", { name: "User" });
-    await entry.getByText("only reads").waitFor();
+    await entry.getByText("has read-only access").waitFor();
 
     await entry.getByRole("button", { name: "Suspend" }).click();
-    await page.getByRole("dialog").getByText("it can neither read nor submit nor sign").waitFor();
+    await page.getByRole("dialog").getByText("cannot read, submit or sign").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
     await entry.getByRole("button", { name: "Revoke" }).click();
     await sign(page, "admin");
@@ -133,10 +133,10 @@ describe("members", { skip }, () => {
   test("an admin gives a role of the network's own and a name, and asks for four eyes", async () => {
     const page = await people.show("admin", "users/trader@Org01");
     await page.getByRole("button", { name: "Change" }).click();
-    await page.getByLabel("Roles of the network's own").fill("treasurer");
+    await page.getByLabel("Custom roles").fill("treasurer");
     await page.getByRole("form").getByRole("button", { name: "Change" }).click();
     await sign(page, "admin");
-    await part(page, "User").getByText("only counts in policies").waitFor();
+    await part(page, "User").getByText("used only in policies").waitFor();
 
     const shown = part(page, "Shown as");
     await shown.getByLabel("Display name").fill("Jörg Müller");
@@ -146,12 +146,12 @@ describe("members", { skip }, () => {
     await shown.getByText("Jörg Müller").waitFor({ state: "detached" });
 
     await people.show("admin", "policies");
-    await page.getByRole("button", { name: "Set another policy" }).click();
+    await page.getByRole("button", { name: "Add a policy" }).click();
     const form = page.getByRole("form");
-    await form.getByLabel("Who counts").selectOption("One organisation");
+    await form.getByLabel("Required signers").selectOption("One organisation");
     await form.getByLabel("Role").selectOption("by a treasurer");
-    await form.getByLabel("Different people").selectOption("2 different people");
-    await form.getByText("Nobody could meet this").waitFor();
+    await form.getByLabel("Number of people").selectOption("2 different people");
+    await form.getByText("This policy cannot be satisfied").waitFor();
     const written = await form.getByLabel("Who has to sign, as JSON").inputValue();
     assert.deepEqual(JSON.parse(written), { organisation: "Org01", role: "treasurer", count: 2 });
   });
@@ -179,7 +179,7 @@ describe("members", { skip }, () => {
 
     await page.getByRole("link", { name: identity }).click();
     const entry = part(page, "Node");
-    await entry.getByText("it is not connected now").waitFor();
+    await entry.getByText("the node is not connected").waitFor();
     await entry.getByRole("button", { name: "Change" }).click();
     const change = page.getByRole("form", { name: `Change ${identity}` });
     const submit = change.getByRole("button", { name: "Change" });
@@ -202,7 +202,7 @@ describe("members", { skip }, () => {
 
     await people.show("admin", `nodes/${identity}`);
     await entry.getByRole("button", { name: "Suspend" }).click();
-    await page.getByText("0 users may submit through it now").waitFor();
+    await page.getByText("0 users can currently submit through it").waitFor();
     await sign(page, "admin");
     await entry.getByText("suspended").waitFor();
     await entry.getByRole("button", { name: "Revoke" }).click();
@@ -219,7 +219,7 @@ describe("members", { skip }, () => {
     await ledger.close();
     const page = await people.show("admin-Org04", "organisations/Org04");
     const entry = part(page, "Organisation");
-    const former = entry.getByText("Former one, still trusted");
+    const former = entry.getByText("Former CA, still trusted");
     const current = entry.getByRole("definition").nth(1);
     // The network goes on with the one that it had.
     for (const file of [await newCa("Org04"), fileOf(Buffer.from(ca))]) {
@@ -236,7 +236,7 @@ describe("members", { skip }, () => {
       await former.waitFor();
     }
     await entry.getByRole("button", { name: "Drop the former CA" }).click();
-    await page.getByText("Whoever has a certificate of the former CA cannot connect any more").waitFor();
+    await page.getByText("Certificates issued by the former CA will stop working").waitFor();
     await sign(page, "admin-Org04");
     await people.signInInbox("Drop the former CA of Org04", "admin", "admin-Org02");
     await former.waitFor({ state: "detached" });

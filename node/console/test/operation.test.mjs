@@ -37,12 +37,12 @@ describe("an admin", { skip }, () => {
     await press(page.getByRole("dialog", { name: "Switch off the log of node0@Org01?" }), "Cancel");
     await level.selectOption("info");
     await press(card("Log level"), "Set");
-    await card("Log level").getByText("The level is info now.").waitFor();
+    await card("Log level").getByText("The level is now info.").waitFor();
   });
 
   test("makes a backup after a question, and reads why another fails", async () => {
     const name = `test-${Date.now()}`;
-    await card("Back up").getByLabel("Name of the copy").fill(name);
+    await card("Back up").getByLabel("Backup name").fill(name);
     for (const outcome of [`backups/${name}`, /exists|already/]) {
       await press(card("Back up"), "Back up");
       const question = page.getByRole("dialog", { name: "Back up node0@Org01?" });
@@ -64,11 +64,11 @@ describe("an admin", { skip }, () => {
     await card("Check the whole chain").getByText("The node is working").waitFor();
     await page.getByRole("link", { name: "Overview" }).click();
     await page.getByRole("heading", { name: "Overview" }).waitFor();
-    await page.getByRole("link", { name: "Operation" }).click();
+    await page.getByRole("link", { name: "Maintenance" }).click();
     await card("Check the whole chain").getByText("The node is working").waitFor();
     goOn();
     await card("Check the whole chain")
-      .getByText(/^All \d+ blocks are sound\.$/)
+      .getByText(/^All \d+ blocks are valid\.$/)
       .waitFor();
   });
 
@@ -89,9 +89,9 @@ describe("an admin", { skip }, () => {
       signed.sort(),
     );
     const hash = await compare.locator("code").innerText();
-    await compare.getByLabel(/at another node/).fill(hash);
+    await compare.getByLabel(/on another node/).fill(hash);
     await compare.getByText("the same chain up to block").waitFor();
-    await compare.getByLabel(/at another node/).fill(hash.replace(/^./, "x"));
+    await compare.getByLabel(/on another node/).fill(hash.replace(/^./, "x"));
     await compare.getByText("not the same block").waitFor();
   });
 
@@ -103,14 +103,14 @@ describe("an admin", { skip }, () => {
     });
     const question = page.getByRole("dialog", { name: "Stop node0@Org01?" });
     await press(card("Stop the node"), "Stop");
-    await question.getByText("The other nodes go on without it.").waitFor();
+    await question.getByText("The other nodes continue without it.").waitFor();
     await press(question, "Cancel");
     await question.waitFor({ state: "detached" });
     assert.deepEqual(stops, []);
     assert.equal(await focused(), "Stop");
     await press(card("Stop the node"), "Stop");
     await press(question, "Stop");
-    await card("Stop the node").getByText("node0@Org01 stops.").waitFor();
+    await card("Stop the node").getByText("node0@Org01 is stopping.").waitFor();
     assert.deepEqual(stops, ["POST"]);
     assert.deepEqual(await violations(page), []);
   });

@@ -30,12 +30,12 @@ async function showWith(page, change) {
 const CASES = {
   "an idle network as one that is well": {
     change: (status) => (status.created -= 1000 * HOUR),
-    says: [/^The network commits, and all \d+ nodes are there\.$/],
+    says: [/^The network is running, and all \d+ nodes are online\.$/],
   },
   "a network that commits without a node": {
     change: ({ peers }) => lost(peers[0]),
     says: [
-      /^The network commits, but node1@Org02 has not been connected since .+\.$/,
+      /^The network is running, but node1@Org02 has not been connected since .+\.$/,
       /^(Since .+: it|It) cannot be reached: Connection refused/,
     ],
   },
@@ -54,7 +54,7 @@ const CASES = {
     },
     // Longer than it may take, without a wait.
     later: 20_000,
-    says: [/^The network does not commit: block \d+ has waited since .+ for node3@Org04\.$/],
+    says: [/^The network has stalled: block \d+ has been waiting since .+ for node3@Org04\.$/],
   },
   "a fork": {
     change: (status) => {
@@ -68,14 +68,14 @@ const CASES = {
       const lie = { voter: status.peers[2], height: 5, round: 1, kind: "prevote", transaction: "cd".repeat(32) };
       status.evidence = [lie, lie];
     },
-    says: [/node3@Org04 has contradicted itself 2 times/, /minidlt node suspend node3@Org04/],
+    says: [/node3@Org04 has signed conflicting votes or blocks 2 times/, /minidlt node suspend node3@Org04/],
   },
   "certificates that end": {
     change: ({ certificates, peers }) => {
       certificates.own = { expires: 0, days_left: 3 };
       peers[0].certificate = { expires: 0, days_left: -1 };
     },
-    says: [/certificate of node0@Org01 ends in 3 days/, /minidlt renew/, /certificate of node1@Org02 has ended/],
+    says: [/certificate of node0@Org01 expires in 3 days/, /minidlt renew/, /certificate of node1@Org02 has expired/],
   },
   "rules to agree on": {
     change: ({ rules }) => Object.assign(rules, { version: 1, known: 7 }),
@@ -108,7 +108,7 @@ describe("the overview", { skip }, () => {
   test("keeps its form on a phone when nodes are gone", async () => {
     const page = await open(browser, directory, "overview", { viewport: { width: 390, height: 800 } });
     await showWith(page, ({ peers }) => peers.slice(1).forEach(lost));
-    await page.getByText("The same as a table").click();
+    await page.getByText("Show as a table").click();
     for (const width of [390, 1280]) {
       await page.setViewportSize({ width, height: 800 });
       const { height } = await page.getByRole("link", { name: "node3@Org04" }).boundingBox();
@@ -128,7 +128,7 @@ describe("the overview", { skip }, () => {
     });
     await page.reload();
     await page.getByText("this node, version").waitFor();
-    await page.getByRole("img", { name: /^Transactions a second/ }).waitFor();
+    await page.getByRole("img", { name: /^Transactions per second/ }).waitFor();
     const shifted = await page.evaluate(
       () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(() => resolve(globalThis.shifted), 100))),
     );
@@ -149,7 +149,7 @@ describe("the overview", { skip }, () => {
 
   test("does not call old numbers current if the node refuses to tell new ones", async () => {
     const page = await open(browser, directory, "overview");
-    await page.getByText(/^The network commits/).waitFor();
+    await page.getByText(/^The network is running/).waitFor();
     await page.clock.install();
     const json = {
       type: "urn:minidlt:problem:forbidden",
@@ -163,7 +163,7 @@ describe("the overview", { skip }, () => {
     // The time without an answer begins with it.
     await refused;
     await page.clock.runFor(20_000);
-    await page.getByText(/^This node has not answered since .* It says: you are suspended\.$/).first().waitFor(); // prettier-ignore
+    await page.getByText(/^This node has not responded since .* Reason: you are suspended\.$/).first().waitFor(); // prettier-ignore
     await shut(page);
   });
 
@@ -196,38 +196,40 @@ describe("the overview", { skip }, () => {
 
   test("has the numbers of its charts as text", async () => {
     const page = await open(browser, directory, "overview");
-    await page.getByRole("img", { name: /^Transactions a second since/ }).waitFor();
+    await page.getByRole("img", { name: /^Transactions per second since/ }).waitFor();
     await page.getByRole("img", { name: /^Time from the proposal of a block to its commit/ }).waitFor();
-    await page.getByText("The same as a table").click();
-    await page.getByRole("columnheader", { name: "One of a hundred took over" }).waitFor();
-    assert.match(await page.getByRole("region", { name: "Speed as a table" }).innerText(), /\d+ s/);
+    await page.getByText("Show as a table").click();
+    await page.getByRole("columnheader", { name: "99th percentile" }).waitFor();
+    assert.match(await page.getByRole("region", { name: "Performance table" }).innerText(), /\d+ s/);
     await shut(page);
   });
 
   test("says what to do when its own node is gone, and when it is back", async () => {
     const page = await open(browser, directory, "overview");
-    await page.getByText(/^The network commits, and all/).waitFor();
+    await page.getByText(/^The network is running, and all/).waitFor();
     await page.route("**/v1/status", (route) => route.abort());
-    await page.getByText(/^This node has not answered since .* The other nodes may go on/).waitFor();
+    await page.getByText(/^This node has not responded since .* The other nodes may still be running/).waitFor();
     await page.getByText(/^Your organisation has no other node.* such as node1@Org02 or node2@Org03\.$/).waitFor();
-    await page.getByRole("row", { name: "node0@Org01" }).getByText("no answer").waitFor();
+    await page.getByRole("row", { name: "node0@Org01" }).getByText("not responding").waitFor();
     await page
-      .getByText(/^as it was at /)
+      .getByText(/^as of /)
       .first()
       .waitFor();
     assert.deepEqual(await violations(page), []);
 
     await page.getByRole("link", { name: "Policies" }).click();
-    const notice = page.getByText(/^This node has not answered since .* What you see is older\. Your organisation/);
+    const notice = page.getByText(
+      /^This node has not responded since .* This page may be out of date\. Your organisation/,
+    );
     const { y, height } = await notice.boundingBox();
     const title = await page.getByRole("heading", { name: "Policies", exact: true }).boundingBox();
     assert.ok(y + height <= title.y, "the notice covers the title");
     // It is told for a moment only, so the page itself looks for it.
-    const told = page.waitForFunction(() => document.body.textContent.includes("This node answers again."));
+    const told = page.waitForFunction(() => document.body.textContent.includes("This node is responding again."));
     await page.unroute("**/v1/status");
     await told;
     await page.getByRole("link", { name: "Overview" }).click();
-    await page.getByText(/^The network commits/).waitFor();
+    await page.getByText(/^The network is running/).waitFor();
     await shut(page);
   });
 
@@ -241,7 +243,7 @@ describe("the overview", { skip }, () => {
 
   test("names a node that is killed within three seconds", { skip: !victim && "TEST_VICTIM is not set" }, async () => {
     const page = await open(browser, directory, "overview");
-    await page.getByText(/^The network commits, and all/).waitFor();
+    await page.getByText(/^The network is running, and all/).waitFor();
     process.kill(Number(victim), "SIGKILL");
     const summary = page.getByText(/has not been connected since/);
     await summary.waitFor({ timeout: Number(within) });

@@ -94,7 +94,7 @@ export function pagesOf(browser) {
   /** Opens the proposal that waits for somebody under this title, and returns it. */
   async function read(name, title) {
     const page = await show(name, "inbox");
-    await part(page, "Waits for you").getByRole("link", { name: title }).click();
+    await part(page, "Waiting for you").getByRole("link", { name: title }).click();
     return page.getByRole("article");
   }
 

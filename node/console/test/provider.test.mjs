@@ -106,9 +106,9 @@ describe("the company's provider", { skip }, () => {
     await deliver(page, "clerk");
 
     await goTo(page, "key");
-    await button(page, "Make a new key").click();
+    await button(page, "Create a new key").click();
     await signDialog(page);
-    await page.getByText("The new key is in force.").waitFor();
+    await page.getByText("The new key is active.").waitFor();
     assert.deepEqual(await storedKeys(page), []);
 
     await wipe(page);

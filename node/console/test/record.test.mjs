@@ -72,19 +72,19 @@ describe("the pages of records", { skip }, () => {
     await page.goBack();
     await page.goBack();
     await part(page, "By value").getByRole("link", { name: "Shipment S-1" }).waitFor();
-    await page.getByText(/^Looking/).waitFor({ state: "detached" });
+    await page.getByText(/^Searching/).waitFor({ state: "detached" });
     assert.match(page.url(), /#\/search\/l-0042$/);
     await look(page, "search-key");
     await people.show("auditor", "nowhere");
-    await part(page, "Changed lately").getByRole("listitem").first().waitFor();
-    assert.equal(await part(page, "Waits for you").count(), 0);
+    await part(page, "Recent changes").getByRole("listitem").first().waitFor();
+    assert.equal(await part(page, "Waiting for you").count(), 0);
     await look(page, "home-auditor");
   });
 
   test("a shipment waits at its receiver's home, and is received with one button", async () => {
     const number = fresh("S");
     const page = await people.show("baker", "");
-    const waiting = part(page, "Waits for you");
+    const waiting = part(page, "Waiting for you");
     await waiting.getByRole("link", { name: "Shipment S-3" }).waitFor();
     await mill.records("shipment").load([shipment(number, "Mill", "Bakery", ["F-3"])]);
     await waiting.getByRole("link", { name: number }).waitFor();
@@ -100,14 +100,14 @@ describe("the pages of records", { skip }, () => {
     assert.equal(await page.getByRole("button", { name: "received" }).count(), 0);
 
     await button(page, "Prove").click();
-    await page.getByText(/This proof holds.*was at revision 2/).waitFor();
+    await page.getByText(/This proof is valid.*was at revision 2/).waitFor();
     await look(page, "record-proof");
     const [saved] = await Promise.all([page.waitForEvent("download"), button(page, "Download proof").click()]);
     const { record } = await verifyRecord(await readFile(await saved.path(), "utf8"), mill.user.genesis);
     assert.deepEqual([record.key, record.content.status], [number, "received"]);
     await page.keyboard.press("Escape");
     await people.show("baker", "home");
-    await part(page, "Changed lately")
+    await part(page, "Recent changes")
       .getByRole("listitem")
       .filter({ hasText: new RegExp(`^Shipment ${number} was amended\\s*Status: packed → received`) })
       .waitFor();
@@ -122,17 +122,17 @@ describe("the pages of records", { skip }, () => {
       const attachments = [new File(["dry"], "note.txt")];
       await records.load([shipment(number, "Mill", "Bakery", ["F-3"])], { attachments });
       const other = await people.show("baker", "home");
-      const duty = part(other, "Waits for you").getByRole("link", { name: `Shipment ${number}`, exact: true });
+      const duty = part(other, "Waiting for you").getByRole("link", { name: `Shipment ${number}`, exact: true });
       await duty.waitFor();
       const page = await search("miller", number);
       await page.getByText("“received” needs a submitter of Bakery.").waitFor();
       await button(page, "Propose as received").click();
       await page.getByRole("dialog").getByText("so it becomes a proposal").waitFor();
       await sign(page, "miller");
-      await page.getByText("would change it, and waits for a submitter of Bakery").waitFor();
+      await page.getByText("is waiting for a submitter of Bakery").waitFor();
       await look(page, `record-proposed-${holders ? "private" : "public"}`);
 
-      await part(other, "Waits for you")
+      await part(other, "Waiting for you")
         .getByRole("link", { name: /^Amend / })
         .click();
       await other.getByRole("navigation", { name: "Pages of records" }).getByRole("link", { name: number }).click();
@@ -147,10 +147,10 @@ describe("the pages of records", { skip }, () => {
       await button(page, "Cancel record").click();
       await sign(page, "miller");
       const [{ id }] = await mill.proposals({ folder: "yours" });
-      await part(await people.show("baker", "home"), "Waits for you")
+      await part(await people.show("baker", "home"), "Waiting for you")
         .getByRole("link", { name: /^Cancel / })
         .waitFor();
-      await part(other, "Waits for you").getByRole("link", { name: "Shipment S-3" }).waitFor();
+      await part(other, "Waiting for you").getByRole("link", { name: "Shipment S-3" }).waitFor();
       assert.equal(await duty.count(), 0);
       await bakery.decline(id, "We have it");
       await part(page, "Fields").getByRole("link", { name: "F-3" }).click();
@@ -160,7 +160,7 @@ describe("the pages of records", { skip }, () => {
       await look(page, "home-proposals");
       if (!holders) return;
       const outsider = await people.show("auditor", `record/shipment/${number}@Mill/Bakery,Mill`);
-      await outsider.getByText(/^The node says/).waitFor();
+      await outsider.getByText(/^Could not load the record/).waitFor();
     });
   }
 
@@ -212,11 +212,11 @@ describe("the pages of records", { skip }, () => {
       "Shop",
     ]);
     await page.getByRole("button", { name: "Shipment, 149 records, To: Farm" }).press("Enter");
-    await part(page, "Records of the group").getByText("1 to 10 of 149").waitFor();
+    await part(page, "Records in the group").getByText("1 to 10 of 149").waitFor();
     await look(page, "record-many");
     const size = page.viewportSize();
     await page.setViewportSize({ width: 390, height: 800 });
-    await page.getByText("Where a row has more than 3,").waitFor();
+    await page.getByText("Rows with more than 3 are").waitFor();
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
     await page.getByRole("link", { name: `Shipment, ${root}.149, To: Shop` }).click();
     await heading(page, `Shipment ${root}.149`);
@@ -262,10 +262,10 @@ describe("the pages of records", { skip }, () => {
     await search("miller", String(kg));
     await hit.waitFor();
     await search("miller", product);
-    await page.getByText(/^There may be more among .*the records of Lot \(1,000 read\)/).waitFor();
+    await page.getByText(/^There may be more in .*the records of Lot \(1,000 read\)/).waitFor();
     assert.equal(await hit.count(), 0);
     await look(page, "search-further");
-    await button(page, "Look further").click();
+    await button(page, "Search further").click();
     await hit.waitFor();
   });
 });

@@ -22,6 +22,6 @@ test("the console tells of a recovery, and shows and proves what came before", {
   await first.getByText(told).waitFor();
   await people.show("trader", `transaction/${process.env.TEST_PRIVATE}`);
   await page.getByText("invoice.txt").first().waitFor();
-  await page.getByText("This receipt holds").waitFor();
+  await page.getByText("This receipt is valid").waitFor();
   await people.leave();
 });

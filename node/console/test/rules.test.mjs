@@ -27,13 +27,13 @@ describe("rules", { skip }, () => {
   test("a policy is built part by part, and signed by others", async () => {
     const name = fresh("deliveries");
     const page = await people.show("admin", "policies");
-    await page.getByRole("button", { name: "Set another policy" }).click();
+    await page.getByRole("button", { name: "Add a policy" }).click();
     const form = page.getByRole("form");
     await form.getByLabel("Name").fill(name);
-    await form.getByLabel("Who counts").selectOption("Several of these");
+    await form.getByLabel("Required signers").selectOption("Several of these");
     assert.equal(await form.getByLabel("How many").inputValue(), "1");
-    await form.getByRole("button", { name: "Add a part" }).click();
-    await form.getByRole("button", { name: "Add a part" }).click();
+    await form.getByRole("button", { name: "Add a condition" }).click();
+    await form.getByRole("button", { name: "Add a condition" }).click();
     await form.getByLabel("How many").selectOption("at least 2 of 3");
     // Nobody else has the role of the trader there.
     await form.getByLabel("Organisation").last().selectOption("Org03");
@@ -44,9 +44,9 @@ describe("rules", { skip }, () => {
     const written = await json.inputValue();
     assert.equal(JSON.parse(written).at_least, 2);
     await json.fill('{"at_least": 4, "of": [{"majority": "admin"}]}');
-    await form.getByText("at_least is a whole number from 1").waitFor();
+    await form.getByText("at_least must be a whole number from 1").waitFor();
     await json.fill('{"organisation": "Org09", "role": "admin"}');
-    await form.getByText("Nobody could meet this").waitFor();
+    await form.getByText("This policy cannot be satisfied").waitFor();
     assert.ok(await form.getByRole("button", { name: "Set" }).isDisabled());
     await json.fill(written);
     await form.getByRole("button", { name: "Set" }).click();
@@ -61,7 +61,7 @@ describe("rules", { skip }, () => {
   test("a record type is made of fields, changed, and suspended", async () => {
     const name = fresh("trade");
     const page = await people.show("admin", "record-types");
-    await page.getByRole("button", { name: "Make a record type" }).click();
+    await page.getByRole("button", { name: "Create a record type" }).click();
     const form = page.getByRole("form");
     await form.getByLabel("Name", { exact: true }).fill(name);
     const add = form.getByRole("button", { name: "Add a field" });
@@ -72,21 +72,21 @@ describe("rules", { skip }, () => {
     assert.equal(await sameName.count(), 0);
     // Who uses a keyboard goes on with what comes into the place of a field that was removed.
     await form.getByRole("button", { name: "Remove field" }).first().click();
-    await focused(form.getByLabel("Name of the field").first());
+    await focused(form.getByLabel("Field name").first());
     await form.getByRole("button", { name: "Remove field" }).last().click();
     await focused(add);
-    await form.getByLabel("Name of the field").fill("price");
-    await form.getByLabel("What it holds").selectOption("number");
-    await form.getByRole("button", { name: "More of price" }).click();
+    await form.getByLabel("Field name").fill("price");
+    await form.getByLabel("Data type").selectOption("number");
+    await form.getByRole("button", { name: "More options for price" }).click();
     await form.getByLabel("at least").fill("0.5");
     await add.click();
-    await form.getByLabel("Name of the field").last().fill("price");
+    await form.getByLabel("Field name").last().fill("price");
     await sameName.waitFor();
-    await form.getByLabel("Name of the field").last().fill("seller");
-    await form.getByLabel("Each record needs certain signatures").check();
-    await form.getByLabel("Who counts").selectOption("The organisation that the record names");
-    await form.getByLabel("Field of the record").selectOption("seller");
-    await form.getByRole("button", { name: "Make" }).click();
+    await form.getByLabel("Field name").last().fill("seller");
+    await form.getByLabel("Require signatures on each record").check();
+    await form.getByLabel("Required signers").selectOption("The organisation named in the record");
+    await form.getByLabel("Record field").selectOption("seller");
+    await form.getByRole("button", { name: "Create" }).click();
     await sign(page, "admin");
     const title = `Create record type ${name}`;
     const proposal = await people.read("admin-Org02", title);
@@ -95,18 +95,18 @@ describe("rules", { skip }, () => {
 
     await page.getByRole("main").getByRole("link", { name }).click();
     const entry = page.getByRole("region", { name: "Record type" });
-    await entry.getByText("an admin of the organisation that the record names at /seller").waitFor();
+    await entry.getByText("an admin of the organisation named in the record at /seller").waitFor();
     await part(page, "History")
       .getByRole("link", { name: /^[0-9a-f]{64}$/ })
       .click();
     const details = part(page, "Details");
     await details.getByText("at least 0.5").waitFor();
-    await details.getByText("an admin of the organisation that the record names at /seller").waitFor();
+    await details.getByText("an admin of the organisation named in the record at /seller").waitFor();
     await page.goBack();
 
     await entry.getByRole("button", { name: "Change" }).click();
     const change = page.getByRole("form");
-    await change.getByText("Nothing is changed yet").waitFor();
+    await change.getByText("No changes yet").waitFor();
     assert.ok(await change.getByRole("button", { name: "Change" }).isDisabled());
     await change.getByRole("button", { name: "Cancel" }).click();
     await focused(entry.getByRole("button", { name: "Change" }));
@@ -144,12 +144,12 @@ describe("rules", { skip }, () => {
     await form.getByLabel("Name").fill(name);
     await form.getByLabel("Version").fill("1");
     await form.getByLabel("Module").setInputFiles(fileURLToPath(import.meta.url));
-    await form.getByText("This file is no module").waitFor();
+    await form.getByText("This file is not a WebAssembly module").waitFor();
     assert.ok(await form.getByRole("button", { name: "Deploy" }).isDisabled());
     const module = moduleOf("hello");
     await form.getByLabel("Module").setInputFiles(module);
     await form.getByText(/bytes, SHA-256 [0-9a-f]{64}/).waitFor();
-    await form.getByLabel("Who counts").selectOption("One organisation");
+    await form.getByLabel("Required signers").selectOption("One organisation");
     await form.getByLabel("Organisation").selectOption("Org02");
     await form.getByRole("button", { name: "Deploy" }).click();
     const shown = page.getByRole("dialog");
@@ -162,10 +162,10 @@ describe("rules", { skip }, () => {
     await page.getByRole("region", { name: "Contract", exact: true }).getByText("active").waitFor();
     const question = page.getByRole("form", { name: "Use the contract" });
     await question.getByLabel("Function").selectOption("greet");
-    await question.getByRole("button", { name: "Ask" }).click();
-    await question.getByLabel("Answer").getByText("hello").waitFor();
+    await question.getByRole("button", { name: "Query" }).click();
+    await question.getByLabel("Result").getByText("hello").waitFor();
     await question.getByLabel("Function").selectOption("fail");
-    await question.getByRole("button", { name: "Ask" }).click();
+    await question.getByRole("button", { name: "Query" }).click();
     await question.getByRole("alert").waitFor();
 
     // Whose signature is enough gets the answer at once.
@@ -176,8 +176,8 @@ describe("rules", { skip }, () => {
     await call.getByRole("button", { name: "Call" }).click();
     await owner.getByRole("dialog").getByRole("definition").getByText("Org03").waitFor();
     await sign(owner, "admin-Org02");
-    await call.getByLabel("Answer").getByText("hello").waitFor();
-    await owner.getByText(`Call greet of contract ${name}: done in block`).getByRole("link").click();
+    await call.getByLabel("Result").getByText("hello").waitFor();
+    await owner.getByText(`Call greet of contract ${name}: committed in block`).getByRole("link").click();
     await part(owner, "Details").getByText("Org03").waitFor();
     await part(owner, "Details").getByText("hello").waitFor();
 
@@ -186,23 +186,23 @@ describe("rules", { skip }, () => {
     await call.getByRole("button", { name: "Call" }).click();
     await call
       .getByRole("alert")
-      .getByText(/^It would fail, so nothing was submitted: .*unreachable/)
+      .getByText(/^The call would fail, so nothing was submitted: .*unreachable/)
       .waitFor();
 
     const entry = owner.getByRole("region", { name: "Contract", exact: true });
     await entry.getByRole("button", { name: "Update" }).click();
     const update = owner.getByRole("form", { name: `Update contract ${name}` });
-    await update.getByLabel("Version, after 1").fill("2");
-    await update.getByLabel("Module, if").setInputFiles(moduleOf("howdy"));
+    await update.getByLabel("Version (currently 1)").fill("2");
+    await update.getByLabel("New module").setInputFiles(moduleOf("howdy"));
     await update.getByText(/bytes, SHA-256/).waitFor();
-    await update.getByLabel("Others than contract managers may call it").check();
+    await update.getByLabel("Allow callers other than contract managers").check();
     await update.getByRole("button", { name: "Update" }).click();
     await owner.getByRole("dialog").getByText("every contract manager").waitFor();
     await sign(owner, "admin-Org02");
     await entry.getByText("a submitter of Org02").waitFor();
     await call.getByLabel("Function").selectOption("greet");
-    await call.getByRole("button", { name: "Ask" }).click();
-    await call.getByLabel("Answer").getByText("howdy").waitFor();
+    await call.getByRole("button", { name: "Query" }).click();
+    await call.getByLabel("Result").getByText("howdy").waitFor();
 
     await entry.getByRole("button", { name: "Disable" }).click();
     await sign(owner, "admin-Org02");
@@ -243,7 +243,7 @@ describe("rules", { skip }, () => {
     }
     const page = await people.show("admin", "policies/orderers");
     await page.getByRole("button", { name: "Change" }).click();
-    await page.getByLabel("Who counts").selectOption("All of these");
+    await page.getByLabel("Required signers").selectOption("All of these");
     await people.assertAccessible("admin", "policies/orderers");
   });
 });

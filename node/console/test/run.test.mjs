@@ -23,7 +23,7 @@ test("a submission whose connection breaks", async () => {
       if (answers) return open.then(() => ({ record }));
       throw lost(record);
     };
-    return Object.assign(new Unreachable("no answer"), { submissions: [{ record, committed }] });
+    return Object.assign(new Unreachable("not responding"), { submissions: [{ record, committed }] });
   };
   async function* submitAll(records, { onRefused }) {
     yield { record: first };

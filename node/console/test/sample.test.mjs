@@ -46,9 +46,9 @@ describe("a type from a sample sheet", { skip }, () => {
 
   async function begin(sheet, name) {
     const page = await people.show("admin", "record-types");
-    await page.getByRole("button", { name: "Make a record type" }).click();
+    await page.getByRole("button", { name: "Create a record type" }).click();
     await page.locator(".drop input").setInputFiles(sheet);
-    await page.getByText(`${sheet.name} loads under this type`).waitFor();
+    await page.getByText(`${sheet.name} matches this type`).waitFor();
     await page.getByLabel("Name", { exact: true }).fill(name);
     return page;
   }
@@ -83,21 +83,21 @@ describe("a type from a sample sheet", { skip }, () => {
     const page = await begin(sheet, name);
     assert.deepEqual(await valuesOf(page.getByLabel("Title", { exact: true })), Object.keys(COLUMNS));
     const kinds = Object.values(COLUMNS).map(([, kind]) => kind);
-    assert.deepEqual(await valuesOf(page.getByLabel("What it holds")), kinds);
+    assert.deepEqual(await valuesOf(page.getByLabel("Data type")), kinds);
 
     const field = (name) => page.getByRole("group", { name: `Field ${name}`, exact: true });
     const refused = async (words) => {
       await page.getByText(words).first().waitFor();
-      assert.ok(await page.getByRole("button", { name: "Make", exact: true }).isDisabled());
+      assert.ok(await page.getByRole("button", { name: "Create", exact: true }).isDisabled());
     };
     await field("driver").getByLabel("required").check();
     await refused("line 6: Driver: Fill this in.");
     await look(page, "sample-refused");
     await field("driver").getByLabel("required").uncheck();
-    await field("grade").getByLabel("What it holds").selectOption("reference");
-    await field("grade").getByLabel("to records of the type").selectOption(LOT);
-    await refused(`Grade: There is no single ${LOT} feed.`);
-    await field("grade").getByLabel("What it holds").selectOption("text");
+    await field("grade").getByLabel("Data type").selectOption("reference");
+    await field("grade").getByLabel("Referenced type").selectOption(LOT);
+    await refused(`Grade: ${LOT} feed does not exist or is ambiguous.`);
+    await field("grade").getByLabel("Data type").selectOption("text");
     const key = page.getByRole("group", { name: "The key" });
     await key.getByLabel("Receiver").check();
     await key.getByLabel("Note no.").uncheck();
@@ -105,12 +105,12 @@ describe("a type from a sample sheet", { skip }, () => {
     await key.getByLabel("Note no.").check();
     await key.getByLabel("Receiver").uncheck();
     await page.getByRole("group", { name: "Fixed fields" }).getByLabel("Receiver").check();
-    await field("lots").getByLabel("Name of the field").fill("goods");
+    await field("lots").getByLabel("Field name").fill("goods");
     await page.getByLabel("Choose who signs an amendment").check();
-    await page.getByText("deliveries.csv loads under this type: 24 rows.").waitFor();
+    await page.getByText("deliveries.csv matches this type: 24 rows.").waitFor();
     await look(page, "sample");
 
-    const [{ keyed, schema }, draft] = await propose(page, "Make", name);
+    const [{ keyed, schema }, draft] = await propose(page, "Create", name);
     const amend = { organisation_in: "/receiver", role: "submitter" };
     assert.deepEqual(keyed, { key: ["note_no"], amend, fixed: ["receiver"], references: { goods: LOT } });
     assert.equal(schema["x-order"].join(), "note_no,sent,receiver,goods,weight_kg,pallets,grade,cooled,due,driver");
@@ -122,7 +122,7 @@ describe("a type from a sample sheet", { skip }, () => {
   test("so does a workbook, whose two rows make no choice", async () => {
     const [name, sheet] = [fresh("trade"), file("trades.xlsx", await readFile(WORKBOOK))];
     const page = await begin(sheet, name);
-    const [{ keyed, schema }, draft] = await propose(page, "Make", name);
+    const [{ keyed, schema }, draft] = await propose(page, "Create", name);
     assert.deepEqual(keyed.key, ["cusip"]);
     const { lot, day, open, price, qty } = schema.properties;
     const kinds = [lot.type, day.format, open.type, price.type, qty.type];
@@ -157,8 +157,8 @@ describe("a type from a sample sheet", { skip }, () => {
     await setRecordType(type);
     const page = await people.show("admin", `record-types/${name}`);
     await page.getByRole("button", { name: "Change" }).click();
-    await page.getByText("Nothing is changed yet").waitFor();
-    await page.getByRole("group", { name: "Field kg" }).getByLabel("What it holds").selectOption("number");
+    await page.getByText("No changes yet").waitFor();
+    await page.getByRole("group", { name: "Field kg" }).getByLabel("Data type").selectOption("number");
     await look(page, "type-changed");
     const [{ revision, ...changed }, draft] = await propose(page, "Change", name);
     const schema = { ...type.schema, properties: { ...properties, kg: { ...kg, type: "number" } } };

@@ -47,7 +47,7 @@ import { ask, linkFor } from "./requests.mjs";
 
 const MARKUP = "<b>Clerk</b>";
 const BY_PASSKEY = "Sign in with a passkey";
-const FOR_ANOTHER = "Make a link for another device";
+const FOR_ANOTHER = "Create a link for another device";
 
 const cookieOf = async (page) =>
   (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join("; ");
@@ -94,7 +94,7 @@ describe("signing in", { skip }, () => {
     await heading(page, "Almost there").waitFor();
     await look(page, "waiting");
     await goTo(admin, "home");
-    await admin.getByRole("link", { name: "1 person waits for your confirmation" }).click();
+    await admin.getByRole("link", { name: "1 person is waiting for your confirmation" }).click();
     await button(admin, "Confirm clerk").waitFor();
     await look(admin, "invitations");
     await confirm(admin, page, "clerk");
@@ -136,7 +136,7 @@ describe("signing in", { skip }, () => {
     assert.deepEqual([page.touches, await storedKeys(page)], [1, []]);
 
     await page.goto(link);
-    await button(page, "Go on as clerk@Org01").waitFor();
+    await button(page, "Continue as clerk@Org01").waitFor();
     assert.equal(
       (await ask(`${DOOR}/v1/sign-in/invitation`, { body: { token: link.split("/").at(-1) } })).kind,
       "sign-in-refused",
@@ -152,7 +152,7 @@ describe("signing in", { skip }, () => {
     await deliver(page, "packer");
 
     await goTo(page, "key");
-    await page.getByText("a link begins with a new key").waitFor();
+    await page.getByText("creating a link also creates a new key").waitFor();
     await button(page, FOR_ANOTHER).click();
     await signDialog(page);
     await deliver(await device(browser, await linkOn(page)), "packer");
@@ -167,11 +167,11 @@ describe("signing in", { skip }, () => {
     await button(page, FOR_ANOTHER).click();
     const link = await linkOn(page);
     const second = await device(browser, link);
-    await button(second, "Make a passkey").waitFor();
+    await button(second, "Create a passkey").waitFor();
     assert.deepEqual([second.url(), await storedKeys(second)], [`${DOOR}/#/`, ["unreadable"]]);
     await look(second, "offer");
-    await button(second, "Make a passkey").click();
-    await second.getByText("This device has a passkey now.").waitFor();
+    await button(second, "Create a passkey").click();
+    await second.getByText("This device now has a passkey.").waitFor();
     assert.deepEqual(await storedKeys(second), []);
 
     const third = await device(browser, link);
@@ -183,9 +183,9 @@ describe("signing in", { skip }, () => {
     await button(second, FOR_ANOTHER).click();
     await linkOn(second);
     await look(second, "devices");
-    await button(second, "Make a new key").click();
+    await button(second, "Create a new key").click();
     await signDialog(second);
-    await second.getByText("The new key is in force.").waitFor();
+    await second.getByText("The new key is active.").waitFor();
     await heading(page, "Sign in").waitFor();
     assert.deepEqual(await storedKeys(second), []);
     await wipe(second);
@@ -221,7 +221,7 @@ describe("signing in", { skip }, () => {
   test("neither somebody's link nor an invitation takes anything from who is in", async () => {
     const page = await newcomer("cashier");
     await page.goto(await linkFor(TRADER));
-    await button(page, "Go on as cashier@Org01").click();
+    await button(page, "Continue as cashier@Org01").click();
     await isIn(page, "cashier");
 
     await goTo(admin, "users/cashier@Org01");
@@ -333,17 +333,17 @@ describe("signing in", { skip }, () => {
 
     // Cut off, and pasted into the same tab.
     await page.goto((await linkFor(TRADER)).slice(0, -9));
-    await page.getByText("This link brought no signing key").waitFor();
-    await button(page, "Go on as trader@Org01").click();
+    await page.getByText("This link contains no signing key").waitFor();
+    await button(page, "Continue as trader@Org01").click();
     await goTo(page, "key");
-    await page.getByText("Your signing key is not here.").waitFor();
+    await page.getByText("Your signing key is not on this device.").waitFor();
     assert.ok(await page.getByText("user.key").isHidden());
   });
 
   test("administering a node needs a certificate, with which one can invite, too", async () => {
     await goTo(admin, "operation");
-    await admin.getByText("Administering a node needs a certificate.").waitFor();
-    assert.equal(await admin.getByRole("link", { name: "Operation" }).count(), 0);
+    await admin.getByText("Administering a node requires a client certificate.").waitFor();
+    assert.equal(await admin.getByRole("link", { name: "Maintenance" }).count(), 0);
     const headers = { cookie: await cookieOf(admin), origin: DOOR };
     for (const [method, path] of [
       ["GET", "log-level"],

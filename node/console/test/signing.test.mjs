@@ -36,7 +36,7 @@ describe("signing", { skip }, () => {
   test("at another organisation's node, no key is asked for or kept, and the page says where to sign", async () => {
     const [node] = (await readUser(beside("admin-Org02"))).nodes;
     const page = await open(browser, directory, "key", { node });
-    const advice = /This is a node of Org02: .* To sign, open the address of a node of Org01: node0@Org01\./;
+    const advice = /This node belongs to Org02\. .* To sign, open the address of a node of Org01: node0@Org01\./;
     await page.getByText(advice).waitFor();
 
     // A key, as earlier releases kept it.
@@ -118,7 +118,7 @@ describe("signing", { skip }, () => {
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(user));
     await page.locator("article").getByText("not signed in time").waitFor({ timeout: 60_000 });
     await dialog.getByRole("button", { name: "Sign", exact: true }).click();
-    await dialog.getByText("The time in which it could be signed is over").waitFor();
+    await dialog.getByText("The signing deadline has passed").waitFor();
     if (hasNewRules) await dialog.getByRole("link", { name: "Your key" }).click();
     else await page.keyboard.press("Escape");
     await dialog.waitFor({ state: "detached" });
@@ -150,7 +150,7 @@ describe("signing", { skip }, () => {
     const late = await held;
     await page.unroute("**/v1/transactions");
     await page.reload();
-    const told = page.getByText(`Enrol user ${name}@Org01 as submitter: no answer came`);
+    const told = page.getByText(`Enrol user ${name}@Org01 as submitter: the node did not respond`);
     await told.waitFor();
     // It stays until somebody has looked.
     await page.getByRole("link", { name: "Policies" }).click();
@@ -174,13 +174,13 @@ describe("signing", { skip }, () => {
     const page = await open(browser, directory, "key");
     const [download] = await Promise.all([
       page.waitForEvent("download"),
-      page.getByRole("button", { name: "Make a new key" }).click(),
+      page.getByRole("button", { name: "Create a new key" }).click(),
     ]);
     // The old key's file is still needed.
     assert.equal(download.suggestedFilename(), "user-new.key");
     const made = parseKey(await readFile(await download.path(), "utf8"));
     await page.reload();
-    const replace = page.getByRole("button", { name: "Put it in the place of the old key" });
+    const replace = page.getByRole("button", { name: "Activate the new key" });
 
     // Nobody signs by accident what they have not seen in words.
     const lists = "**/v1/organisations";
@@ -188,12 +188,12 @@ describe("signing", { skip }, () => {
     await replace.click();
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
-    await dialog.getByText("browsers cannot keep keys of the kind secp256k1").waitFor();
+    await dialog.getByText("browsers cannot store secp256k1 keys").waitFor();
     await dialog.getByText("Loading …").waitFor();
     const button = dialog.getByRole("button", { name: "Sign", exact: true });
     assert.ok(await button.isDisabled());
     await (await held).fulfill({ status: 403, json: { title: "not now" } });
-    const byJson = dialog.getByLabel("sign by it alone");
+    const byJson = dialog.getByLabel("sign without a description");
     await byJson.waitFor();
     assert.ok(await button.isDisabled());
     await byJson.check();
@@ -208,7 +208,7 @@ describe("signing", { skip }, () => {
     await replace.click();
     await dialog.getByText(made.publicKey, { exact: true }).waitFor();
     await button.click();
-    await page.getByText("The new key is in force").waitFor();
+    await page.getByText("The new key is active").waitFor();
     await page.unroute(lists);
     await page.reload();
     await page.getByText("kept in this browser").waitFor();

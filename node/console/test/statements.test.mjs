@@ -57,7 +57,7 @@ describe("statements", { skip }, () => {
 
   async function fetchFrom(dialog) {
     const saved = await download(dialog.getByRole("button", { name: "Download statement" }));
-    await dialog.getByText(/It holds.*none is missing/).waitFor();
+    await dialog.getByText(/The statement is valid.*none is missing/).waitFor();
     await look(dialog.page(), `statement-${saved.name.split(/\W/)[0]}`);
     await dialog.getByRole("button", { name: "Close" }).click();
     return saved;
@@ -77,7 +77,7 @@ describe("statements", { skip }, () => {
       .waitFor();
     await sign(page, "admin");
     await people.signInInbox(`Change record type ${TRADE}: a tally`, "admin-Org02", "admin-Org03");
-    await part(page, "Record type").getByText("The ledger counts its records since").waitFor();
+    await part(page, "Record type").getByText("The ledger has counted its records since").waitFor();
 
     const admin = await Ledger.open(beside("admin"));
     const { revision } = (await admin.entry("record-types", TRADE)).value;
@@ -130,14 +130,14 @@ describe("statements", { skip }, () => {
     const give = (...files) => page.getByLabel("Choose files").setInputFiles(files);
     const documents = ["open.txt", "a.txt", "b.txt"].map((name) => file(`my ${name}`, `text of ${name}`));
     await give(file("genesis.yaml", ledger.user.genesis), statement, ...documents, file("a.txt", "text of a.txT"));
-    await page.getByText("1 of 1 proofs hold. 2 of 4 other files").waitFor();
-    await page.getByText(`my a.txt✓ This is the very document a.txt of transaction ${id}`).waitFor();
+    await page.getByText("1 of 1 proofs are valid. 2 of 4 other files").waitFor();
+    await page.getByText(`my a.txt✓ This matches document a.txt of transaction ${id}`).waitFor();
     await page.getByText(`a.txt✗ This differs from the document of that name in transaction ${id}`).waitFor();
     assert.deepEqual(await page.getByRole("group", { name: "Totals" }).locator("tbody tr").allInnerTexts(), [
       "price\t4.65\t3\t253",
       "units\t1009223372036854775808.9999999\t3\t253",
     ]);
-    await page.getByText("These are the first 200 of 256.").waitFor();
+    await page.getByText("Showing the first 200 of 256.").waitFor();
     await look(page, "statement-page");
     const table = await download(page.getByRole("button", { name: "Export as CSV" }));
     const lines = table.buffer.toString().trimEnd().split("\n");
@@ -149,8 +149,8 @@ describe("statements", { skip }, () => {
     await page.reload();
     const proofs = [file("receipt.json", (await open.receipt()).text), file("disclosure.json", disclosure.text)];
     await give(file("genesis.yaml", ledger.user.genesis), ...proofs, ...documents);
-    await page.getByText("2 of 2 proofs hold. 2 of 3 other files").waitFor();
-    await page.getByText("my a.txt✗ No proof").waitFor();
+    await page.getByText("2 of 2 proofs are valid. 2 of 3 other files").waitFor();
+    await page.getByText("my a.txt✗ No valid proof").waitFor();
   });
 
   test("that of a record has all its revisions, also if another holder has one with its key", async () => {

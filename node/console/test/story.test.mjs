@@ -45,7 +45,7 @@ test("people work on the food chain without a certificate or a terminal", { skip
   );
 
   // The farm's admin invites a clerk, who enters a lot.
-  await part(farmer, "Changed lately").getByRole("listitem").first().waitFor();
+  await part(farmer, "Recent changes").getByRole("listitem").first().waitFor();
   await look(farmer, "story-home");
   let clerk = await lastingDevice(await invite(farmer, "clerk"));
   await join(farmer, clerk, "clerk");
@@ -85,9 +85,9 @@ test("people work on the food chain without a certificate or a terminal", { skip
   await part(clerk, "History").getByText("Revision 2, signed by clerk@Farm").waitFor();
 
   // The mill receives the shipment.
-  await link(part(miller, "Waits for you"), "Shipment S-1").waitFor();
+  await link(part(miller, "Waiting for you"), "Shipment S-1").waitFor();
   await look(miller, "story-miller-home");
-  await link(part(miller, "Waits for you"), "Shipment S-1").click();
+  await link(part(miller, "Waiting for you"), "Shipment S-1").click();
   await button(miller, "Mark as received").click();
   await signDialog(miller);
   await part(miller, "History").getByText("Revision 2, signed by miller@Mill").waitFor();
@@ -114,14 +114,14 @@ test("people work on the food chain without a certificate or a terminal", { skip
 
   // The farm proposes a type for its samples. Two others agree, and the clerk loads them.
   await choose(farmer, "Record types");
-  await button(farmer, "Make a record type").click();
+  await button(farmer, "Create a record type").click();
   await drop(farmer, "samples.csv", SAMPLES);
-  await farmer.getByText("samples.csv loads under this type").waitFor();
-  await farmer.getByLabel("What the menu calls it").fill("Sample");
-  await farmer.getByRole("form").getByRole("button", { name: "Make", exact: true }).click();
+  await farmer.getByText("samples.csv matches this type").waitFor();
+  await farmer.getByLabel("Menu label").fill("Sample");
+  await farmer.getByRole("form").getByRole("button", { name: "Create", exact: true }).click();
   await signDialog(farmer);
   for (const admin of [baker, grocer]) {
-    await part(admin, "Waits for you").getByRole("link", { name: "Create record type" }).click();
+    await part(admin, "Waiting for you").getByRole("link", { name: "Create record type" }).click();
     await button(admin, "Read and sign").click();
     await signDialog(admin);
   }
@@ -134,6 +134,6 @@ test("people work on the food chain without a certificate or a terminal", { skip
   await signDialog(clerk);
   await clerk.getByText("3 created.").waitFor();
   await choose(clerk, "Home");
-  await part(clerk, "Changed lately").getByText("M-1").waitFor();
+  await part(clerk, "Recent changes").getByText("M-1").waitFor();
   await look(clerk, "story-end");
 });

@@ -337,7 +337,7 @@ describe("the screen Submit", { skip }, () => {
     await page.evaluate(() => (location.hash = "#/overview"));
     await page.reload();
 
-    await page.getByRole("link", { name: "See which are on the ledger" }).click();
+    await page.getByRole("link", { name: "Review and finish" }).click();
     const told = part(page, "Interrupted");
     const numberOf = async (text) =>
       Number(/[\d,]+/.exec(await told.getByText(text).textContent())[0].replace(",", ""));
@@ -489,7 +489,7 @@ describe("the screen Submit", { skip }, () => {
     await drop(page, "lot.json", JSON.stringify([{ batch }]));
     await page.getByText("1 record ready").waitFor();
     await sign(page);
-    await page.getByText("this browser could not keep it").waitFor();
+    await page.getByText("this browser could not store it").waitFor();
     assert.equal((await recordsOf(ledger, { where: [["batch", "eq", batch]], from })).length, 0);
     await page.evaluate(() => (globalThis.hasRoom = true));
     await page.getByRole("button", { name: "Correct and submit these again" }).click();
@@ -555,7 +555,7 @@ describe("the screen Submit", { skip }, () => {
     await drop(other, "lot.json", file);
     await other.getByText("1 record ready").waitFor();
     await other.locator(".tally").getByRole("button").click();
-    await other.getByText("Another window submits lot.json").waitFor();
+    await other.getByText("Another window is submitting lot.json").waitFor();
     await page.close();
     // The browser may take a moment to notice.
     await other.waitForFunction(() => {
@@ -576,7 +576,7 @@ describe("the screen Submit", { skip }, () => {
     await page.evaluate(() => (location.hash = "#/key"));
     await page.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
     await page.getByRole("button", { name: "Forget this key" }).click();
-    await page.getByRole("dialog").getByText("an answer came about 1 record").waitFor();
+    await page.getByRole("dialog").getByText("the node confirmed 1 record").waitFor();
     assert.deepEqual(await violations(page), []);
     await page.evaluate(occupy, { database: "minidlt-journal", store: "parts", ms: 1000 });
     await page.getByRole("button", { name: "Forget both" }).click();
@@ -592,9 +592,9 @@ describe("the screen Submit", { skip }, () => {
     const file = { name: "user.key", mimeType: "application/x-pem-file", buffer: Buffer.from(pem) };
     const input = page.getByLabel("Your signing key");
     await input.setInputFiles(file);
-    await page.getByText("is not the key that the ledger has for").waitFor();
+    await page.getByText("is not the registered key of").waitFor();
     await input.setInputFiles({ ...file, buffer: Buffer.from("no key") });
-    await page.getByText("holds no signing key").waitFor();
+    await page.getByText("does not contain a signing key").waitFor();
 
     // As if the ledger had this key.
     await page.context().route("**/v1/me", async (route) => {

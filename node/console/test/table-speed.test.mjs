@@ -29,7 +29,7 @@ test(`a large table shows its first rows within ${AIM_MS} ms`, { skip: skip || l
   while (times.length < ROUNDS) {
     await page.getByRole("heading", { name: "Contracts", exact: true }).waitFor();
     times.push(await page.locator(`nav a[href="#/records/${type}"]`).evaluate(clickAndWait));
-    await page.getByRole("button", { name: "Add up all" }).waitFor();
+    await page.getByRole("button", { name: "Calculate totals" }).waitFor();
     await page.getByRole("link", { name: "Contracts" }).click();
   }
   await shut(page);

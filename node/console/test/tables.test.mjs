@@ -169,7 +169,7 @@ describe("the table of a record type", { skip }, () => {
     await filter(page, "Filled from", (form) => form.getByRole("textbox").fill("C-100@Org01"));
     await totalsAre(page, "1", "0.1");
     await filter(page, "Owner", (form) => form.getByRole("combobox").selectOption("Org02"));
-    await page.getByText("No record fits these filters.").waitFor();
+    await page.getByText("No records match these filters.").waitFor();
   });
 
   test("shows the state at a date", async () => {
@@ -269,7 +269,7 @@ describe("the table of a record type", { skip }, () => {
       return route.continue({ url: url.href });
     });
     await show(CRATE);
-    await part(page, "Totals").getByText("There are no totals. The disk failed.").waitFor();
+    await part(page, "Totals").getByText("Could not calculate totals. The disk failed.").waitFor();
     assert.equal(await rowsOf(page).count(), 50);
     assert.equal(await part(page, "Totals").locator("dd").count(), 0);
     await page.unroute(list);
@@ -317,7 +317,7 @@ describe("the table of a record type", { skip }, () => {
     assert.equal(await part(page, "Totals").locator("dd").count(), 0);
     assert.deepEqual((await cellsOf(rowsOf(page).first())).slice(1), ["7", "south", "Org01"]);
     assert.equal(await rowsOf(page).first().getByRole("link").getAttribute("href"), `#/transaction/${secret.id}`);
-    await page.getByRole("button", { name: "Add up all" }).click();
+    await page.getByRole("button", { name: "Calculate totals" }).click();
     await totalsAre(page, "22,001", "11,007");
 
     // So answers a node that has too many transactions to look through.
@@ -328,7 +328,7 @@ describe("the table of a record type", { skip }, () => {
     await totalsAre(page, "1", "7");
 
     const other = await people.show("admin-Org02", `records/${WEIGHING}/where/scale/eq/south`);
-    await other.getByText("No record fits these filters.").waitFor();
+    await other.getByText("No records match these filters.").waitFor();
   });
 
   test("says what its totals leave out, and does not deny a type that it could not fetch", async () => {
@@ -344,7 +344,7 @@ describe("the table of a record type", { skip }, () => {
     });
     const page = await open(browser, directory, `records/${name}`);
     await totalsAre(page, "3", "5");
-    assert.match(await part(page, "Totals").innerText(), /leave out 1 value that is no number/);
+    assert.match(await part(page, "Totals").innerText(), /exclude 1 value that is not a number/);
 
     await page.route(`**/v1/record-types/${name}`, (route) =>
       route.fulfill({ status: 400, json: { title: "It failed." } }),

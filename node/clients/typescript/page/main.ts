@@ -8,7 +8,7 @@ import { adviceFor, explain, visible } from "../src/proofs/explanation.js";
 import type { Statement } from "../src/proofs/statement.js";
 import { Verifier } from "../src/proofs/verifier.js";
 import { create, element } from "./dom.js";
-import { checkStatement, isStatement, showSeams, showStatement } from "./statements.js";
+import { checkStatement, isStatement, showPeriods, showStatement } from "./statements.js";
 
 // A receipt has some kilobytes, and a recovery genesis some megabytes.
 const MAX_FILE_BYTES = 64 << 20;
@@ -61,7 +61,7 @@ async function load(): Promise<Verifier> {
 function take(files: Iterable<File>): void {
   const chosen = [...files];
   if (chosen.length === 0) return;
-  work = work.then(() => check(chosen)).catch((error: unknown) => say(`This did not work: ${String(error)}`));
+  work = work.then(() => check(chosen)).catch((error: unknown) => say(`An error occurred: ${String(error)}`));
 }
 
 async function check(files: readonly File[]): Promise<void> {
@@ -98,7 +98,7 @@ async function add(file: File): Promise<boolean> {
   const network = await (await verifier).network(text).catch(() => undefined);
   if (network === undefined) return false;
   [genesis, results] = [{ text, network }, new WeakMap()];
-  for (const id of ["results", "seams", "documents"]) list(id, []);
+  for (const id of ["results", "periods", "documents"]) list(id, []);
   element("network-name").textContent = `${network.name}, from ${name}`;
   element("network-id").textContent = network.id;
   element("network").hidden = false;
@@ -115,17 +115,17 @@ async function showAll(genesis: Genesis): Promise<string[]> {
     all.push(result);
   }
   const items = all.map(({ item }) => item);
-  const seams = showSeams(all.flatMap(({ statement }) => statement ?? []));
+  const boundaries = showPeriods(all.flatMap(({ statement }) => statement ?? []));
   list("results", items);
-  list("seams", seams);
+  list("periods", boundaries);
   list("documents", []);
   const compared = await showDocuments(all.flatMap(({ evidence }) => evidence ?? []));
   list("documents", compared);
   const good = (of: readonly HTMLElement[]) => `${of.filter((one) => one.className === "good").length} of ${of.length}`;
   return [
-    `${good(items)} proofs hold.`,
-    ...(seams.length > 0 ? [`${good(seams)} periods follow the one before.`] : []),
-    ...(compared.length > 0 ? [`${good(compared)} other files are documents that they name.`] : []),
+    `${good(items)} proofs are valid.`,
+    ...(boundaries.length > 0 ? [`${good(boundaries)} periods follow the previous one.`] : []),
+    ...(compared.length > 0 ? [`${good(compared)} other files match documents in the proofs.`] : []),
   ];
 }
 
@@ -134,10 +134,10 @@ async function resultOf({ name, verify }: Proof, genesis: Genesis): Promise<Resu
     create("li", [create("h3", name), create("p", verdict, "verdict"), ...shown], className);
   try {
     const finding = await verify(genesis);
-    return { ...finding, item: item("good", "✓ This proof holds", finding.shown) };
+    return { ...finding, item: item("good", "✓ This proof is valid", finding.shown) };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    return { item: item("bad", "✗ This proof does not hold", [create("p", adviceFor(reason)), create("pre", reason)]) };
+    return { item: item("bad", "✗ This proof is invalid", [create("p", adviceFor(reason)), create("pre", reason)]) };
   }
 }
 
@@ -164,10 +164,10 @@ async function showDocuments(evidence: readonly Evidence[]): Promise<HTMLElement
   return files.map(({ name, sha256 }, at) => {
     const named = found[at];
     const verdict = named?.isSame
-      ? `✓ This is the very document ${visible(named.name)} of transaction ${named.transaction}`
+      ? `✓ This matches document ${visible(named.name)} of transaction ${named.transaction}`
       : named
         ? `✗ This differs from the document of that name in transaction ${named.transaction}`
-        : "✗ No proof that holds here has this document";
+        : "✗ No valid proof here includes this document";
     const parts = [create("h3", name), create("p", verdict, "verdict"), create("pre", `SHA-256 ${sha256}`)];
     return create("li", parts, named?.isSame ? "good" : "bad");
   });

@@ -52,7 +52,7 @@ export function showStatement(statement: Statement<File>, sheet: Sheet, network:
   const limits = [...caveats, "It is not proven that what the records say is true."];
   const facts = create("dl", [
     create("dt", "Proven by"),
-    create("dd", `The signatures of the validators of ${network}, checked from its genesis on: ${id}`),
+    create("dd", `The signatures of the validators of ${network}, verified from its genesis: ${id}`),
     create("dt", "Not shown or not proven"),
     create(
       "dd",
@@ -65,14 +65,14 @@ export function showStatement(statement: Statement<File>, sheet: Sheet, network:
 
 function showTotals({ totals, hasMoreFields }: Sheet): HTMLElement[] {
   const heading = create("h4", "Totals");
-  if (!totals.areWhole) return [heading, create("p", "It has too many records to add up here: export them.")];
+  if (!totals.areWhole) return [heading, create("p", "There are too many records to total here. Export them instead.")];
   if (totals.byField.size === 0) return [];
   const rows = [...totals.byField].map(([field, total]) => {
     return [field, total.toString(), number(total.count), number(totals.count - total.count)];
   });
   const how =
-    "Each record counts once: one with a key by its last revision in this statement, and not at all if that " +
-    "cancels or purges it. A field that is absent, not disclosed or a text is no number.";
+    "Each record counts once. A record with a key counts with its last revision in this statement, unless that " +
+    "cancels or purges it. Missing, undisclosed and text values are not added.";
   const more = hasMoreFields ? ` Only the first ${MAX_FIELDS} fields are added up.` : "";
   const columns = ["field", "total", "records with a number", "records without"];
   return [heading, table("Totals", columns, rows), create("p", how + more, "hint")];
@@ -83,7 +83,7 @@ function showRecords(statement: Statement<File>, sheet: Sheet): HTMLElement[] {
   const rows = sheet.first.map(([entry, record]) => sheet.row(entry, record).map((value) => clipped(cellOf(value))));
   const isUsed = (_: unknown, at: number) => rows.some((row) => row[at] !== "");
   const shown = rows.map((row) => row.filter(isUsed));
-  const part = `These are the first ${rows.length} of ${number(sheet.count)}. The export has all.`;
+  const part = `Showing the first ${rows.length} of ${number(sheet.count)}. The export contains all of them.`;
   const said = create("p", rows.length < sheet.count ? part : "", "hint");
   const [button, outcome] = [create("button", "Export as CSV"), create("span", "")];
   outcome.role = "status";
@@ -91,7 +91,7 @@ function showRecords(statement: Statement<File>, sheet: Sheet): HTMLElement[] {
     if (button.ariaDisabled === "true") return;
     [button.ariaDisabled, outcome.textContent] = ["true", "Exporting …"];
     void save(statement, sheet)
-      .catch((error: unknown) => `This did not work: ${String(error)}`)
+      .catch((error: unknown) => `An error occurred: ${String(error)}`)
       .then((text) => ([button.ariaDisabled, outcome.textContent] = ["false", text]));
   });
   const records = table("Records", sheet.columns.filter(isUsed), shown);
@@ -122,11 +122,11 @@ async function save(statement: Statement<File>, sheet: Sheet): Promise<string> {
   Object.assign(document.createElement("a"), { download, href }).click();
   // The browser has begun to read it by then.
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
-  return `${download} has all records. A text that a spreadsheet would run as a formula has an apostrophe before it.`;
+  return `${download} contains all records. Text that a spreadsheet would run as a formula is prefixed with an apostrophe.`;
 }
 
 /** Tells of each two periods of one tally that stand next to each other whether they fit. */
-export function showSeams(statements: readonly Statement<File>[]): HTMLElement[] {
+export function showPeriods(statements: readonly Statement<File>[]): HTMLElement[] {
   const placeOf = ({ summary }: Statement<File>) => {
     const { type, organisation, since, until } = summary as PeriodSummary;
     return `${type} ${organisation} ${since.toISOString()} ${until.toISOString()}`;
@@ -139,10 +139,10 @@ export function showSeams(statements: readonly Statement<File>[]): HTMLElement[]
     if (earlier === undefined || fits === undefined) return [];
     const [one, other] = [earlier.file.name, later.file.name];
     const said = fits
-      ? `✓ ${other} follows ${one}: no record lies between them.`
+      ? `✓ ${other} follows ${one}: no records are missing between them.`
       : (later.summary as PeriodSummary).since < (earlier.summary as PeriodSummary).until
         ? `✗ The periods of ${one} and ${other} overlap.`
-        : `✗ Records are missing between ${one} and ${other}: ask for a statement of that time.`;
+        : `✗ Records are missing between ${one} and ${other}. Ask for a statement for that period.`;
     return create("li", [create("p", visible(said), "verdict")], fits ? "good" : "bad");
   });
 }

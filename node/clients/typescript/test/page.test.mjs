@@ -61,7 +61,7 @@ describe("the page", { skip }, () => {
 
   test("says what a sound receipt proves, and what not", async () => {
     await drop("genesis.yaml", "receipt.json");
-    assert.equal(await text("#status"), "1 of 1 proofs hold.");
+    assert.equal(await text("#status"), "1 of 1 proofs are valid.");
     const result = await text("#results .good");
     assert.match(result, /The transaction of broker@Org02 was committed in block 1, on 2023-11-14 22:13:21 UTC\./);
     assert.match(result, /"ISIN": "CH0012005267"/);
@@ -73,13 +73,13 @@ describe("the page", { skip }, () => {
     await drop("nobody.json");
     assert.match(await text("#status"), /Now choose the genesis file/);
     await drop("genesis.yaml");
-    assert.equal(await text("#status"), "1 of 1 proofs hold.");
+    assert.equal(await text("#status"), "1 of 1 proofs are valid.");
     assert.match(await text("#results"), /the ledger held nothing under this name/);
   });
 
   test("says what a record was, or that there was none", async () => {
     await drop("food.yaml", "lot.json", "no lot.json", "other lot.json");
-    assert.equal(await text("#status"), "2 of 3 proofs hold.");
+    assert.equal(await text("#status"), "2 of 3 proofs are valid.");
     const [lot, none] = await page.locator("#results .good").allInnerTexts();
     assert.match(lot, /after block \d+, lot L-1 of Org01 was at revision 2, which is this\./);
     assert.match(lot, /"kg": 510\.5.*Not proven\s+.* that nobody has amended or cancelled it since\./s);
@@ -88,8 +88,8 @@ describe("the page", { skip }, () => {
 
   test("shows that an edited receipt proves nothing", async () => {
     await drop("genesis.yaml", "edited.json", "receipt.json");
-    assert.equal(await text("#status"), "1 of 2 proofs hold.");
-    assert.match(await text("#results .bad"), /edited\.json\s+✗ This proof does not hold\s+.* It proves nothing\./);
+    assert.equal(await text("#status"), "1 of 2 proofs are valid.");
+    assert.match(await text("#results .bad"), /edited\.json\s+✗ This proof is invalid\s+.* It proves nothing\./);
   });
 
   test("says what to do with a proof from another network", async () => {
@@ -99,20 +99,20 @@ describe("the page", { skip }, () => {
 
   test("says what sound statements prove and what not, and whether their periods fit", async () => {
     await drop("books.yaml", ...sound.map((_, at) => `${at}.statement`));
-    assert.match(await text("#status"), /^8 of 8 proofs hold\./);
+    assert.match(await text("#status"), /^8 of 8 proofs are valid\./);
     const results = await page.locator("#results > li").allInnerTexts();
     for (const [at, { says }] of sound.entries()) assert.ok(results[at].includes(says.slice(1)), results[at]);
     assert.match(results[0], /Not shown or not proven.*purged.*What was never submitted/s);
     assert.match(
-      await text("#seams"),
+      await text("#periods"),
       /^✗ The periods of 0.statement and 3.statement overlap\.\s+✗ Records are missing between 3/,
     );
     await page.reload();
     await drop("4.statement", "0.statement", "books.yaml", "deal.pdf");
-    assert.match(await text("#seams"), /^✓ 4.statement follows 0.statement: /);
+    assert.match(await text("#periods"), /^✓ 4.statement follows 0.statement: /);
     assert.match(await text("#documents"), /^deal.pdf\s+✗ This differs from the document of that name/);
     await drop("genesis.yaml");
-    assert.equal(await text("#status"), "0 of 2 proofs hold. 0 of 1 other files are documents that they name.");
+    assert.equal(await text("#status"), "0 of 2 proofs are valid. 0 of 1 other files match documents in the proofs.");
     assert.match(await text("#results"), /Choose the genesis file of its network/);
   });
 
@@ -131,7 +131,7 @@ describe("the page", { skip }, () => {
       names.push(`false ${names.length}`);
     }
     await drop("books.yaml", ...names);
-    assert.equal(await text("#status"), "0 of 100 proofs hold.");
+    assert.equal(await text("#status"), "0 of 100 proofs are valid.");
     assert.equal(await page.locator("table").count(), 0);
   });
 
@@ -146,7 +146,7 @@ describe("the page", { skip }, () => {
     const start = performance.now();
     await drop(resolve(TEST_STATEMENT));
     console.log(`statement_shown_ms ${Math.round(performance.now() - start)}`);
-    assert.equal(await text("#status"), "1 of 1 proofs hold.");
+    assert.equal(await text("#status"), "1 of 1 proofs are valid.");
     const longest = await page.evaluate(() => Math.max(...globalThis.tasks));
     console.log(`longest_task_ms ${longest}`);
     assert.ok(longest < 2000, "the page froze");

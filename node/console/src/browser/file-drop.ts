@@ -6,7 +6,7 @@ export function hasFiles({ dataTransfer, target }: DragEvent): boolean {
   return !isInput && dataTransfer?.types.includes("Files") === true;
 }
 
-/** Keeps the browser from showing a file in the place of the page if no screen takes it. */
+/** Keeps the browser from showing a file in place of the page if no screen takes it. */
 export function refuseFileDrops(): void {
   const refuse = (event: DragEvent) => {
     if (event.defaultPrevented || !hasFiles(event)) return;

@@ -2,7 +2,7 @@
 
 /**
  * `key`: a signing key that the browser cannot hold. `guest`: the user whose key only a link has brought here.
- * `address`: where to go on after the provider. `sign-out`: where the provider ends its session.
+ * `address`: where to continue after the provider. `sign-out`: where the provider ends its session.
  */
 type Item = "key" | "guest" | "invitation" | "address" | "farewell" | "sign-out";
 

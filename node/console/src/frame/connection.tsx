@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 
 import { otherNodesAdvice } from "../ledger/other-nodes.js";
 import { useSession } from "../ledger/session.js";
-import { isThere, useNodeStatus, refusalOf } from "../ledger/status.js";
+import { isResponding, useNodeStatus, refusalOf } from "../ledger/status.js";
 import { Time } from "../ui/time.js";
 
 const TOLD_MS = 4000;
@@ -14,7 +14,7 @@ const TOLD_MS = 4000;
 export function Connection() {
   const nodeState = useNodeStatus();
   const { identity } = useSession().me;
-  const isLost = !isThere(nodeState);
+  const isLost = !isResponding(nodeState);
   const wasLost = useRef(false);
   const [isBack, setBack] = useState(false);
   useEffect(() => {
@@ -29,11 +29,11 @@ export function Connection() {
     <p class={isLost ? "notice warn" : "unseen"} role="status">
       {isLost && nodeState.lost && (
         <>
-          This node has not answered since <Time ms={nodeState.lost.since} short />. What you see is older.{" "}
+          This node has not responded since <Time ms={nodeState.lost.since} short />. This page may be out of date.{" "}
           {refusalOf(nodeState) ?? otherNodesAdvice(nodeState.status, identity)}
         </>
       )}
-      {!isLost && isBack && "This node answers again."}
+      {!isLost && isBack && "This node is responding again."}
     </p>
   );
 }

@@ -9,7 +9,7 @@ export function ErrorBoundary({ children }: { readonly children: ComponentChildr
   if (error === undefined || error === null) return <>{children}</>;
   return (
     <div class="notice bad row" role="alert">
-      <span>This screen cannot be shown because of a mistake in the console: {asError(error).message}</span>
+      <span>This page cannot be shown because of an error in the console: {asError(error).message}</span>
       <button onClick={again}>Try again</button>
     </div>
   );

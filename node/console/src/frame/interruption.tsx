@@ -14,14 +14,14 @@ export function InterruptionNotice() {
     // If the node does not answer, this is done the next time.
     const load = () => void journal.load().catch(() => undefined);
     load();
-    // Another window may have gone on with it meanwhile.
+    // Another window may have continued with it meanwhile.
     addEventListener("focus", load);
     return () => removeEventListener("focus", load);
   }, [journal]);
   if (journal.interrupted.length === 0 || screen === "submit") return null;
   return (
     <Notice tone="warn">
-      Not all records were submitted. <a href={href("submit")}>See which are on the ledger, and finish</a>
+      Not all records were submitted. <a href={href("submit")}>Review and finish the submission</a>
     </Notice>
   );
 }

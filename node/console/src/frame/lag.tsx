@@ -1,9 +1,9 @@
-/** Tells that the node has blocks that do not come to this page: then its lists stay as they were. */
+/** Reports that the node has blocks that do not come to this page: then its lists stay as they were. */
 
 import { useRef } from "preact/hooks";
 
 import { useBlockFeed } from "../ledger/feed.js";
-import { isThere, useNodeStatus } from "../ledger/status.js";
+import { isResponding, useNodeStatus } from "../ledger/status.js";
 import { Notice } from "../ui/notice.js";
 
 /** So long, a block may be on its way. */
@@ -18,13 +18,13 @@ export function LagNotice() {
   network.current ??= status?.network.id;
   since.current = newest >= (status?.height ?? 0) ? undefined : (since.current ?? Date.now());
   if (status && status.network.id !== network.current) {
-    return <Notice tone="warn">The members carry this network on with a new genesis file. Reload this page.</Notice>;
+    return <Notice tone="warn">The network was recovered with a new genesis file. Reload this page.</Notice>;
   }
-  if (since.current === undefined || Date.now() - since.current < LATE_MS || !isThere(nodeState)) return null;
+  if (since.current === undefined || Date.now() - since.current < LATE_MS || !isResponding(nodeState)) return null;
   return (
     <Notice tone="warn">
-      New blocks do not come to this page, so its lists may be older. Reload it. If it does not open then, your
-      certificate may have expired.
+      This page is not receiving new blocks and may be out of date. Reload it. If that fails, your certificate may have
+      expired.
     </Notice>
   );
 }

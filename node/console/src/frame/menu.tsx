@@ -74,12 +74,12 @@ export function Menu({ links, type, title, who }: MenuProps) {
         </a>
       ));
   return (
-    <nav class={`side ${isOpen ? "open" : ""}`} aria-label="Screens" ref={place}>
+    <nav class={`side ${isOpen ? "open" : ""}`} aria-label="Main menu" ref={place}>
       <div class="bar">
         <p class="name">minidlt</p>
         {links.length > 0 && (
           <button ref={button} aria-expanded={isOpen} aria-controls="screens" onClick={() => setOpen(!isOpen)}>
-            <span class="unseen">Menu, now at </span>
+            <span class="unseen">Menu, current page: </span>
             <bdi>{visible(types.find(({ name }) => name === type)?.title ?? title)}</bdi>
             <Waiting count={waiting} />
             <span class="arrow" aria-hidden="true" />
@@ -111,7 +111,7 @@ export function Menu({ links, type, title, who }: MenuProps) {
                   )}
                 </a>
               ))}
-              {found.length === 0 && <p class="caption">No type has this name.</p>}
+              {found.length === 0 && <p class="caption">No matching types.</p>}
             </div>
           </div>
         )}
@@ -142,7 +142,7 @@ function Waiting({ count }: { readonly count: number }) {
   return (
     <span class="mark warn">
       {count.toLocaleString()}
-      <span class="unseen"> {count === 1 ? "waits" : "wait"} for you</span>
+      <span class="unseen"> waiting for you</span>
     </span>
   );
 }

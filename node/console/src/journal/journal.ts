@@ -64,7 +64,7 @@ export class Journal extends Observable {
   async restOf(file: string | undefined, records: readonly unknown[]): Promise<Rest> {
     await this.load();
     if (file !== undefined && this.#underWay.some(({ of }) => of.file === file)) {
-      throw new Error(`Another window submits ${file}. Wait until it has ended.`);
+      throw new Error(`Another window is submitting ${file}. Wait for it to finish.`);
     }
     const same = this.interrupted.filter(({ of }) => of.file === file);
     const rests = await Promise.all(same.map(async (before) => ({ before, records: await before.without(records) })));

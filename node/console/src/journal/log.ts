@@ -17,8 +17,8 @@ import {
   readLogs,
 } from "./store.js";
 
-const ELSEWHERE = "Another window has gone on with this submission. Look at it there, or reload this page.";
-const NOT_KEPT = "Not sent, because this browser could not keep it. The disk may be full.";
+const ELSEWHERE = "This submission was resumed in another window. Continue there, or reload this page.";
+const NOT_KEPT = "Not sent, because this browser could not store it. The disk may be full.";
 
 /** What a log needs of the journal that it is in. */
 interface Journal {
@@ -159,7 +159,7 @@ export class Log {
     return without(records, this.committed, (_, at) => prints[at]);
   }
 
-  /** Has this window go on with it, and no other. What another one has done before is read anew. */
+  /** Has this window continue with it, and no other. What another one has done before is read again. */
   async #take(): Promise<void> {
     await this.#hold();
     try {

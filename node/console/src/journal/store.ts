@@ -66,7 +66,7 @@ export async function readLogs(place: readonly (string | number)[]): Promise<rea
   });
 }
 
-/** Writes down what is begun, in the place of another submission if it is the rest of that: all of it, or nothing. */
+/** Writes down what is begun, in place of another submission if it is the rest of that: all of it, or nothing. */
 export async function writeHeading(place: Place, { of, parts }: StoredLog, before?: Place): Promise<void> {
   await using(JOURNAL, "readwrite", (store) => {
     if (before) store.delete(rangeOf(before));

@@ -33,10 +33,10 @@ export interface NewKeyPair {
 export type SealedKeyFinder = () => Promise<(() => Promise<string>) | undefined>;
 
 export const NO_KEY =
-  "Your signing key is not here. Where you have it, make a link under “Your key”, and open that here. " +
-  "If it is lost, ask your administrator for a new invitation.";
+  "Your signing key is not on this device. On a device that has it, create a link under “Your key” and open the link here. " +
+  "If the key is lost, ask your administrator for a new invitation.";
 
-export const KEEPS_NO_KEYS = "This window cannot keep a signing key. Use one that is not private.";
+export const KEEPS_NO_KEYS = "This window cannot store a signing key. Turn off private browsing.";
 
 const MAX_FILE_BYTES = 64 << 10;
 
@@ -125,12 +125,12 @@ export class Keyring extends Observable implements Key {
   /** Uses the key of a PEM file. Throws `BadKey` if it is not the one that the ledger has for this user. */
   async open(file: File): Promise<void> {
     this.#checkAtHome();
-    if (file.size > MAX_FILE_BYTES) throw new BadKey(`${file.name} is no key file: it is too large.`);
+    if (file.size > MAX_FILE_BYTES) throw new BadKey(`${file.name} is too large to be a key file.`);
     const pem = await file.text();
     if (publicKeyIn(pem, file.name) !== this.#publicKey) {
       throw new BadKey(
-        `${file.name} is not the key that the ledger has for ${this.owner}. ` +
-          "Choose the file user.key of this user; tls.key belongs to the certificate. " +
+        `${file.name} is not the registered key of ${this.owner}. ` +
+          "Choose this user’s user.key file, not tls.key, which belongs to the certificate. " +
           "If the key was replaced, choose the new file.",
       );
     }
@@ -265,13 +265,13 @@ export class Keyring extends Observable implements Key {
   }
 
   #checkAtHome(): void {
-    if (!this.#isAtHome) throw new BadKey(`Sign only at a node of ${this.me.identity.organisation}.`);
+    if (!this.#isAtHome) throw new BadKey(`You can sign only on a node of ${this.me.identity.organisation}.`);
   }
 
   #check(pem: string): void {
     this.#checkAtHome();
     if (parseKey(pem).publicKey === this.#publicKey) return;
-    throw new BadKey(`This is not the key that the ledger has for ${this.owner}. ${NO_KEY}`);
+    throw new BadKey(`This is not the registered key of ${this.owner}. ${NO_KEY}`);
   }
 
   #signerFor(pem: string): Promise<Key> {
@@ -308,6 +308,8 @@ function publicKeyIn(pem: string, name: string): string {
     return parseKey(pem).publicKey;
   } catch {
     // Without the cause, which may name a part of the file.
-    throw new BadKey(`${name} holds no signing key. Choose the file user.key, which begins with BEGIN PRIVATE KEY.`);
+    throw new BadKey(
+      `${name} does not contain a signing key. Choose the file user.key, which begins with BEGIN PRIVATE KEY.`,
+    );
   }
 }

@@ -31,9 +31,9 @@ export async function makePasskey(user: string, passkeys: readonly string[] = []
     excludeCredentials: descriptorsOf(passkeys),
     extensions,
   };
-  const made = await ask("No passkey was made", () => navigator.credentials.create({ publicKey }));
+  const made = await ask("No passkey was created", () => navigator.credentials.create({ publicKey }));
   const spki = (made.response as AuthenticatorAttestationResponse).getPublicKey();
-  if (spki === null) throw new Error("This browser does not tell the public key of the passkey. Use another browser.");
+  if (spki === null) throw new Error("This browser does not provide the passkey’s public key. Use another browser.");
   const passkey: api.NewPasskey = { id: made.id, public_key: toBase64Url(spki) };
   let secret = await secretOf(made);
   // Some give their secret only when they are used.
@@ -68,16 +68,17 @@ function descriptorsOf(passkeys: readonly string[]): PublicKeyCredentialDescript
 
 /** The browser's own words for a failure cite the standard, and help nobody. */
 async function ask(failure: string, question: () => Promise<Credential | null>): Promise<PublicKeyCredential> {
-  if (!("PublicKeyCredential" in globalThis)) throw new Error("This browser has no passkeys. Use another one.");
+  if (!("PublicKeyCredential" in globalThis))
+    throw new Error("This browser does not support passkeys. Use another browser.");
   try {
     return (await question()) as PublicKeyCredential;
   } catch (cause) {
     const { name } = cause as DOMException;
-    if (name === "InvalidStateError") throw new Error("This device has a passkey of yours already.", { cause });
+    if (name === "InvalidStateError") throw new Error("You already have a passkey on this device.", { cause });
     const reason =
       name === "SecurityError"
         ? "passkeys need an address with a host name and a trusted certificate. Tell your administrator"
-        : "it was cancelled, or this device has none for it. You can try again";
+        : "the request was cancelled, or this device has no matching passkey. Try again";
     throw new Error(`${failure}: ${reason}.`, { cause });
   }
 }

@@ -1,4 +1,4 @@
-/** What users are called. That is not on the ledger, so no block tells of a change. */
+/** What users are called. That is not on the ledger, so no block reports a change. */
 
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useMemo } from "preact/hooks";
@@ -6,7 +6,7 @@ import { useContext, useEffect, useMemo } from "preact/hooks";
 import { useResource } from "../ui/load.js";
 import { useSession } from "./session.js";
 
-/** Between two questions. So long may a name be shown after it was erased. */
+/** The polling interval. So long may a name be shown after it was erased. */
 const PAUSE_MS = 30_000;
 
 interface DisplayNames {

@@ -4,7 +4,7 @@ import type { Block } from "minidlt/browser";
 import { createContext } from "preact";
 import { useContext, useLayoutEffect, useMemo, useState } from "preact/hooks";
 
-import { doubtSession } from "./requests.js";
+import { checkSession } from "./requests.js";
 import type { Session } from "./session.js";
 import { Throttle } from "./throttle.js";
 
@@ -65,7 +65,7 @@ export function useBlockStream({ ledger }: Session): BlockFeed {
         } catch {
           // The connection's state is shown elsewhere.
           if (end.signal.aborted) return;
-          doubtSession();
+          checkSession();
           await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
         }
       }

@@ -15,7 +15,7 @@ const ENOUGH = 20;
 /** Limit: with so many found, no more is asked for. */
 export const MAX_HITS = 1000;
 
-/** One request, and the way to go on after it. */
+/** One request, and the way to continue after it. */
 export interface Lookup<Hit> {
   /** What it looks through, in words. */
   readonly about: string;
@@ -44,24 +44,24 @@ export interface Lookups<Hit> extends Progress<Hit> {
 
 /** Asks each for its first page, and again with `news`, unless the person has looked further. */
 export function useLookups<Hit>(lookups: readonly Lookup<Hit>[], news?: unknown): Lookups<Hit> {
-  const [progress, show] = useState(() => new Sweep(lookups, () => undefined).progress(true));
+  const [progress, show] = useState(() => new LookupRunner(lookups, () => undefined).progress(true));
   const [told, tell] = useState(news);
-  const sweep = useRef<Sweep<Hit>>(undefined);
+  const runner = useRef<LookupRunner<Hit>>(undefined);
   useLayoutEffect(() => {
-    const isFirst = sweep.current === undefined;
+    const isFirst = runner.current === undefined;
     // What is shown stays until all that is new is there.
-    const begun = new Sweep(lookups, (now) => (isFirst || begun.wentFurther || !now.isRunning) && show(now));
-    sweep.current = begun;
+    const begun = new LookupRunner(lookups, (now) => (isFirst || begun.wentFurther || !now.isRunning) && show(now));
+    runner.current = begun;
     void begun.run(false);
     return () => begun.end();
   }, [lookups, told]);
   useEffect(() => {
-    if (!sweep.current?.isRunning && !sweep.current?.wentFurther) tell(news);
+    if (!runner.current?.isRunning && !runner.current?.wentFurther) tell(news);
   }, [news, progress]);
-  return { ...progress, further: () => void sweep.current?.run(true), stop: () => sweep.current?.stop() };
+  return { ...progress, further: () => void runner.current?.run(true), stop: () => runner.current?.stop() };
 }
 
-export class Sweep<Hit> {
+export class LookupRunner<Hit> {
   readonly #hits: Hit[] = [];
   /** In the order of their turns. */
   readonly #open: Map<Lookup<Hit>, { readonly ask: Lookup<Hit>["ask"]; readonly read: number }>;

@@ -1,4 +1,4 @@
-/** Where people can go on while the node of this page does not answer, or is not theirs. */
+/** Where people can continue while the node of this page does not answer, or is not theirs. */
 
 import type { api } from "minidlt/browser";
 
@@ -20,9 +20,9 @@ export function otherNodesAdvice(
   const there = status.peers.filter(({ state }) => state === "connected");
   const own = there.some(isOwn) ? there.filter(isOwn) : status.peers.filter(isOwn);
   if (own.length > 0) return `Open the address of another node of your organisation: ${some(own)}.`;
-  const advice = "Your organisation has no other node, so tell its operator.";
+  const advice = "Your organisation has no other node. Contact the node’s operator.";
   return there.length > 0
-    ? `${advice} Until it is back, you can read at any other node, such as ${some(there)}.`
+    ? `${advice} Until it is back, you can read the ledger on any other node, such as ${some(there)}.`
     : advice;
 }
 
@@ -30,8 +30,8 @@ export function otherNodesAdvice(
 export function whereToSign(status: api.Status, { organisation }: { readonly organisation: string }): string {
   const own = status.peers.filter((peer) => peer.organisation === organisation);
   const where =
-    own.length > 0 ? `open the address of a node of ${organisation}: ${some(own)}` : "use the command minidlt";
-  return `This is a node of ${status.node.organisation}: read here, but never give it your signing key. To sign, ${where}.`;
+    own.length > 0 ? `open the address of a node of ${organisation}: ${some(own)}` : "use the minidlt command";
+  return `This node belongs to ${status.node.organisation}. You can read here, but never enter your signing key. To sign, ${where}.`;
 }
 
 function some(nodes: readonly api.Peer[]): string {

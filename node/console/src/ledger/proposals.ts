@@ -13,11 +13,11 @@ export const AGREEMENT_RULES = 3;
 /** The version from which on a withdrawal is on the ledger. */
 const WITHDRAWAL_RULES = 4;
 export const NOT_BINDING =
-  "Until the members adopt version 4 of the rules, whoever has a copy of the proposal can still complete and submit it.";
+  "Until the members adopt version 4 of the rules, anyone with a copy of the proposal can still complete and submit it.";
 
 const PAUSE_MS = 5000;
 /** While hundreds are signed, there is news all the time. */
-const BETWEEN_NEWS_MS = 300;
+const REFRESH_MS = 300;
 
 /** A new object with each answer of the node. */
 export const ProposalCountsContext = createContext<api.FolderCounts | undefined>(undefined);
@@ -54,7 +54,7 @@ export function useProposalPolling(): api.FolderCounts | undefined {
     void (async () => {
       let known = "";
       while (!end.signal.aborted) {
-        let pauseMs = BETWEEN_NEWS_MS;
+        let pauseMs = REFRESH_MS;
         try {
           // The node answers when there is something new.
           const { changes, counts } = await get<api.WaitingProposals>(`/v1/proposals?${known}limit=1`, end.signal);

@@ -12,10 +12,10 @@ export class NodeProblem extends Error {
 }
 
 /** The event of the window by which the session may have ended. */
-export const SESSION_IN_DOUBT = "minidlt-session-in-doubt";
+export const CHECK_SESSION = "minidlt-check-session";
 
-export function doubtSession(): void {
-  dispatchEvent(new Event(SESSION_IN_DOUBT));
+export function checkSession(): void {
+  dispatchEvent(new Event(CHECK_SESSION));
 }
 
 export async function get<Contents>(path: string, signal?: AbortSignal): Promise<Contents> {
@@ -67,12 +67,12 @@ async function request(path: string, init?: RequestInit): Promise<Response> {
     return await (early ?? fetch(path, init));
   } catch (error) {
     // The browser's own words for a lost connection tell nobody anything.
-    throw error instanceof TypeError ? new Error("This node does not answer.", { cause: error }) : error;
+    throw error instanceof TypeError ? new Error("This node is not responding.", { cause: error }) : error;
   }
 }
 
 async function problemOf(response: Response): Promise<NodeProblem> {
-  if (response.status === 401 || response.status === 403) doubtSession();
+  if (response.status === 401 || response.status === 403) checkSession();
   const said = (await response.json().catch(() => undefined)) as Partial<Problem> | undefined;
   return new NodeProblem({ title: `HTTP status ${response.status}`, ...said, status: response.status });
 }

@@ -28,7 +28,7 @@ export interface Session {
    * nor prove: it is empty there.
    */
   readonly genesis: string;
-  /** Fetches the genesis. That of a network that began anew has megabytes, so not everything waits for it. */
+  /** Fetches the genesis. That of a network that began again has megabytes, so not everything waits for it. */
   readonly complete: () => Promise<void>;
 }
 

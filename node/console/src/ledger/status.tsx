@@ -9,16 +9,16 @@ import { asError } from "../ui/load.js";
 import { NodeProblem, get } from "./requests.js";
 
 /** A node that takes longer is as good as gone. */
-const PATIENCE_MS = 4000;
+const TIMEOUT_MS = 4000;
 /** A node that tells nothing for so long is not only busy. */
 const BUSY_MS = 15_000;
-/** Between two questions while nobody looks at the page. */
+/** The polling interval while nobody looks at the page. */
 const HIDDEN_PAUSE_MS = 30_000;
 /** Two answers tell when something happened between them if they lie no further apart. */
 const FRESH_MS = 60_000;
 
 export interface NodeState {
-  /** What the node told last. */
+  /** What the node last reported. */
   readonly status?: api.Status;
   /** When it told that. All times are those of this browser, in ms since 1970. */
   readonly at?: number;
@@ -45,7 +45,7 @@ export function StatusProvider(given: { readonly pauseMs: number; readonly child
     void (async () => {
       while (!end.signal.aborted) {
         try {
-          const inTime = AbortSignal.any([end.signal, AbortSignal.timeout(PATIENCE_MS)]);
+          const inTime = AbortSignal.any([end.signal, AbortSignal.timeout(TIMEOUT_MS)]);
           const status = await get<api.Status>("/v1/status", inTime);
           setNodeState((before) => withStatus(before, status, Date.now()));
         } catch (error) {
@@ -64,14 +64,14 @@ export function StatusProvider(given: { readonly pauseMs: number; readonly child
   return <StatusContext.Provider value={nodeState}>{children}</StatusContext.Provider>;
 }
 
-/** Whether what the node told last still counts: it answers, or is only busy. */
-export function isThere({ lost }: NodeState): boolean {
+/** Whether what the node last reported still counts: it answers, or is only busy. */
+export function isResponding({ lost }: NodeState): boolean {
   return lost === undefined || (lost.error instanceof NodeProblem && Date.now() - lost.since < BUSY_MS);
 }
 
 /** Why a node that answers tells nothing more, for example because this person is suspended. */
 export function refusalOf({ lost }: NodeState): string | undefined {
-  return lost?.error instanceof NodeProblem ? `It says: ${lost.error.message}.` : undefined;
+  return lost?.error instanceof NodeProblem ? `Reason: ${lost.error.message}.` : undefined;
 }
 
 function withStatus(before: NodeState, status: api.Status, now: number): NodeState {

@@ -10,7 +10,7 @@ export function CertificateView({ pem }: { readonly pem: string }) {
     <ResourceView of={certificate}>
       {({ subject, expires, fingerprint }) => (
         <>
-          {subject}, until <Time ms={expires} />
+          {subject}, valid until <Time ms={expires} />
           <div class="small quiet">
             SHA-256 <span class="mono">{fingerprint}</span>
           </div>

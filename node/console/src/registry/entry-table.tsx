@@ -36,11 +36,11 @@ export function EntryTable({ label, columns, rows, none }: EntryTableProps) {
         </label>
       )}
       <Table columns={columns} rows={found.slice(0, limit)} />
-      {found.length === 0 && <p class="quiet">Nothing has such a name.</p>}
+      {found.length === 0 && <p class="quiet">No matches.</p>}
       {found.length > limit && (
         <div class="row">
           <span class="quiet">
-            {limit} of {found.length} are shown.
+            Showing {limit} of {found.length}.
           </span>
           <button onClick={() => setLimit(limit + SHOWN)}>Show more</button>
         </div>

@@ -32,21 +32,19 @@ export function keyFacts({ keyed, indexes = [] }: KeyedType): readonly KeyFact[]
   ): KeyFact => {
     return { what, topic, words: isSaid ? words : "none", text: isSaid ? writeJson(ordered(value)) : "", isSaid };
   };
-  const whose = common
-    ? "All organisations share the keys: each is taken once."
-    : "Each organisation has its own keys.";
-  const byDefault = "whoever has to sign a new record, and a submitter of the organisation that created it";
+  const whose = common ? "Keys are unique across all organisations." : "Each organisation has its own keys.";
+  const byDefault = "the signers of a new record, and a submitter of the organisation that created it";
   const named = Object.entries(references);
   return [
     fact(["Key", "keys"], key, listed(key ?? [])),
-    fact(["Whose keys", "keys"], common, whose),
+    fact(["Key scope", "keys"], common, whose),
     fact(["Who has to sign an amendment", "signers"], amend, signers(amend, "an amendment", byDefault)),
     fact(
       ["Who has to sign a cancellation", "signers"],
       cancel,
       signers(cancel, "a cancellation", "the same as for an amendment"),
     ),
-    fact(["Fields that never change", "fixed fields"], fixed, listed(fixed), fixed.length > 0),
+    fact(["Fixed fields", "fixed fields"], fixed, listed(fixed), fixed.length > 0),
     fact(["References", "references"], references, <References of={named} />, named.length > 0),
     fact(["States", "states"], states, states && <States of={states} />, Boolean(states)),
     fact(["Indexes", "indexes"], indexes, listed(indexes), indexes.length > 0),
@@ -86,8 +84,8 @@ function References({ of }: { readonly of: readonly (readonly [field: string, ty
     <ul class="bare">
       {of.map(([field, type]) => (
         <li key={field}>
-          <bdi>{quoted(field)}</bdi> names records of type <a href={href("record-types", type)}>{type}</a>, which must
-          be there and not cancelled
+          <bdi>{quoted(field)}</bdi> refers to records of type <a href={href("record-types", type)}>{type}</a>, which
+          must exist and not be cancelled
         </li>
       ))}
     </ul>
@@ -98,15 +96,15 @@ function States({ of: { field, first, steps } }: { readonly of: api.States }) {
   return (
     <ul class="bare">
       <li>
-        <bdi>{quoted(field)}</bdi> begins as <bdi>{listed(first, "or")}</bdi>, and changes only by these steps:
+        <bdi>{quoted(field)}</bdi> starts as <bdi>{listed(first, "or")}</bdi> and changes only through these steps:
       </li>
       {steps.map(({ from, to, policy, fields = [] }, at) => (
         <li key={at}>
           <strong>
             <bdi>{quoted(from)}</bdi> → <bdi>{quoted(to)}</bdi>
           </strong>
-          {fields.length > 0 && `, with which ${listed(fields)} may change`}, signed{" "}
-          {policy ? "by" : "as an amendment is"}
+          {fields.length > 0 && `, which may also change ${listed(fields)}`}, signed{" "}
+          {policy ? "by" : "like an amendment"}
           {policy && <PolicyTree policy={policy} label={`Who has to sign the step from ${from} to ${to}`} />}
         </li>
       ))}

@@ -42,6 +42,6 @@ const TONES: Readonly<Record<Standing, "good" | "warn" | "bad">> = {
   revoked: "bad",
 };
 
-export function StandingMark({ of = "active" }: { readonly of?: Standing | undefined }) {
+export function StatusMark({ of = "active" }: { readonly of?: Standing | undefined }) {
   return <Mark tone={TONES[of]}>{of}</Mark>;
 }

@@ -48,8 +48,8 @@ export function PolicyBuilder({ label, use, value, set, fields = new Map<string,
       {!isMeetable(value, use, registry) && (
         <Notice tone="bad">
           {use === "callers"
-            ? "No user could meet this alone."
-            : "Nobody could meet this: a part that it needs has too few active members of that role."}
+            ? "No single user can satisfy this policy."
+            : "This policy cannot be satisfied: too few active members have a required role."}
         </Notice>
       )}
       <JsonField label={`${label}, as JSON`} value={value} set={set} read={(text) => readPolicy(text, use)} />
@@ -80,7 +80,7 @@ type Kind = "organisation" | "majority" | "organisation_in" | "all" | "any" | "a
 const KINDS: Readonly<Record<Kind, string>> = {
   organisation: "One organisation",
   majority: "More than half of the organisations",
-  organisation_in: "The organisation that the record names",
+  organisation_in: "The organisation named in the record",
   all: "All of these",
   any: "One of these",
   at_least: "Several of these",
@@ -96,7 +96,7 @@ function Part({ value, set, remove, level, given }: PartProps) {
     <li>
       <div class="row">
         <select
-          aria-label="Who counts"
+          aria-label="Required signers"
           value={kind}
           onChange={({ currentTarget }) => set(converted(value, currentTarget.value as Kind, given))}
         >
@@ -144,7 +144,7 @@ function Part({ value, set, remove, level, given }: PartProps) {
               disabled={room === 0}
               onClick={() => withParts([...parts, another(parts, given)])}
             >
-              Add a part
+              Add a condition
             </button>
           </li>
         </ul>
@@ -184,7 +184,7 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
       )}
       {organisation_in !== undefined && (
         <select
-          aria-label="Field of the record"
+          aria-label="Record field"
           value={organisation_in}
           onChange={({ currentTarget }) => set({ ...value, organisation_in: currentTarget.value })}
         >
@@ -211,7 +211,7 @@ function Leaf({ value, set, given }: Pick<PartProps, "value" | "set" | "given">)
       </select>
       {majority === undefined && given.use !== "callers" && isOfUsers(chosen) && (
         <select
-          aria-label="Different people"
+          aria-label="Number of people"
           value={count}
           onChange={({ currentTarget: { value: count } }) =>
             set(count === "1" ? ofOne : { ...ofOne, count: Number(count) })

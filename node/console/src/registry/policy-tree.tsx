@@ -30,7 +30,7 @@ function ruleOf(policy: api.Policy, organisations: number): string {
   if (majority !== undefined) return majorityText(majority, majorityOf(organisations), organisations);
   if (organisation !== undefined) return `${aRole(role, count)} of ${organisation}`;
   if (organisation_in !== undefined) {
-    return `${aRole(role, count)} of the organisation that the record names at ${organisation_in}`;
+    return `${aRole(role, count)} of the organisation named in the record at ${organisation_in}`;
   }
   return groupText(at_least ?? (any ? 1 : (all ?? []).length), (any ?? all ?? of).length);
 }

@@ -92,8 +92,8 @@ function canBeMet(policy: api.Policy, signers: Signers, organisations: number): 
  */
 export function readPolicy(text: string, use: PolicyUse): api.Policy {
   const policy = readPart(readJson(text), use, 1);
-  if (sizeOf(policy) > MAX_PARTS) throw new TypeError(`A policy has at most ${MAX_PARTS} parts.`);
-  if (fieldsIn(policy) > MAX_FIELDS) throw new TypeError(`At most ${MAX_FIELDS} parts may look into the record.`);
+  if (sizeOf(policy) > MAX_PARTS) throw new TypeError(`A policy can have at most ${MAX_PARTS} conditions.`);
+  if (fieldsIn(policy) > MAX_FIELDS) throw new TypeError(`At most ${MAX_FIELDS} conditions can refer to the record.`);
   return policy;
 }
 
@@ -101,7 +101,7 @@ const fieldsIn = (policy: api.Policy): number =>
   partsOf(policy).reduce((sum, part) => sum + fieldsIn(part), policy.organisation_in === undefined ? 0 : 1);
 
 function readPart(value: unknown, use: PolicyUse, level: number): api.Policy {
-  if (level > MAX_LEVELS) throw new TypeError(`A policy has at most ${MAX_LEVELS} levels.`);
+  if (level > MAX_LEVELS) throw new TypeError(`A policy can have at most ${MAX_LEVELS} levels.`);
   const policy = (typeof value === "object" && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
   const names = Object.keys(policy).sort().join(" ");
   const list = (parts: unknown) => {
@@ -114,7 +114,7 @@ function readPart(value: unknown, use: PolicyUse, level: number): api.Policy {
   if (names === "at_least of") {
     const [of, at_least] = [list(policy.of), Number(policy.at_least)];
     if (Number.isInteger(policy.at_least) && at_least >= 1 && at_least <= of.length) return { at_least, of };
-    throw new TypeError("at_least is a whole number from 1 to the number of parts.");
+    throw new TypeError("at_least must be a whole number from 1 to the number of conditions.");
   }
   const { organisation, organisation_in } = policy;
   const leaf = names.replace(/^count /, "");
@@ -123,17 +123,19 @@ function readPart(value: unknown, use: PolicyUse, level: number): api.Policy {
   }
   if (leaf === "organisation_in role" && typeof organisation_in === "string") {
     if (use !== "record-type") throw new TypeError("Only the policy of a record type can have organisation_in.");
-    if (!organisation_in.startsWith("/")) throw new TypeError("organisation_in begins with /, such as /seller.");
+    if (!organisation_in.startsWith("/")) throw new TypeError("organisation_in must begin with /, as in /seller.");
     return { organisation_in, ...peopleOf(policy) };
   }
-  throw new TypeError("Each part is one of organisation with role, majority, any, all, and at_least with of.");
+  throw new TypeError(
+    "Each condition must be one of: organisation with role, majority, any, all, or at_least with of.",
+  );
 }
 
 function peopleOf({ role: given, count }: Readonly<Record<string, unknown>>): api.Policy {
   const role = roleOf(given);
   if (count === undefined) return { role };
   if (typeof count === "number" && Number.isInteger(count) && count >= 1 && isOfUsers(role)) return { role, count };
-  throw new TypeError("count is a whole number from 1 on, and goes with a role of users.");
+  throw new TypeError("count must be a positive whole number, and applies only to user roles.");
 }
 
 export function isOfUsers(role: string): boolean {
@@ -142,7 +144,7 @@ export function isOfUsers(role: string): boolean {
 
 function roleOf(role: unknown): api.SignerRole {
   if (typeof role === "string" && new RegExp(`^${OWN_ROLE}$`).test(role)) return role;
-  throw new TypeError(`A role is one of ${ROLES.join(", ")}, or one of the network's own.`);
+  throw new TypeError(`A role must be one of ${ROLES.join(", ")}, or a custom role.`);
 }
 
 /** What a policy says with which members agree on a version of the rules. If it says anything else, they do not. */
@@ -154,13 +156,13 @@ export function rulesVersion(policy: string): string | undefined {
 }
 
 const PURPOSES = new Map([
-  ["orderers", "It says who must agree when a node becomes a validator, or ceases to be one."],
+  ["orderers", "Defines who must approve adding or removing a validator."],
   [
     "organisations",
-    "It says who must agree when an organisation joins, leaves or replaces its CA, and who can stop any contract.",
+    "Defines who must approve when an organisation joins, leaves or replaces its CA, and who can disable any contract.",
   ],
-  ["policies", "It says who must agree when a policy or a record type is set."],
-  ["private.purge", "It says who must agree when a private record is destroyed."],
+  ["policies", "Defines who must approve changes to policies and record types."],
+  ["private.purge", "Defines who must approve destroying a private record."],
 ]);
 
 /** Whether the network does anything by it. */
@@ -172,7 +174,7 @@ export function isUsed(name: string): boolean {
 export function purposeOf(name: string): string {
   const version = rulesVersion(name);
   if (version !== undefined) {
-    return `This is the consent to version ${version} of the rules. Once they are in force, there is no way back.`;
+    return `Approves version ${version} of the rules. Once they take effect, this cannot be undone.`;
   }
-  return PURPOSES.get(name) ?? "It has no effect: the network uses no policy of this name.";
+  return PURPOSES.get(name) ?? "Has no effect: the network does not use a policy with this name.";
 }

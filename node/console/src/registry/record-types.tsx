@@ -21,7 +21,7 @@ type RecordTypes = readonly [types: Resource<readonly RecordType[]>, again: () =
 
 const RecordTypesContext = createContext<RecordTypes>([{ state: "loading" }, () => undefined]);
 
-/** In the order of their titles. A type stays the same object until it is set anew. */
+/** In the order of their titles. A type stays the same object until it is set again. */
 export function useRecordTypes(): RecordTypes {
   return useContext(RecordTypesContext);
 }

@@ -23,7 +23,7 @@ const RegistryContext = createContext<Registry | undefined>(undefined);
 
 export function useRegistry(): Registry {
   const registry = useContext(RegistryContext);
-  if (registry === undefined) throw new Error("this belongs into a WithRegistry");
+  if (registry === undefined) throw new Error("useRegistry must be called inside WithRegistry");
   return registry;
 }
 

@@ -16,11 +16,11 @@ const USER_ROLES: Readonly<Record<string, Role>> = {
   policyinvoker: { name: "policy manager", allows: "sets policies and record types" },
   contractinvoker: { name: "contract manager", allows: "deploys, changes and calls contracts" },
   submitter: { name: "submitter", allows: "submits records" },
-  auditor: { name: "auditor", allows: "only reads" },
+  auditor: { name: "auditor", allows: "has read-only access" },
 };
 
 export const NODE_ROLES: Readonly<Record<api.NodeRole, Role>> = {
-  peer: { name: "endorsing peer", allows: "signs by itself where a policy asks for a peer" },
+  peer: { name: "endorsing peer", allows: "signs automatically when a policy requires a peer" },
   orderer: { name: "validator", allows: "proposes blocks, and votes on them" },
 };
 
@@ -39,7 +39,7 @@ export function roleName(role: string): string {
 }
 
 export function roleAllows(role: string): string {
-  return BUILT_IN.get(role)?.allows ?? "only counts in policies that ask for it";
+  return BUILT_IN.get(role)?.allows ?? "used only in policies";
 }
 
 /** Writes `an admin`, `a quality user` or `2 treasurers`. */

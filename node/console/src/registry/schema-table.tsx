@@ -17,8 +17,10 @@ export function SchemaTable({ schema: written }: { readonly schema: Schema }) {
   return (
     <div class="stack">
       {fields.length > 0 && <FieldTable of={fields} />}
-      {fields.length === 0 && !othersOf(schema) && <p>{schema === false ? "No record fits." : "Any fields."}</p>}
-      {whole.length > LONGEST ? <More title="What else the schema asks for">{() => said}</More> : whole && said}
+      {fields.length === 0 && !othersOf(schema) && (
+        <p>{schema === false ? "No record can match this schema." : "Any fields are allowed."}</p>
+      )}
+      {whole.length > LONGEST ? <More title="Other schema constraints">{() => said}</More> : whole && said}
     </div>
   );
 }
@@ -26,7 +28,7 @@ export function SchemaTable({ schema: written }: { readonly schema: Schema }) {
 export function FieldTable({ of }: { readonly of: readonly FieldRow[] }) {
   return (
     <Table
-      columns={["Field", "Holds", "Limits"]}
+      columns={["Field", "Data type", "Constraints"]}
       rows={of.map(({ path, kind, limits, isRequired, description, more }) => ({
         key: path.join("/"),
         cells: [

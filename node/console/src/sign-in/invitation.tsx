@@ -12,21 +12,21 @@ import { generateKey, keepUnreadable } from "../keys/web-crypto.js";
 import { Action } from "../ui/action.js";
 import { useResource } from "../ui/load.js";
 import { getSignIn, sendConfirmed } from "./confirmation.js";
-import type { DoorProps } from "./door.js";
-import { type Arrival, goToProvider, isBackFromProvider } from "./entrance.js";
+import type { SignInProps } from "./page.js";
+import { type Attempt, goToProvider, isBackFromProvider } from "./flow.js";
 import { KeyCode } from "./key-code.js";
 import { thisDevice } from "./logins.js";
 
 const PAUSE_MS = 1000;
 
-export function Invitation({ stage, arrive }: DoorProps<"invitation">) {
+export function Invitation({ stage, signInWith }: SignInProps<"invitation">) {
   const { user, display_name, invited_by } = stage.invitation;
   const { provider, session } = stage.signIn;
   // Somebody else may have signed in here, or the same person by a link.
   const needsAccount = provider !== null && (session === null || (session.user !== null && !isBackFromProvider));
   const leave = () => {
     keepInTab("invitation", undefined);
-    arrive({});
+    signInWith({});
   };
   return (
     <>
@@ -46,18 +46,20 @@ export function Invitation({ stage, arrive }: DoorProps<"invitation">) {
         </button>
       ) : (
         <>
-          <Action class="main" working="Waiting for your passkey …" run={async () => arrive(await accept(stage))}>
+          <Action class="main" working="Waiting for your passkey …" run={async () => signInWith(await accept(stage))}>
             Accept the invitation
           </Action>
           <p class="quiet small">
-            Your device then makes a passkey: it asks for your fingerprint, face or PIN.{" "}
-            {provider ? "That guards the key with which you sign. You may skip it." : "You need no password."}
+            Your device will ask for your fingerprint, face or PIN to create a passkey.{" "}
+            {provider
+              ? "The passkey protects your signing key. You can skip this step."
+              : "You do not need a password."}
           </p>
         </>
       )}
       {session?.state === "active" && session.user && (
         <button class="plain" onClick={leave}>
-          Leave it, and go on as {nameOf(session.user)}
+          Ignore it and continue as {nameOf(session.user)}
         </button>
       )}
     </>
@@ -65,7 +67,7 @@ export function Invitation({ stage, arrive }: DoorProps<"invitation">) {
 }
 
 /** Makes the person's signing key, and a passkey. The invitation is used up only when the key is safe. */
-async function accept({ signIn, token, invitation }: DoorProps<"invitation">["stage"]): Promise<Arrival> {
+async function accept({ signIn, token, invitation }: SignInProps<"invitation">["stage"]): Promise<Attempt> {
   const user = nameOf(invitation.user);
   const making = makePasskey(user);
   // Beside a provider, a passkey only unlocks the key.
@@ -84,25 +86,25 @@ async function accept({ signIn, token, invitation }: DoorProps<"invitation">["st
   return { unsealed: secret && pem };
 }
 
-export function Waiting({ stage: { signIn, unsealed }, arrive }: DoorProps<"waiting">) {
+export function Waiting({ stage: { signIn, unsealed }, signInWith }: SignInProps<"waiting">) {
   const [now, again] = useResource(getSignIn, []);
   useEffect(() => {
     if (now.state === "ready" && now.value.session?.state !== "unconfirmed") {
-      return arrive({ unsealed, farewell: "Your invitation was withdrawn, or your session has ended." });
+      return signInWith({ unsealed, notice: "Your invitation was withdrawn, or your session has ended." });
     }
     const timer = setTimeout(again, PAUSE_MS);
     return () => clearTimeout(timer);
   }, [now]);
   return (
     <>
-      <p>Whoever invited you must now confirm that it is you. Tell them this code:</p>
+      <p>The person who invited you must now confirm your identity. Tell them this code:</p>
       <p class="code">
         <KeyCode of={signIn.session?.public_key ?? ""} />
       </p>
       <p class="quiet small" role="status">
         {now.state === "failed"
-          ? "The node does not answer at the moment. This page keeps trying."
-          : "This page goes on by itself. You may also close it, and sign in at this address later."}
+          ? "The node is not responding. Retrying …"
+          : "This page updates automatically. You can also close it and sign in at this address later."}
       </p>
     </>
   );

@@ -15,7 +15,7 @@ export function LinkView({ of, children }: { readonly of: api.SignInLink; readon
         <CopyableText text={of.url} name="the link" />
       </p>
       <p class="quiet small">
-        {children} It works once, until <Time ms={of.expires} short />.
+        {children} The link can be used once, until <Time ms={of.expires} short />.
       </p>
     </div>
   );

@@ -22,7 +22,7 @@ export const findSealedKey: SealedKeyFinder = async () => {
   return async () => {
     const { assertion, secret } = await touch(passkeysOf(logins));
     const pem = await unsealLogin(logins, assertion.id, secret);
-    if (pem === undefined) throw new BadKey(`This passkey unlocks nothing in this browser. ${NO_KEY}`);
+    if (pem === undefined) throw new BadKey(`This passkey cannot unlock your key in this browser. ${NO_KEY}`);
     return pem;
   };
 };

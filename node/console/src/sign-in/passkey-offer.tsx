@@ -18,17 +18,20 @@ export function PasskeyOffer() {
   return (
     <aside class="offer row small" aria-label="Passkey">
       <span class="grows" role="status">
-        {state === "open" ? "With a passkey, this device needs no link next time." : "This device has a passkey now."}
+        {state === "open"
+          ? "With a passkey, you can sign in on this device without a link."
+          : "This device now has a passkey."}
         {state === "done" && !keys.isKept && !keys.isSealed && (
           <>
             {" "}
-            It cannot keep your signing key beyond this tab: <a href={href("key")}>make a new key</a>, which it can.
+            Your current signing key is kept only until you close this tab. To store one permanently,{" "}
+            <a href={href("key")}>create a new key</a>.
           </>
         )}
       </span>
       {state === "open" && (
         <Action class="plain" run={() => addPasskey(session).then(() => setState("done"))}>
-          Make a passkey
+          Create a passkey
         </Action>
       )}
       <button class="plain" onClick={() => setState("closed")}>

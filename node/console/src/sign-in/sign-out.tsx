@@ -5,7 +5,7 @@ import { useSession } from "../ledger/session.js";
 import { Action } from "../ui/action.js";
 import { Question } from "../ui/question.js";
 import { getSignIn } from "./confirmation.js";
-import { endSession } from "./entrance.js";
+import { endSession } from "./flow.js";
 
 type Choice = "keep" | "remove" | "cancel";
 
@@ -33,7 +33,7 @@ export function SignOut() {
       {question && (
         <Question
           title="Keep your signing key in this browser?"
-          text="No passkey locks it, so remove it if others use this browser. Unless another device has the key, you then need a new invitation to sign."
+          text="The key is not protected by a passkey, so remove it if other people use this browser. Unless another device has the key, you will then need a new invitation to sign."
           button="Keep it and sign out"
           answer={(isYes) => question.choose(isYes ? "keep" : "cancel")}
         >

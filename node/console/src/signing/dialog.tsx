@@ -28,7 +28,7 @@ type State =
   /** No answer came, so it may be committed. */
   | { readonly at: "lost"; readonly id: string; readonly work: () => Promise<SignResult> };
 
-const WHEN_ALL_HAVE_SIGNED = "It is committed when nobody’s signature is missing any more.";
+const WHEN_ALL_HAVE_SIGNED = "It will be committed once all required signatures are collected.";
 
 /** Told what came of it, and what it was. */
 type End = (signed: SignResult, title: string) => void;
@@ -67,7 +67,7 @@ export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; r
   return (
     <Frame
       title={title}
-      action={state.at === "lost" ? "Wait for the answer" : "Sign"}
+      action={state.at === "lost" ? "Keep waiting" : "Sign"}
       isReady={prepared.state === "ready" && (placeholders.length === 0 || isByJson)}
       working={state.at === "working" ? "Waiting for the commit …" : undefined}
       error={problemOf(state)}
@@ -82,7 +82,7 @@ export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; r
         <ResourceView of={prepared} again={again}>
           {({ draft, isTheirs }) => (
             <>
-              <p class="quiet">This is what you sign:</p>
+              <p class="quiet">You are signing:</p>
               <Preview draft={draft} />
               {placeholders.length > 0 && (
                 <JsonConsent isFailed={placeholders.includes("failed")} isAccepted={isByJson} accept={setByJson} />
@@ -101,7 +101,7 @@ function problemOf(state: State) {
   if (state.at !== "lost") return undefined;
   return (
     <>
-      No answer came. It may be committed all the same, so do not sign it again: wait for the answer, or look at{" "}
+      The node did not respond. The change may still be committed, so do not sign it again. Keep waiting, or check{" "}
       <a href={href("transaction", state.id)}>its transaction</a> later.
     </>
   );
@@ -110,8 +110,8 @@ function problemOf(state: State) {
 /** What will happen to an operation of one's own. */
 function afterwards(operation: Draft["operation"]): string {
   const isAlone = operation.record !== undefined && operation.record.type === undefined;
-  const committed = "committed within seconds, and stays on the ledger for ever";
+  const committed = "committed within seconds and stays on the ledger permanently";
   return isAlone
     ? `It is ${committed}.`
-    : `If nobody else must sign it, it is ${committed}. Otherwise it waits for the others, who find it in their inbox.`;
+    : `If no other signatures are required, it is ${committed}. Otherwise it goes to the other signers’ inboxes.`;
 }

@@ -86,12 +86,13 @@ export async function submit({ ledger }: Session, signed: Draft, isTheirs: boole
   return { state: "proposed", id: signed.id };
 }
 
-const CHANGED = "Somebody changed it in the meantime. Close this window, look at it again, and sign a new change.";
-/** What to say of a refusal in the place of the node's words, which name times in milliseconds, or sound like a fault. */
+const CHANGED =
+  "Someone else changed this in the meantime. Close this dialog, review the current version, and try again.";
+/** What to say of a refusal in place of the node's words, which name times in milliseconds, or sound like a fault. */
 const SAID: Readonly<Record<string, string>> = {
-  "already-committed": "Everybody who had to sign it has done so, and it is on the ledger already. Close this window.",
-  "expired-transaction": "The time in which it could be signed is over. Close this window: it has to be made anew.",
-  "far-future-transaction": "It was made in the future, by the node’s clock. Set the clock of this machine right.",
+  "already-committed": "It has all required signatures and is already on the ledger. Close this dialog.",
+  "expired-transaction": "The signing deadline has passed, so it must be created again. Close this dialog.",
+  "far-future-transaction": "Its creation time is ahead of the node’s clock. Correct this computer’s clock.",
 };
 /** What to do about a refusal, by its kind. */
 const ADVICE: Readonly<Record<string, string>> = {

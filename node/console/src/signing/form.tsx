@@ -48,7 +48,7 @@ export function Form({ title, submit, isReady = true, isSame = false, operation,
         <button type="button" onClick={close}>
           Cancel
         </button>
-        {isSame && <span class="quiet small">Nothing is changed yet.</span>}
+        {isSame && <span class="quiet small">No changes yet.</span>}
       </div>
     </form>
   );
@@ -69,7 +69,7 @@ export function NameField({ label, value, set }: FieldProps<string>) {
         required
         maxLength={64}
         pattern="[A-Za-z0-9][A-Za-z0-9._\-]*"
-        title="letters, digits, dots, hyphens and underscores; a letter or digit first"
+        title="letters, digits, dots, hyphens and underscores, starting with a letter or digit"
         autocomplete="off"
         spellcheck={false}
         value={value}

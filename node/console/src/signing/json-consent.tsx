@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 
 /** Who waits so long may want to sign all the same. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 interface JsonConsentProps {
   /** Whether it is certain that the words do not come by themselves. */
@@ -14,16 +14,16 @@ interface JsonConsentProps {
 export function JsonConsent({ isFailed, isAccepted, accept }: JsonConsentProps) {
   const [isLate, setLate] = useState(false);
   useEffect(() => {
-    const timer = setTimeout(() => setLate(true), PATIENCE_MS);
+    const timer = setTimeout(() => setLate(true), TIMEOUT_MS);
     return () => clearTimeout(timer);
   }, []);
   if (!isFailed && !isLate) return null;
   return (
     <div class="notice warn stack">
-      <p>What this does cannot be told in words now. All that is signed stands above as JSON.</p>
+      <p>The description could not be loaded. The JSON above shows everything that you are signing.</p>
       <label class="check">
         <input type="checkbox" checked={isAccepted} onChange={({ currentTarget }) => accept(currentTarget.checked)} />I
-        have read the JSON, and sign by it alone
+        have read the JSON and want to sign without a description
       </label>
     </div>
   );

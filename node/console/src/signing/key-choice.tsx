@@ -9,7 +9,7 @@ import { keyKind } from "../registry/members.js";
 import { asError } from "../ui/load.js";
 import { Notice } from "../ui/notice.js";
 
-/** The person's key. The component is drawn anew when another one is there. */
+/** The person's key. The component is re-rendered when another one is there. */
 export function useKeyring(): Keyring {
   const { keys } = useSession();
   const [, setRound] = useState(0);
@@ -81,7 +81,7 @@ function GuestHint() {
   const { identity } = useSession().me;
   const { status } = useNodeStatus();
   if (status === undefined || status.node.organisation === identity.organisation) {
-    return <p class="quiet loading">Waiting for the node to say whose it is …</p>;
+    return <p class="quiet loading">Loading your key …</p>;
   }
   return <Notice tone="warn">{whereToSign(status, identity)}</Notice>;
 }
@@ -93,13 +93,13 @@ function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
   const [screen] = usePath();
   const kind = keyKind(publicKey);
   if (isSignedIn) return <>which this tab keeps until you close it.</>;
-  if (kind !== "secp256k1") return <>for this visit only, because this window keeps no keys.</>;
+  if (kind !== "secp256k1") return <>for this visit only, because this window cannot store keys.</>;
   return (
     <>
-      for this visit only: browsers cannot keep keys of the kind {kind}.{" "}
+      for this visit only: browsers cannot store {kind} keys.{" "}
       {status && status.rules.version >= KEY_RULES && screen !== "key" && (
         <>
-          <a href={href("key")}>Your key</a> offers one that they can.
+          Open <a href={href("key")}>Your key</a> to create one that can be stored.
         </>
       )}
     </>

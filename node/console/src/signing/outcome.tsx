@@ -19,7 +19,7 @@ interface OutcomeProps extends Report {
   readonly end: () => void;
 }
 
-/** Says how it went, until the person goes on to another screen. */
+/** Says how it went, until the person continues to another screen. */
 export function Outcome(given: OutcomeProps) {
   const { end } = given;
   useEffect(() => {
@@ -47,20 +47,20 @@ function Fate({ signed }: Pick<Report, "signed">) {
     case "committed":
       return (
         <>
-          done in block {signed.committed.height}, by transaction <TransactionLink id={signed.committed.id} />.
+          committed in block {signed.committed.height} as transaction <TransactionLink id={signed.committed.id} />.
         </>
       );
     case "failed":
       return (
         <>
-          it failed in block {signed.error.height}, and changed nothing: {signed.error.reason}{" "}
-          <a href={href("transaction", signed.error.transaction)}>See its transaction</a>
+          failed in block {signed.error.height} and changed nothing: {signed.error.reason}{" "}
+          <a href={href("transaction", signed.error.transaction)}>View the transaction</a>
         </>
       );
     case "proposed":
       return (
         <>
-          signed by you. It is committed as soon as everybody has signed.{" "}
+          signed by you. It will be committed as soon as everybody has signed.{" "}
           <a href={href("inbox", signed.id)}>See who is missing</a>
         </>
       );
@@ -69,7 +69,8 @@ function Fate({ signed }: Pick<Report, "signed">) {
     case "unknown":
       return (
         <>
-          no answer came. Before you sign it again, see whether <TransactionLink id={signed.id} /> is committed.
+          the node did not respond. Before signing again, check whether <TransactionLink id={signed.id} /> was
+          committed.
         </>
       );
   }

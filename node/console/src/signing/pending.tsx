@@ -1,4 +1,4 @@
-/** Tells of what was signed without an answer, until its fate is known or the person closes the notice. */
+/** Reports what was signed without an answer, until its fate is known or the person closes the notice. */
 
 import type { Outcome } from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
@@ -11,7 +11,7 @@ import { type Report, OutcomeNotice } from "./outcome.js";
 import { type PendingSignature, forget, recall } from "./pending-store.js";
 
 /** The node may be the reason why there was no answer. */
-const PATIENCE_MS = 3000;
+const TIMEOUT_MS = 3000;
 
 export function PendingNotices() {
   const { owner } = useSession().keys;
@@ -40,7 +40,7 @@ interface PendingProps {
 
 function PendingNotice({ last: { title, id }, screen, end }: PendingProps) {
   const { owner } = useSession().keys;
-  const [outcome] = useResource(() => outcomeOf(id, AbortSignal.timeout(PATIENCE_MS)), [id, screen]);
+  const [outcome] = useResource(() => outcomeOf(id, AbortSignal.timeout(TIMEOUT_MS)), [id, screen]);
   const signed = fateOf(id, outcome.state === "ready" ? outcome.value : undefined);
   useEffect(() => {
     if (signed.state !== "unknown") forget(owner, id);

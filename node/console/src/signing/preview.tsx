@@ -12,10 +12,10 @@ export function Preview({ draft }: { readonly draft: Draft }) {
   return (
     <>
       <DraftView draft={draft} />
-      <More title="All that is signed" open={(operation.record ?? operation.revise ?? operation.private) === undefined}>
+      <More title="Signed content" open={(operation.record ?? operation.revise ?? operation.private) === undefined}>
         {() => (
           // It is scrolled, also by keyboard.
-          <div class="stack whole" tabIndex={0} role="group" aria-label="All that is signed">
+          <div class="stack whole" tabIndex={0} role="group" aria-label="Signed content">
             <dl>
               <dt>Author</dt>
               <dd>{nameOf(author)}</dd>

@@ -71,7 +71,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
       {children}
       {fields && (
         <fieldset>
-          <legend>What to show of private records; all else stays secret</legend>
+          <legend>Fields of private records to disclose; all others stay hidden</legend>
           <div class="row">
             {fields.map((field) => (
               <label class="check" key={field}>
@@ -81,7 +81,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
             ))}
           </div>
           <label>
-            Other fields and attachments, with commas between them
+            Other fields and attachments, separated by commas
             <input name="others" />
           </label>
         </fieldset>
@@ -93,7 +93,9 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
       </div>
       {made && (
         <>
-          <Notice tone="good">✓ It holds, by the genesis that this node gave: {visible(made.summary.says)}.</Notice>
+          <Notice tone="good">
+            ✓ The statement is valid according to this node’s genesis file: {visible(made.summary.says)}.
+          </Notice>
           <ul class="bare quiet small">
             {made.summary.caveats.map((caveat) => (
               <li key={caveat}>{visible(caveat)}</li>
@@ -103,7 +105,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
             <button type="button" onClick={() => save("genesis.yaml", genesis)}>
               Download genesis file
             </button>
-            <a href="/console/verify.html">Download page for auditors</a>
+            <a href="/console/verify.html">Download verification page</a>
           </div>
         </>
       )}

@@ -28,9 +28,9 @@ function Period({ type }: { readonly type: string }) {
   if (!hasTally(value)) {
     return (
       <Notice>
-        This type has no tally, so nothing proves that none of its records is left out. From version 3 of the rules on,
-        the members can give it one: <a href={href("record-types", type)}>change the type</a>, and choose “Keep a
-        tally”. Statements then have the records from that time on.
+        This type has no tally, so a statement cannot prove that its records are complete. With version 3 of the rules
+        or later, you can <a href={href("record-types", type)}>change the type</a> and choose “Keep a tally”. Statements
+        cover the records from then on.
       </Notice>
     );
   }
@@ -48,8 +48,8 @@ function Period({ type }: { readonly type: string }) {
       }}
     >
       <p>
-        One file with all records of this type that concern {me.identity.organisation}, and the proof that none is
-        missing. Whoever has the genesis file can check it.
+        A statement is a file with all records of this type that involve {me.identity.organisation}, and proof that none
+        is missing. Anyone with the genesis file can verify it.
       </p>
       <div class="row">
         <label>
@@ -61,9 +61,7 @@ function Period({ type }: { readonly type: string }) {
           <input name="last" type="date" min="1970-01-01" max="9999-12-31" />
         </label>
       </div>
-      <p class="quiet small">
-        Without a first day, it begins with the tally. Without a last one, it ends with the last block.
-      </p>
+      <p class="quiet small">By default, the period runs from the start of the tally to the latest block.</p>
     </StatementForm>
   );
 }

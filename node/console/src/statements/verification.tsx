@@ -24,8 +24,8 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
   if (checked.state === "failed") {
     return (
       <Notice tone="bad">
-        ✗ This {noun} does not hold. {adviceFor(checked.error.message)} The reason: {checked.error.message}{" "}
-        <button onClick={again}>Ask again</button>
+        ✗ This {noun} is invalid. {adviceFor(checked.error.message)} Reason: {checked.error.message}{" "}
+        <button onClick={again}>Try again</button>
       </Notice>
     );
   }
@@ -33,7 +33,7 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
   return (
     <>
       <Notice tone="good">
-        ✓ This {noun} holds, by the genesis that this node gave. {summary}
+        ✓ This {noun} is valid according to this node’s genesis file. {summary}
       </Notice>
       <dl>
         <dt>Proven by</dt>
@@ -41,7 +41,7 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
         <dt>Not proven</dt>
         <dd>{limits}</dd>
       </dl>
-      <More title="All that it proves">
+      <More title="Proof details">
         {() => (
           <dl>
             {rows.map(([name, value]) => (
@@ -53,12 +53,12 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
       <div class="row">
         <button onClick={() => save(file, proof.text)}>Download {noun}</button>
         <button onClick={() => save("genesis.yaml", proof.genesis)}>Download genesis file</button>
-        <a href="/console/verify.html">Download page for auditors</a>
+        <a href="/console/verify.html">Download verification page</a>
       </div>
       <p class="quiet small">
-        Anybody who has the genesis file can check the {noun} without a node:{" "}
-        <code>minidlt verify-receipt FILE --genesis genesis.yaml</code>. Others should not take this file from you
-        alone: they compare the network’s id above with what another member tells them.
+        Anyone with the genesis file can verify the {noun} offline:{" "}
+        <code>minidlt verify-receipt FILE --genesis genesis.yaml</code>. They should confirm the network id above with
+        another member.
       </p>
     </>
   );

@@ -33,7 +33,7 @@ export function PrivateAttachments({ id, of }: { readonly id: string; readonly o
     const { sha256 } = of.find((file) => file.name === name) ?? {};
     const content = (await ledger.attachment(id, name)) as Uint8Array<ArrayBuffer>;
     const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", content));
-    if (toHex(hash) !== sha256) throw new Error(`${name} was damaged on the way: try again`);
+    if (toHex(hash) !== sha256) throw new Error(`${name} was corrupted during download: try again`);
     return content;
   };
   return <Attachments of={of} fetch={fetch} />;

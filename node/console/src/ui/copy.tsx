@@ -13,7 +13,7 @@ export function CopyableText({ text, name }: { readonly text: string; readonly n
   const copy = () =>
     navigator.clipboard.writeText(text).then(
       () => setSaid("Copied"),
-      () => setSaid("The browser did not allow it: select the text instead"),
+      () => setSaid("The browser blocked copying: select the text instead"),
     );
   return (
     <span>

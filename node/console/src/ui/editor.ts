@@ -20,7 +20,7 @@ export function useEditor<Entry>(): Editor<Entry> {
   const ref = (button: HTMLButtonElement | null) => {
     if (button === null || !isClosed.current) return;
     isClosed.current = false;
-    // The person may have gone on since.
+    // The person may have continued since.
     if (document.activeElement === document.body) button.focus();
   };
   const close = () => {

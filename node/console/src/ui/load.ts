@@ -17,7 +17,7 @@ export function useResource<Value>(
 ): [Resource<Value>, () => void] {
   const [loaded, setLoaded] = useState<Resource<Value>>({ state: "loading" });
   const [round, setRound] = useState(0);
-  // At once, and not after the next picture, which would show that it loads.
+  // At once, and not after the next frame, which would show that it loads.
   useLayoutEffect(() => {
     const end = new AbortController();
     load(end.signal).then(

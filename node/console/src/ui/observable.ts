@@ -4,7 +4,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 export class Observable {
   readonly #followers = new Set<() => void>();
 
-  /** Tells of each change, until the function that it returns is called. */
+  /** Reports each change, until the function that it returns is called. */
   follow(tell: () => void): () => void {
     this.#followers.add(tell);
     return () => this.#followers.delete(tell);
@@ -15,7 +15,7 @@ export class Observable {
   }
 }
 
-/** Draws the component anew when something changes. */
+/** Draws the component again when something changes. */
 export function useObservable(observable: Observable | undefined): void {
   const [, setRound] = useState(0);
   // At once, so that no change is missed before.

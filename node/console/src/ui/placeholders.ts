@@ -13,7 +13,7 @@ type Register = (reason: Reason) => () => void;
 
 const PlaceholderContext = createContext<Register>(() => () => undefined);
 
-/** What is in it tells of all that it cannot show. */
+/** What is in it reports all that it cannot show. */
 export const PlaceholderProvider = PlaceholderContext.Provider;
 
 /** Tells whoever wants to know that something is not there, until it is ready. */

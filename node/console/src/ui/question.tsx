@@ -8,14 +8,14 @@ interface QuestionProps {
   /** What stands on the button that does it. */
   readonly button: string;
   /** It ends something. */
-  readonly isGrave?: boolean;
+  readonly isDestructive?: boolean;
   readonly answer: (isYes: boolean) => void;
   /** Buttons for further answers. */
   readonly children?: ComponentChildren;
 }
 
 /** Asks once more before something is done. */
-export function Question({ title, text, button, isGrave = false, answer, children }: QuestionProps) {
+export function Question({ title, text, button, isDestructive = false, answer, children }: QuestionProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const heading = useId();
   useLayoutEffect(() => {
@@ -29,7 +29,7 @@ export function Question({ title, text, button, isGrave = false, answer, childre
       <h2 id={heading}>{title}</h2>
       <p>{text}</p>
       <div class="row">
-        <button class={isGrave ? "danger" : "main"} onClick={() => answer(true)}>
+        <button class={isDestructive ? "danger" : "main"} onClick={() => answer(true)}>
           {button}
         </button>
         {children}

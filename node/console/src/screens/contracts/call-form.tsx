@@ -22,9 +22,9 @@ export function CallForm({ name, functions }: { readonly name: string; readonly 
   const call = async (argument: unknown): Promise<Answer> => {
     const path = `/v1/contracts/${encodeURIComponent(name)}/simulate/${encodeURIComponent(chosen)}?fuel=${fuel}`;
     const { result, refusal } = await send<api.Simulation>("POST", path, argument);
-    // A failed call would stay on the ledger for ever. If others must sign, too, the contract may answer them differently.
+    // A failed call would stay on the ledger permanently. If others must sign, too, the contract may answer them differently.
     if (result.status === "failed" && refusal === null)
-      return { error: `It would fail, so nothing was submitted: ${result.reason}` };
+      return { error: `The call would fail, so nothing was submitted: ${result.reason}` };
     const invoke = { contract: name, function: chosen, arguments: argument, fuel };
     const signed = await sign({ what: { invoke } });
     if (signed.state === "failed") return { error: signed.error.reason };
@@ -67,7 +67,7 @@ export function CallForm({ name, functions }: { readonly name: string; readonly 
         />
       </label>
       <details>
-        <summary>Limit of a call</summary>
+        <summary>Call limit</summary>
         <label>
           Fuel: a call that needs more fails
           <input
@@ -81,12 +81,12 @@ export function CallForm({ name, functions }: { readonly name: string; readonly 
         </label>
       </details>
       <p class="quiet">
-        <strong>Ask</strong> answers from what the contract has now: nothing is submitted, and nothing changes.{" "}
-        <strong>Call</strong> changes the ledger: you sign the call, and it stays there for ever.
+        <strong>Query</strong> reads the contract’s current state and changes nothing. <strong>Call</strong> changes the
+        ledger: you sign the call, and it is recorded permanently.
       </p>
       <div class="row">
         <button class="main" value="ask">
-          Ask
+          Query
         </button>
         <button value="call">Call</button>
       </div>
@@ -97,9 +97,9 @@ export function CallForm({ name, functions }: { readonly name: string; readonly 
 
 function AnswerView({ text }: { readonly text: string }) {
   return text === "" ? (
-    <Notice>It answered nothing.</Notice>
+    <Notice>The function returned nothing.</Notice>
   ) : (
-    <pre role="status" aria-label="Answer">
+    <pre role="status" aria-label="Result">
       {text}
     </pre>
   );

@@ -4,7 +4,7 @@ import { hasRole, useSession } from "../../ledger/session.js";
 import { Comparison } from "../../operations/comparison.js";
 import { ModuleView } from "../../operations/contracts.js";
 import { History } from "../../operations/history.js";
-import { StandingMark } from "../../registry/members.js";
+import { StatusMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
 import { useRegistry } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
@@ -24,9 +24,9 @@ export function ContractEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="Contract">
         <dl>
-          <dt>State</dt>
+          <dt>Status</dt>
           <dd>
-            <StandingMark of={standing} />
+            <StatusMark of={standing} />
           </dd>
           <dt>Version</dt>
           <dd>{version}</dd>
@@ -57,17 +57,17 @@ export function ContractEntry({ name }: { readonly name: string }) {
   );
 }
 
-interface StandingProps {
+interface StatusButtonsProps {
   readonly entry: api.Contract;
   readonly name: string;
   readonly edit: Opener;
 }
 
-function Standing({ entry: { standing, revision }, name, edit }: StandingProps) {
+function Standing({ entry: { standing, revision }, name, edit }: StatusButtonsProps) {
   const sign = useSigning();
   const disable = {
     what: { contract: { disable: { name } } },
-    warning: "Nobody can ask or call it until it is enabled.",
+    warning: "It cannot be queried or called until it is enabled.",
   };
   const enable = { what: { contract: { enable: { name, revision } } } };
   return (
@@ -91,7 +91,7 @@ function Proposal({ name, proposal, mayChange }: ProposalProps) {
   const sign = useSigning();
   return (
     <section class="card" aria-label="Proposed">
-      <h2>Proposed, and not in force yet</h2>
+      <h2>Proposed, not yet in effect</h2>
       <Comparison operation={{ contract: { approve: { name, proposal } } }} />
       {mayChange && (
         <div class="row">

@@ -53,13 +53,13 @@ export function SetContract({ entry, close }: SetContractProps) {
       close={close}
     >
       {!entry && <NameField label="Name" value={name} set={setName} />}
-      {isTaken && <p role="status">There is a contract of this name. Open it to update it.</p>}
-      <NameField label={entry ? `Version, after ${entry.version}` : "Version"} value={version} set={setVersion} />
-      <ModuleField label={entry ? "Module, if it is another one" : "Module"} set={setModule} />
+      {isTaken && <p role="status">A contract with this name already exists. Open it to update it.</p>}
+      <NameField label={entry ? `Version (currently ${entry.version})` : "Version"} value={version} set={setVersion} />
+      <ModuleField label={entry ? "New module (optional)" : "Module"} set={setModule} />
       {entry && (
         <label class="check">
           <input type="checkbox" checked={migrate} onChange={() => setMigrate(!migrate)} />
-          Run the module's function migrate, which changes the contract's state
+          Run the module's migrate function to update the contract's state
         </label>
       )}
       <PolicyBuilder label="Who has to sign each call and each change" use="contract" value={policy} set={setPolicy} />
@@ -72,7 +72,7 @@ export function SetContract({ entry, close }: SetContractProps) {
               setInvokers(checked ? { organisation, role: "submitter" } : undefined)
             }
           />
-          Others than contract managers may call it
+          Allow callers other than contract managers
         </label>
       )}
       {invokers && <PolicyBuilder label="Who may call it" use="callers" value={invokers} set={setInvokers} />}

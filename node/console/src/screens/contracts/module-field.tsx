@@ -20,10 +20,9 @@ export function ModuleField({ label, set }: ModuleFieldProps) {
   const [told, setTold] = useState("");
   const take = async (file: File) => {
     set("");
-    if (file.size > MAX_BYTES)
-      return setTold(`It has ${counted(file.size, "byte")}, and at most ${MAX_BYTES} are possible.`);
+    if (file.size > MAX_BYTES) return setTold(`The file is ${counted(file.size, "byte")}; the limit is ${MAX_BYTES}.`);
     const bytes = new Uint8Array(await file.arrayBuffer());
-    if (toHex(bytes.subarray(0, 4)) !== MAGIC) return setTold("This file is no module of WebAssembly.");
+    if (toHex(bytes.subarray(0, 4)) !== MAGIC) return setTold("This file is not a WebAssembly module.");
     const hash = toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)));
     setTold(`${counted(bytes.length, "byte")}, SHA-256 ${hash}`);
     set(toBase64(bytes));

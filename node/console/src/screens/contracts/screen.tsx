@@ -4,7 +4,7 @@ import { type ScreenProps, href } from "../../browser/router.js";
 import { nameOf } from "../../formats/words.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { EntryTable } from "../../registry/entry-table.js";
-import { StandingMark } from "../../registry/members.js";
+import { StatusMark } from "../../registry/members.js";
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
 import { FormButton } from "../../ui/form-button.js";
 import { Mark } from "../../ui/notice.js";
@@ -33,7 +33,7 @@ function List() {
       </FormButton>
       <EntryTable
         label="Contracts"
-        columns={["Contract", "Version", "Deployed by", "State"]}
+        columns={["Contract", "Version", "Deployed by", "Status"]}
         none="There are no contracts."
         rows={contracts.map(({ name = "", version, author, standing, proposed }) => ({
           key: name,
@@ -42,7 +42,7 @@ function List() {
             version,
             nameOf(author),
             <span class="marks">
-              <StandingMark of={standing} />
+              <StatusMark of={standing} />
               {proposed && <Mark tone="warn">update proposed</Mark>}
             </span>,
           ],

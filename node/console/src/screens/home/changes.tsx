@@ -5,7 +5,7 @@ import { type api, visible } from "minidlt/browser";
 import { href } from "../../browser/router.js";
 import { changesOf, privateEditOf } from "../../formats/keys.js";
 import { counted, enumerate } from "../../formats/words.js";
-import { useRecordNews } from "../../ledger/record-news.js";
+import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { get } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { typesOf, verbOf } from "../../operations/edit-titles.js";
@@ -17,14 +17,14 @@ import { RecordLink } from "../../ui/record-link.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
 import { ChangeList } from "../submit/changes.js";
-import { concerns } from "./duties.js";
+import { concerns } from "./tasks.js";
 
 /** Limit: how many are shown, and how many of the last transactions of each operation are looked at for them. */
 const SHOWN = 8;
 const LOOKED_AT = 20;
 /** Each is asked for by itself, so that a flood of one kind hides no other. */
 const OPERATIONS = ["revise", "private", "record"];
-const NEWS_EVERY_MS = 5000;
+const REFRESH_MS = 5000;
 /** Limit: most records, and most changes of one, that an item names. */
 const NAMED = 3;
 const DEEDS = { create: "created", amend: "amended", cancel: "cancelled" };
@@ -32,7 +32,7 @@ const DEEDS = { create: "created", amend: "amended", cancel: "cancelled" };
 export function Changes({ types }: { readonly types: readonly RecordType[] }) {
   const session = useSession();
   const { me } = session;
-  const [found, again] = useLiveResource(newest, [], useRecordNews(NEWS_EVERY_MS));
+  const [found, again] = useLiveResource(newest, [], useRecordUpdates(REFRESH_MS));
   const own = new Set(types.filter((type) => concerns(type, me)).map(({ name }) => name));
   const isShown = ({ transaction: { operation, author }, result }: api.FoundTransaction) => {
     const { revise, record, private: secret } = operation;
@@ -44,9 +44,9 @@ export function Changes({ types }: { readonly types: readonly RecordType[] }) {
     return [record?.type ?? [], typesOf(revise)].flat().some((type) => own.has(type));
   };
   return (
-    <section class="card" aria-label="Changed lately">
+    <section class="card" aria-label="Recent changes">
       <div class="head">
-        <h2>Changed lately</h2>
+        <h2>Recent changes</h2>
         <a class="small" href={href("ledger")}>
           See the whole ledger
         </a>
@@ -65,7 +65,7 @@ export function Changes({ types }: { readonly types: readonly RecordType[] }) {
           return (
             <p class="quiet">
               New and changed records appear here.{" "}
-              {hasRole(session, "submitter") && <a href={href("submit")}>Submit some</a>}
+              {hasRole(session, "submitter") && <a href={href("submit")}>Submit records</a>}
             </p>
           );
         }}

@@ -56,7 +56,9 @@ export function ProposalItem({ of }: { readonly of: api.WaitingProposal }) {
   const { id, operation, author, created, ended, asks_you, waits_for, refusal } = of;
   const title = useTitle(operation ?? undefined) ?? "A large proposal";
   const reason =
-    (ended?.outcome === "committed" ? "" : ended?.reason) ?? refusal?.detail ?? (waits_for && `waits for ${waits_for}`);
+    (ended?.outcome === "committed" ? "" : ended?.reason) ??
+    refusal?.detail ??
+    (waits_for && `waiting for ${waits_for}`);
   return (
     <li>
       <div>

@@ -22,7 +22,7 @@ export function Home() {
         <h1>Home</h1>
         <p class="quiet">
           You are <bdi>{called}</bdi> of {identity.organisation}.{" "}
-          {isReader && "Search for a record, or choose its type in the menu: its page has its history and its proof."}
+          {isReader && "Search for a record, or choose its type in the menu, to see its history and proof."}
         </p>
       </div>
       <InvitationNotice />

@@ -7,20 +7,20 @@ import { href } from "../../browser/router.js";
 import { enumerate } from "../../formats/words.js";
 import { useLookups } from "../../ledger/lookups.js";
 import { useProposalResource } from "../../ledger/proposals.js";
-import { useRecordNews } from "../../ledger/record-news.js";
+import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
-import { Further } from "../../ui/further.js";
+import { LookupProgress } from "../../ui/lookup-progress.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
 import { RecordItem } from "../../ui/record-item.js";
 import { recordHref } from "../../ui/record-link.js";
-import { type Duty, dutiesOf } from "./duties.js";
+import { type Task, tasksOf } from "./tasks.js";
 import { ProposalItem, SHOWN } from "./proposals.js";
 
 /** Limit: how many records are shown at once. */
 const PAGE = 8;
-const NEWS_EVERY_MS = 3000;
+const REFRESH_MS = 3000;
 
 interface WaitingProps {
   readonly types: readonly RecordType[];
@@ -34,28 +34,28 @@ export function Waiting({ types, isQuiet }: WaitingProps) {
     (end) => ledger.proposalPage({ folder: "asks_you", limit: SHOWN }, end),
     [],
   );
-  const lookups = useMemo(() => dutiesOf(me, types), [types, me.roles.join()]);
-  const duties = useLookups(lookups, useRecordNews(NEWS_EVERY_MS));
-  const records = byRecord(duties.hits);
+  const lookups = useMemo(() => tasksOf(me, types), [types, me.roles.join()]);
+  const tasks = useLookups(lookups, useRecordUpdates(REFRESH_MS));
+  const records = byRecord(tasks.hits);
   const [shown, pager] = usePage(records, PAGE);
   const proposals = asked.state === "ready" ? asked.value.counts.asks_you : 0;
   const count = proposals + records.length;
   if (isQuiet && count === 0) return null;
   return (
-    <section class="card" aria-label="Waits for you">
+    <section class="card" aria-label="Waiting for you">
       <div class="row">
-        <h2>Waits for you</h2>
+        <h2>Waiting for you</h2>
         {count > 0 && (
           <Mark tone="warn">
             {count.toLocaleString()}
-            {duties.open.size > 0 && " or more"}
+            {tasks.open.size > 0 && " or more"}
           </Mark>
         )}
       </div>
       <ResourceView of={asked} again={again}>
         {(page) =>
           count === 0 ? (
-            duties.open.size === 0 && <p class="quiet">Nothing waits for you.</p>
+            tasks.open.size === 0 && <p class="quiet">Nothing is waiting for you.</p>
           ) : (
             <ul class="items">
               {page.proposals.map((proposal) => (
@@ -76,17 +76,17 @@ export function Waiting({ types, isQuiet }: WaitingProps) {
         }
       </ResourceView>
       {pager}
-      <Further of={duties} />
+      <LookupProgress of={tasks} />
     </section>
   );
 }
 
 /** Each record once, with all its steps. What has waited longest comes first. */
-function byRecord(duties: readonly Duty[]) {
-  const records = new Map<string, Duty & { readonly steps: Set<string> }>();
-  for (const duty of duties) {
-    const id = recordHref(duty.record);
-    records.set(id, { ...duty, steps: (records.get(id)?.steps ?? new Set<string>()).add(duty.to) });
+function byRecord(tasks: readonly Task[]) {
+  const records = new Map<string, Task & { readonly steps: Set<string> }>();
+  for (const task of tasks) {
+    const id = recordHref(task.record);
+    records.set(id, { ...task, steps: (records.get(id)?.steps ?? new Set<string>()).add(task.to) });
   }
   return [...records.values()].sort((one, other) => one.record.height - other.record.height);
 }

@@ -13,9 +13,9 @@ import { type Report, ReportNotice, Review } from "./review.js";
 import { ProposalTable, type Selection } from "./table.js";
 
 export const FOLDERS: Readonly<Record<Folder, { readonly title: string; readonly none: string }>> = {
-  asks_you: { title: "Waits for you", none: "Nothing is waiting for your signature." },
+  asks_you: { title: "Waiting for you", none: "Nothing is waiting for your signature." },
   yours: { title: "Proposed by you", none: "You have no pending proposals." },
-  others: { title: "Waits for others", none: "There are no other pending proposals." },
+  others: { title: "Waiting for others", none: "There are no other pending proposals." },
   ended: { title: "Ended", none: "No proposals have ended recently." },
 };
 

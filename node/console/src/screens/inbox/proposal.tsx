@@ -161,7 +161,7 @@ function Actions({ proposal, title, correct }: ActionsProps) {
           title="Withdraw this proposal?"
           text={`The nodes will discard it. ${NOT_BINDING}`}
           button="Withdraw"
-          isGrave
+          isDestructive
           answer={(isYes) => {
             ask(undefined);
             if (isYes) void withdraw();

@@ -46,18 +46,19 @@ export function Devices() {
       <h2 id="devices">Your devices</h2>
       <Logins of={logins.value[0]} inUse={logins.value[1].session?.passkey} again={again} />
       <div class="row">
-        {isSignedIn && <Action run={() => addPasskey(session).then(again)}>Make a passkey</Action>}
-        <Action run={makeLink}>Make a link for another device</Action>
+        {isSignedIn && <Action run={() => addPasskey(session).then(again)}>Create a passkey</Action>}
+        <Action run={makeLink}>Create a link for another device</Action>
       </div>
       {link ? (
         <LinkView of={link}>
-          Open it on the other device, and give it to nobody: whoever has it can {isSignedIn ? "sign" : "read"} as you.
+          Open this link on your other device. Do not share it: anyone who has it can {isSignedIn ? "sign" : "read"} as
+          you.
         </LinkView>
       ) : (
         needsNewKey && (
           <p class="quiet small">
-            This browser gives your key to nobody, so a link begins with a new key. Devices that have the old one then
-            need a link, too.
+            This browser cannot export your key, so creating a link also creates a new key. Devices with the old key
+            will need a new link too.
           </p>
         )
       )}
@@ -82,16 +83,16 @@ function Logins({ of, inUse, again }: LoginsProps) {
     again();
     await keys.findSealed();
   };
-  if (of.length === 0) return <p>You have no passkey at this node yet.</p>;
+  if (of.length === 0) return <p>You have no passkey on this node yet.</p>;
   return (
     <>
       <Table
-        columns={["Device", "With", "Since", "Action"]}
+        columns={["Device", "Sign-in method", "Added", "Action"]}
         rows={of.map((login) => ({
           key: login.id,
           cells: [
             <>
-              <bdi>{login.device}</bdi> {inUse && login.passkey === inUse && <Mark>this one</Mark>}
+              <bdi>{login.device}</bdi> {inUse && login.passkey === inUse && <Mark>this device</Mark>}
             </>,
             wayOf(login),
             <Time ms={login.created} short />,
@@ -107,13 +108,13 @@ function Logins({ of, inUse, again }: LoginsProps) {
           title={`Remove ${asked.device}?`}
           text={
             of.length === 1
-              ? "It is your last way to sign in. To come back, you will need a new invitation."
+              ? "This is your last way to sign in. Without it, you will need a new invitation."
               : asked.sealed_key && !keys.isKept && of.filter(({ sealed_key }) => sealed_key).length === 1
                 ? "No other passkey unlocks your signing key. Unless another device keeps the key, you will need a new invitation to sign."
-                : "It signs you in no more, and your other devices must sign in again. If the device is lost, also make a new key: it may still have this one."
+                : "You can no longer sign in with it, and your other devices must sign in again. If the device is lost, also create a new key, because the device may still have the current one."
           }
           button="Remove"
-          isGrave
+          isDestructive
           answer={(isYes) => {
             ask(undefined);
             if (isYes) remove(asked).catch((error: unknown) => setError(asError(error)));

@@ -1,4 +1,4 @@
-/** Makes a key, and has the ledger take it in the place of the old one. */
+/** Makes a key, and has the ledger take it in place of the old one. */
 
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
@@ -29,7 +29,8 @@ export function NewKey() {
         {({ rules }) =>
           rules.version < KEY_RULES ? (
             <p class="quiet">
-              Browsers make keys that need version {KEY_RULES} of the rules. This network has version {rules.version}.
+              Keys created in a browser require version {KEY_RULES} of the rules. This network uses version{" "}
+              {rules.version}.
             </p>
           ) : isSignedIn ? (
             <Replacement />
@@ -37,14 +38,14 @@ export function NewKey() {
             <Offer made={keys.made} done={() => setDone(true)} />
           ) : isDone ? (
             <Notice tone="good">
-              The new key is in force, and this browser has it. The old one signs nothing more: now put the file{" "}
-              <code>{FILE}</code> in the place of <code>user.key</code>.
+              The new key is active and stored in this browser. The old key no longer works: use the file{" "}
+              <code>{FILE}</code> to replace <code>user.key</code>.
             </Notice>
           ) : (
             <>
-              <p>The key is made here. You save its file, and then it takes the place of the old one.</p>
+              <p>Create a key in this browser, save it to a file, then activate it to replace the old key.</p>
               <div>
-                <Action run={async () => save(FILE, await keys.make())}>Make a new key</Action>
+                <Action run={async () => save(FILE, await keys.make())}>Create a new key</Action>
               </div>
             </>
           )
@@ -61,13 +62,11 @@ function Replacement() {
   const [pem, setPem] = useState<string>();
   return (
     <>
-      <p>
-        Do this if a device of yours is lost. The old key then signs nothing more, and only this device signs you in.
-      </p>
-      {pem !== undefined && <Notice tone="good">The new key is in force. Your other devices need a new link.</Notice>}
+      <p>Do this if you lose a device. The old key stops working, and you can then sign in only on this device.</p>
+      {pem !== undefined && <Notice tone="good">The new key is active. Your other devices need a new link.</Notice>}
       <div class="row">
-        <Action run={async () => setPem(await replaceKey(session, sign))}>Make a new key</Action>
-        {pem !== undefined && <button onClick={() => save(FILE, pem)}>Save it as a file, for programs</button>}
+        <Action run={async () => setPem(await replaceKey(session, sign))}>Create a new key</Action>
+        {pem !== undefined && <button onClick={() => save(FILE, pem)}>Save as a file for applications</button>}
       </div>
     </>
   );
@@ -99,12 +98,12 @@ function Offer({ made, done }: { readonly made: NewKeyPair; readonly done: () =>
   return (
     <>
       <p>
-        A new key was made here, and saved as <code>{FILE}</code>. It is not in force yet: you still sign with the old
-        one. Afterwards, put this file in the place of <code>user.key</code>.
+        A new key was created and saved as <code>{FILE}</code>. It is not active yet, so you still sign with the old
+        key. After activating it, use this file to replace <code>user.key</code>.
       </p>
       <p>
-        Keep the file: other programs and browsers need it, and nobody can make it again.
-        {pem === undefined && " If you do not have it any more, drop this key, and make another one."}
+        Keep the file: other applications and browsers need it, and it cannot be recreated.
+        {pem === undefined && " If you no longer have it, discard this key and create another."}
       </p>
       <dl>
         <dt>new public key</dt>
@@ -112,10 +111,10 @@ function Offer({ made, done }: { readonly made: NewKeyPair; readonly done: () =>
       </dl>
       <div class="row">
         <Action class="main" run={replace}>
-          Put it in the place of the old key
+          Activate the new key
         </Action>
-        {pem !== undefined && <button onClick={() => save(FILE, pem)}>Save it again</button>}
-        <Action run={drop}>Drop it</Action>
+        {pem !== undefined && <button onClick={() => save(FILE, pem)}>Save again</button>}
+        <Action run={drop}>Discard</Action>
       </div>
     </>
   );

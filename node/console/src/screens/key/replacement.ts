@@ -8,7 +8,8 @@ import { getSignIn, sendConfirmed } from "../../sign-in/confirmation.js";
 import { addPasskey, listLogins, thisDevice } from "../../sign-in/logins.js";
 import type { SignRequest, SignResult } from "../../signing/draft.js";
 
-const WARNING = "This device keeps the new key. Your other devices then need a new link, and programs the new key.";
+const WARNING =
+  "The new key is stored on this device. Your other devices will need a new link, and applications will need the new key.";
 
 /**
  * Gives a person who has signed in a new key, and returns it as PEM once it is in force. The session's login and the
@@ -30,7 +31,7 @@ export async function replaceKey(
   const passkeys = own.length === 0 && keys.isSealed ? sealing : own;
   const { assertion, secret } = passkeys.length > 0 ? await touch(passkeys) : {};
   if (keys.isSealed && !secret)
-    throw new Error("This passkey cannot lock a new key here. Use the one that unlocks your key.");
+    throw new Error("This passkey cannot protect a new key here. Use the passkey that unlocks your current key.");
   const pem = await keys.make({ isSealed: secret !== undefined });
   const made = parseKey(pem);
   const public_key = made.publicKey;

@@ -29,8 +29,8 @@ export function YourKey() {
           <Mark tone={isHere ? "good" : undefined}>{placeOf(keys, isSignedIn)}</Mark>
         </div>
         <p>
-          What you submit is signed with this key, here in your browser. No node can read it.
-          {!isSignedIn && " Whoever has it can sign in your name, so keep its file safe."}
+          Your browser signs everything you submit with this key. No node can read it.
+          {!isSignedIn && " Anyone who has it can sign in your name, so keep the key file safe."}
         </p>
         <dl>
           <dt>public key</dt>
@@ -51,7 +51,7 @@ function placeOf({ isSealed, isKept, isOpen }: Keyring, isSignedIn: boolean): st
   if (isSealed) return "locked by your passkey";
   if (isKept) return "kept in this browser";
   if (isOpen) return "for this visit only";
-  return isSignedIn ? "not here" : "not chosen";
+  return isSignedIn ? "not on this device" : "not chosen";
 }
 
 function EvictionWarning() {
@@ -59,8 +59,8 @@ function EvictionWarning() {
   if (isPersistent.state !== "ready" || isPersistent.value) return null;
   return (
     <p class="quiet small">
-      This browser may delete the key if you stay away for a week, or its disk fills up. Unless another device has the
-      key, you then need a new invitation.
+      This browser may delete the key after a week without use, or if the disk fills up. Unless another device has the
+      key, you will then need a new invitation.
     </p>
   );
 }
@@ -73,8 +73,8 @@ function Forget({ fail }: { readonly fail: (reason: unknown) => void }) {
   const isInterrupted = journal.unknown.length > 0;
   const losses = [
     isInterrupted &&
-      `The page was closed before an answer came about ${counted(unknown, "record")}. If the browser forgets them, ` +
-        "only the ledger tells whether they are there.",
+      `The page was closed before the node confirmed ${counted(unknown, "record")}. If the browser forgets them, ` +
+        "you will have to search the ledger to see whether they were committed.",
     isSignedIn && "Unless another device has the key, you need a new invitation to sign again.",
   ];
   const ask = async () => {
@@ -95,10 +95,10 @@ function Forget({ fail }: { readonly fail: (reason: unknown) => void }) {
       <button onClick={() => void ask().catch(fail)}>Forget this key</button>
       {isAsking && (
         <Question
-          title={isInterrupted ? "Forget what was interrupted, too?" : "Forget this key?"}
+          title={isInterrupted ? "Also forget interrupted submissions?" : "Forget this key?"}
           text={losses.filter(Boolean).join(" ")}
           button={isInterrupted ? "Forget both" : "Forget it"}
-          isGrave
+          isDestructive
           answer={(isYes) => {
             setAsking(false);
             if (isYes) forget().catch(fail);

@@ -26,7 +26,7 @@ export function BlockFacts({ height }: { readonly height: number }) {
       <div class="head">
         <h2>Block {height}</h2>
         <div class="row">
-          {height > 0 && height <= head && <BlockLink height={height - 1}>Block before</BlockLink>}
+          {height > 0 && height <= head && <BlockLink height={height - 1}>Previous block</BlockLink>}
           {height < head && <BlockLink height={height + 1}>Next block</BlockLink>}
         </div>
       </div>
@@ -52,7 +52,7 @@ function Header({ of: block }: { readonly of: Block }) {
         </dd>
         {"proposer" in block && (
           <>
-            <dt>Block before</dt>
+            <dt>Previous block</dt>
             <dd>
               <BlockLink height={height - 1}>
                 <span class="mono">{previous}</span>
@@ -82,9 +82,9 @@ function Header({ of: block }: { readonly of: Block }) {
 
 /** Why a block is empty. */
 function reasonOf({ height }: Block): string {
-  if (height === 0) return "This is the genesis: with it, the network was founded. It holds no transactions.";
+  if (height === 0) return "This is the genesis block, the first of the network. It contains no transactions.";
   return (
-    `This block is empty. It is there to confirm the results of block ${height - 1}: only the next block can do that, ` +
-    "and nothing else was to be committed. Receipts need it."
+    `This block is empty. It confirms the results of block ${height - 1}, which receipts require. ` +
+    "There were no other transactions to commit."
   );
 }

@@ -39,7 +39,7 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
       const source = all ? everything(own, query) : found;
       const { blob, lines } = await collect(writer, whole(own, source), (lines) => setState({ lines }));
       save(`${what}.${format}`, blob);
-      setState({ said: `${what}.${format} has ${counted(lines, what.slice(0, -1))}.` });
+      setState({ said: `${what}.${format} contains ${counted(lines, what.slice(0, -1))}.` });
     } catch (error) {
       setState({ error: asError(error) });
     } finally {
@@ -51,25 +51,25 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
     <dialog ref={dialog} aria-labelledby="export" onClose={close}>
       <h2 id="export">Export</h2>
       <fieldset disabled={isWorking}>
-        <legend>Which</legend>
+        <legend>Scope</legend>
         <Choice name="all" checked={all} choose={() => setAll(true)}>
-          All that the search finds
+          All search results
         </Choice>
         <Choice name="all" checked={!all} choose={() => setAll(false)}>
-          What is in the table: {counted(found.length, "transaction")}
+          Only the rows shown: {counted(found.length, "transaction")}
         </Choice>
       </fieldset>
       <fieldset disabled={isWorking}>
-        <legend>What</legend>
+        <legend>Content</legend>
         <Choice name="what" checked={what === "records"} choose={() => setWhat("records")}>
-          Records, a line for each
+          Records, one per line
         </Choice>
         <Choice name="what" checked={what === "transactions"} choose={() => setWhat("transactions")}>
-          Transactions with all that is in them
+          Complete transactions
         </Choice>
       </fieldset>
       <fieldset disabled={isWorking}>
-        <legend>File</legend>
+        <legend>Format</legend>
         <Choice name="format" checked={format === "csv"} choose={() => setFormat("csv")}>
           CSV, for spreadsheets
         </Choice>
@@ -80,7 +80,7 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
       <p class="quiet small">
         {format === "jsonl"
           ? "Each line is an object."
-          : `${what === "records" ? `It has the columns of the table${query.columns ? "" : ", and at the end all fields of each record as JSON"}. ` : ""}A text that a spreadsheet would run as a formula gets an apostrophe (') before it.`}
+          : `${what === "records" ? `The file has the columns of the table${query.columns ? "" : ", followed by each complete record as JSON"}. ` : ""}Text that a spreadsheet would run as a formula is prefixed with an apostrophe (').`}
       </p>
       {state.error && <Notice tone="bad">{state.error.message}</Notice>}
       {state.said !== undefined && <Notice tone="good">{state.said}</Notice>}

@@ -24,15 +24,14 @@ export function Failure({
     return (
       <div class="notice warn stack" role="alert">
         <p>
-          The ledger is too long to look through all of it for {fields.join(", ") || "this"}. This node has no index of
-          it.
+          The ledger is too large to search for {fields.join(", ") || "this"} without an index, and this node has none.
         </p>
         <ul>
           <li>
             <a href={href("ledger", ...pathOf(day))}>Search only the last 24 hours</a>, or choose another time in “More
             filters”.
           </li>
-          <li>Add an author, a record type, or a condition for a field that is quick to search.</li>
+          <li>Add an author, a record type, or a condition on an indexed field.</li>
           <li>Or ask the operator of this node to add {fields[0] ?? "the field"} to “indexes” in its config.yaml.</li>
         </ul>
       </div>
@@ -53,14 +52,14 @@ export function NoMatches({ query }: { readonly query: Query }) {
   if (findsAll(query)) {
     return (
       <Notice>
-        There are no transactions yet. The first ones appear here. <a href={href("submit")}>Submit a record</a>
+        There are no transactions yet. <a href={href("submit")}>Submit a record</a>
       </Notice>
     );
   }
   if (from > head)
     return (
       <Notice>
-        There is no block {from} yet. The last one is block <BlockLink height={head} />.
+        Block {from} does not exist yet. The latest block is <BlockLink height={head} />.
       </Notice>
     );
   // What is said of the block tells why it is empty.
@@ -70,12 +69,12 @@ export function NoMatches({ query }: { readonly query: Query }) {
   const hasNumbers = where.some(([, , value]) => typeof value !== "string");
   return (
     <Notice>
-      Nothing was found{where.length > 1 && ` that meets all ${where.length} conditions above`}. Names of fields and
-      texts must be written exactly as they are in the records.{" "}
+      Nothing was found{where.length > 1 && ` that meets all ${where.length} conditions above`}. Field names and text
+      must match the records exactly.{" "}
       {hasNumbers && (
         <>
-          Numbers find only numbers:{" "}
-          <a href={href("ledger", ...pathOf({ ...query, where: asTexts }))}>search for them as texts instead</a>
+          Numbers match only numeric values:{" "}
+          <a href={href("ledger", ...pathOf({ ...query, where: asTexts }))}>search for them as text instead</a>
         </>
       )}
     </Notice>

@@ -26,7 +26,7 @@ export function Filters({ query, fields }: { readonly query: Query; readonly fie
   return (
     <div class="filters">
       <fieldset>
-        <legend class="unseen">A field</legend>
+        <legend class="unseen">Field condition</legend>
         <label>
           Field
           <input name="field" list="fields" autocomplete="off" />

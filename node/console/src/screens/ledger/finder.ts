@@ -14,7 +14,7 @@ const PORTION = 100;
 /** What was found until then is shown during a long search. */
 const SHOW_AFTER_MS = 250;
 /** How long to wait for a node that is busy or builds its index. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 export interface Findings {
   readonly found: readonly Found[];
@@ -27,7 +27,7 @@ export interface Findings {
 
 const NOTHING: Findings = { found: [], state: "searching", covered: Infinity };
 
-/** Returns what was found, a function that goes on, and one that begins again. */
+/** Returns what was found, a function that continues, and one that begins again. */
 export function useFindings(query: Query): [findings: Findings, more: () => void, again: () => void] {
   const { user } = useSession().ledger;
   const head = useBlockFeed().blocks[0]?.height ?? 0;
@@ -38,7 +38,7 @@ export function useFindings(query: Query): [findings: Findings, more: () => void
   useEffect(() => {
     // What stands in the table stays until there is something new.
     setFindings(({ found }) => ({ found, state: "searching", covered: Infinity }));
-    const begun = new Finder(new Ledger(user, { patienceMs: PATIENCE_MS }), question, head, setFindings);
+    const begun = new Finder(new Ledger(user, { patienceMs: TIMEOUT_MS }), question, head, setFindings);
     search.current = begun;
     void begun.more();
     return () => void begun.end();

@@ -23,7 +23,7 @@ export function NewestBlocks() {
     <section class="card newest" aria-labelledby="newest">
       <div class="row">
         <h2 id="newest">Newest blocks</h2>
-        <span class="quiet small">{held ? "wait for your click" : "appear by themselves"}</span>
+        <span class="quiet small">{held ? "paused" : "live"}</span>
       </div>
       <ol class="bare" onPointerEnter={hold} onPointerLeave={release} onFocusIn={hold} onFocusOut={release}>
         {(held ?? newest).map((block) => (

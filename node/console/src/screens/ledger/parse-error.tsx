@@ -18,56 +18,55 @@ export function ParseErrorNotice({ what: { fault, text, instead = [] }, query, f
   if (fault === "field") {
     return (
       <Notice tone="warn">
-        In which field is “{text}”? Write it before the value, such as {field} = {text}
+        Which field contains “{text}”? Put the field name before the value, as in {field} = {text}
       </Notice>
     );
   }
   if (fault === "id") {
     return (
       <Notice tone="warn">
-        “{text}” looks like the beginning of an id. Only whole ids can be searched for: they have 64 digits. Where this
-        console shows the beginning of an id, click it to open the transaction, or select and copy it: you get all of
-        it. If it is a value of a record, write its field before it, such as {field} = {text}
+        “{text}” looks like part of an id. Enter all 64 digits: copying a shortened id in the console copies the full
+        id. To search for a value, put the field name before it, as in {field} = {text}
       </Notice>
     );
   }
   if (fault === "or") {
     return (
       <Notice tone="warn">
-        “or” cannot be searched for: a record must meet all conditions. Search for one after the other.
+        “or” is not supported: a record must meet all conditions. Run a separate search for each.
       </Notice>
     );
   }
   if (fault === "number") {
     return (
       <Notice tone="warn">
-        Which number is “{text}”? Write numbers with a decimal point and without separators of thousands, such as
-        1250.5. If it is a text in the records, put it in quotation marks: "{text}"
+        “{text}” is ambiguous. Write numbers with a decimal point and no thousands separators, as in 1250.5. To search
+        for text, put it in quotation marks: "{text}"
       </Notice>
     );
   }
   if (fault === "date") {
     return (
       <Notice tone="warn">
-        “{text}” cannot be compared as a date. If the records have dates such as 2001-12-31, write it like that. To find
-        when something was committed, choose a time in “More filters”.
+        “{text}” cannot be compared as a date. Use the format of the records, such as 2001-12-31. To search by commit
+        time, use “More filters”.
       </Notice>
     );
   }
   if (fault === "form") {
     return (
       <Notice tone="warn">
-        “{text}” is not understood. Write conditions such as {field} ≥ 10, or 10 &lt; {field} &lt; 12, with commas
-        between them.
+        “{text}” is not a valid search. Write conditions such as {field} ≥ 10 or 10 &lt; {field} &lt; 12, separated by
+        commas.
       </Notice>
     );
   }
   return (
     <Notice tone="warn">
-      “{text}” cannot be searched for: the ledger finds what is equal, less or more, and not what is different.
+      “{text}” is not supported: you can search for equal, smaller or greater values, but not for unequal ones.
       {instead.map((condition, at) => (
         <Fragment key={at}>
-          {at === 0 ? " Look at one after the other: " : " and "}
+          {at === 0 ? " Search separately for " : " and "}
           <a href={href("ledger", ...pathOf({ ...query, where: added(query.where, [condition]) }))}>
             {condition[0]} {TESTS[condition[1]]} {textOf(condition[2])}
           </a>
@@ -80,7 +79,7 @@ export function ParseErrorNotice({ what: { fault, text, instead = [] }, query, f
 export function LimitNotice() {
   return (
     <Notice tone="warn">
-      There may be {MOST_CONDITIONS} conditions at most. Remove some of those below, and search again.
+      A search can have at most {MOST_CONDITIONS} conditions. Remove some below and search again.
     </Notice>
   );
 }

@@ -7,7 +7,7 @@ export function Parts({ query }: { readonly query: Query }) {
   const parts = partsOf(query);
   if (parts.length === 0) return null;
   return (
-    <ul class="bare search-parts" aria-label="What is searched for">
+    <ul class="bare search-parts" aria-label="Active filters">
       {parts.map(([words, rest]) => (
         <li key={words}>
           <a class="mark" href={href("ledger", ...pathOf(rest))} aria-label={`Remove ${words}`}>

@@ -127,7 +127,7 @@ function NewMatchesButton({ query, covered, show }: { query: Query; covered: num
   );
 }
 
-/** Goes on when the reader comes to the end of the table. */
+/** Continues when the reader comes to the end of the table. */
 function Rest({ findings, more, isAutomatic }: { findings: Findings; more: () => void; isAutomatic: boolean }) {
   const place = useRef<HTMLButtonElement>(null);
   const { state, found } = findings;
@@ -149,5 +149,5 @@ function Rest({ findings, more, isAutomatic }: { findings: Findings; more: () =>
     );
   }
   if (state !== "complete" || found.length === 0) return null;
-  return <p class="quiet small">That is all: {counted(found.length, "transaction")}.</p>;
+  return <p class="quiet small">End of results: {counted(found.length, "transaction")}.</p>;
 }

@@ -71,7 +71,7 @@ export function SearchBar({ query, indexed, fields }: SearchBarProps) {
       <p id="hint" class="quiet small row">
         {indexed.length > 0 && (
           <span>
-            Quick to search:{" "}
+            Indexed fields:{" "}
             {indexed.map((field) => (
               <button type="button" class="plain indexed-field" key={field} onClick={() => begin(field)}>
                 {field}
@@ -79,7 +79,7 @@ export function SearchBar({ query, indexed, fields }: SearchBarProps) {
             ))}
           </span>
         )}
-        <span>Compare with = &gt; &lt; &gt;= &lt;=, and put commas between conditions, {MOST_CONDITIONS} at most.</span>
+        <span>Compare with = &gt; &lt; &gt;= &lt;=. Separate up to {MOST_CONDITIONS} conditions with commas.</span>
       </p>
       {problem === "too many" && <LimitNotice />}
       {typeof problem === "object" && (

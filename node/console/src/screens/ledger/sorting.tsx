@@ -13,13 +13,13 @@ interface SortingProps {
 export function Sorting({ isSorted, isNewestFirst, count, more }: SortingProps) {
   return (
     <p class="quiet small sorting" role="status">
-      {!isSorted && `The ${isNewestFirst ? "newest" : "oldest"} first. Click the name of a column to sort by it.`}
-      {isSorted && more === undefined && "All that was found is sorted."}
+      {!isSorted && `Showing the ${isNewestFirst ? "newest" : "oldest"} first. Click a column heading to sort.`}
+      {isSorted && more === undefined && "All results are sorted."}
       {isSorted && more !== undefined && (
         <>
-          Only the {counted(count, "transaction")} in the table are sorted, and there are more.{" "}
+          Only the {counted(count, "transaction")} in the table are sorted. There are more results.{" "}
           <button type="button" class="plain" onClick={more}>
-            Fetch more
+            Load more
           </button>
         </>
       )}

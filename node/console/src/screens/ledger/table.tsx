@@ -56,7 +56,7 @@ export function Table({ rows, columns, order, isNewestFirst, sort, sortByTime }:
             <Heading order={order?.column === AUTHOR ? order : undefined} sort={() => sort(AUTHOR)} isCalm>
               Author
             </Heading>
-            {hasKinds && <th scope="col">What</th>}
+            {hasKinds && <th scope="col">Content</th>}
             {columns.map((column) => (
               <Heading key={column} order={order?.column === column ? order : undefined} sort={() => sort(column)}>
                 {column}

@@ -7,7 +7,7 @@ interface AddressProps {
 export function AddressField({ value, set }: AddressProps) {
   return (
     <label>
-      Address, at which the other nodes reach it
+      Address for connections from other nodes
       <input
         required
         placeholder="host:port"

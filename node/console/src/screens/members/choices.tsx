@@ -41,11 +41,11 @@ export function RoleChoice({ value, set }: RoleProps) {
       />
       {hasRole(session, "admin") && (
         <label>
-          Roles of the network's own, which only count in policies
+          Custom roles, used only in policies
           <input
             placeholder={`such as ${given.length > 0 ? given.join(", ") : "quality, treasurer"}`}
             pattern={`(${OWN_ROLE}([ ,]+|$))*`}
-            title="small letters, digits, hyphens and underscores; a comma between two roles"
+            title="lowercase letters, digits, hyphens and underscores; separate roles with commas"
             autocomplete="off"
             spellcheck={false}
             value={typed}
@@ -88,7 +88,7 @@ export function GatewayChoice({ value, set }: GatewayProps) {
   const options = ordered.map((node) => ({
     value: nameOf(node),
     text: nameOf(node),
-    ...(!isActive(node) && { more: `${node.standing}, so take it away` }),
+    ...(!isActive(node) && { more: `${node.standing}, so remove it` }),
   }));
   return <Choices label="Gateways: the nodes to submit through" value={value} set={set} options={options} />;
 }

@@ -63,7 +63,9 @@ export function InvitationNotice() {
   if (count === 0) return null;
   return (
     <Notice tone="warn">
-      <a href={href("users")}>{count === 1 ? "1 person waits" : `${count} people wait`} for your confirmation.</a>
+      <a href={href("users")}>
+        {count === 1 ? "1 person is waiting" : `${count} people are waiting`} for your confirmation.
+      </a>
     </Notice>
   );
 }
@@ -86,8 +88,8 @@ export function Invitations({ list = [], again }: InvitationList) {
       : { change: { enrol_user: { user, public_key, roles, gateways } } };
     const warning = (
       <>
-        Sign only if the person has told you the code <KeyCode of={public_key} />. Another code means that somebody else
-        has opened the link.{known && " The old key, and all devices that have it, then count no more."}
+        Sign only if the person has told you the code <KeyCode of={public_key} />. A different code means that someone
+        else opened the link.{known && " The old key will stop working on all devices."}
       </>
     );
     const { state } = await sign({ what, warning });
@@ -117,7 +119,7 @@ export function Invitations({ list = [], again }: InvitationList) {
         </>
       ) : (
         <span class="quiet">
-          open until <Time ms={expires} short />
+          valid until <Time ms={expires} short />
         </span>
       ),
       mayManage ? (
@@ -147,7 +149,7 @@ export function Invitations({ list = [], again }: InvitationList) {
       {list.length > 0 && (
         <section class="card entries invitations" aria-labelledby="invitations">
           <h2 id="invitations">Invitations</h2>
-          <Table columns={["Person", "Gets", "State", "Action"]} rows={list.map(rowOf)} />
+          <Table columns={["Person", "Access", "Status", "Action"]} rows={list.map(rowOf)} />
         </section>
       )}
     </>

@@ -13,7 +13,8 @@ import { Notice } from "../../ui/notice.js";
 import { RoleChoice } from "./choices.js";
 import { Invitations, useInvitations } from "./invitations.js";
 
-const ADVICE = "Pass it on to this person alone. When it is accepted, compare the code, and confirm it here.";
+const ADVICE =
+  "Send this link only to the person you are inviting. When they accept, compare the code and confirm it here.";
 
 export function InviteUser({ done, close }: { readonly done: () => void; readonly close: () => void }) {
   const session = useSession();
@@ -60,10 +61,10 @@ export function InviteUser({ done, close }: { readonly done: () => void; readonl
     >
       <h2 id="invite">Invite a person to {organisation}</h2>
       <div class="columns">
-        <NameField label="User name, which stays on the ledger for ever" value={name} set={setName} />
+        <NameField label="User name (stored on the ledger permanently)" value={name} set={setName} />
         {hasRole(session, "admin") && (
           <label>
-            Display name, which can be changed and erased
+            Display name (can be changed or erased)
             <input
               dir="auto"
               autocomplete="off"
@@ -73,12 +74,12 @@ export function InviteUser({ done, close }: { readonly done: () => void; readonl
           </label>
         )}
       </div>
-      {isTaken && <Notice tone="warn">There is a user {name} already. For a lost device, open that user below.</Notice>}
+      {isTaken && <Notice tone="warn">User {name} already exists. If they lost a device, open the user below.</Notice>}
       <RoleChoice value={roles} set={setRoles} />
       {state.error && <Notice tone="bad">{state.error.message}</Notice>}
       <div class="row">
         <button class="main" disabled={isTaken || roles.length === 0 || state.isWorking}>
-          Make the link
+          Create the link
         </button>
         <button type="button" onClick={close}>
           Cancel
@@ -101,9 +102,10 @@ export function LostDevice({ user }: { readonly user: api.User }) {
   return (
     <>
       <section class="card" aria-labelledby="lost">
-        <h2 id="lost">A lost device</h2>
+        <h2 id="lost">Lost device</h2>
         <p>
-          A new invitation gives this person a new key. The old one counts until you confirm that, or suspend the user.
+          A new invitation gives this person a new key. The old key stays valid until you confirm the new one or suspend
+          the user.
         </p>
         <div class="row">
           <Action run={invite}>Invite again</Action>

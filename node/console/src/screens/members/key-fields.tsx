@@ -42,8 +42,8 @@ export function KeyField({ label, value, set }: FileProps) {
       <p id={help} class="small quiet" role="status">
         {error ??
           (value
-            ? `A key of ${keyKind(value)}.`
-            : "Its owner has it from minidlt keygen. Of a private key, only the public part is read.")}
+            ? `Key type: ${keyKind(value)}.`
+            : "The owner creates it with minidlt keygen. If you choose a private key, only its public part is read.")}
       </p>
     </fieldset>
   );

@@ -5,7 +5,7 @@ import { counted, nameOf } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { History } from "../../operations/history.js";
-import { KeyView, StandingMark } from "../../registry/members.js";
+import { KeyView, StatusMark } from "../../registry/members.js";
 import { isActive, memberOf, useRegistry } from "../../registry/registry.js";
 import { NODE_ROLES } from "../../registry/roles.js";
 import { Choices, Form } from "../../signing/form.js";
@@ -16,7 +16,7 @@ import { AddressField } from "./address.js";
 import { NODE_ROLE_OPTIONS } from "./choices.js";
 import { differences } from "./differences.js";
 import { mayChangeNode } from "./rights.js";
-import { StandingButtons } from "./standing.js";
+import { StatusButtons } from "./status-buttons.js";
 
 export function NodeEntry({ name }: { readonly name: string }) {
   const session = useSession();
@@ -26,14 +26,14 @@ export function NodeEntry({ name }: { readonly name: string }) {
   if (node === undefined) return <Notice>There is no node {name}.</Notice>;
   const { standing, roles, address, public_key, former_key, revision = 0 } = node;
   const users = registry.users.filter((user) => isActive(user) && user.gateways.map(nameOf).includes(name));
-  const loss = `The others disconnect it at once. ${counted(users.length, "user")} may submit through it now.`;
+  const loss = `The other nodes disconnect it immediately. ${counted(users.length, "user")} can currently submit through it.`;
   return (
     <>
       <section class="card" aria-label="Node">
         <dl>
-          <dt>State</dt>
+          <dt>Status</dt>
           <dd>
-            <StandingMark of={standing} />
+            <StatusMark of={standing} />
           </dd>
           <dt>Roles</dt>
           <dd>
@@ -61,11 +61,11 @@ export function NodeEntry({ name }: { readonly name: string }) {
           <dd>
             <CertificateEnd of={node} />
           </dd>
-          <dt>Gateway of</dt>
+          <dt>Gateway for</dt>
           <dd>{counted(users.length, "user")}</dd>
         </dl>
         {mayChangeNode(session, node) && !edited && (
-          <StandingButtons
+          <StatusButtons
             of={node}
             edit={edit(node)}
             operation={(standing) => ({ change: { change_node: { node: name, revision, standing } } })}
@@ -92,7 +92,7 @@ function CertificateEnd({ of }: { readonly of: api.Node }) {
       until <Time ms={certificate.expires} />
     </>
   ) : (
-    <span class="quiet">not known: it is not connected now</span>
+    <span class="quiet">unknown: the node is not connected</span>
   );
 }
 

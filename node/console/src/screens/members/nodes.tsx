@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { nameOf } from "../../formats/words.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { EntryTable } from "../../registry/entry-table.js";
-import { Roles, StandingMark } from "../../registry/members.js";
+import { Roles, StatusMark } from "../../registry/members.js";
 import { activeFirst, useRegistry } from "../../registry/registry.js";
 import { Choices, Form, NameField } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
@@ -23,7 +23,7 @@ export function Nodes() {
       </FormButton>
       <EntryTable
         label="Nodes"
-        columns={["Node", "Roles", "Address", "State"]}
+        columns={["Node", "Roles", "Address", "Status"]}
         none="There are no nodes."
         rows={activeFirst(nodes).map((node) => ({
           key: nameOf(node),
@@ -31,7 +31,7 @@ export function Nodes() {
             <Member of={node} kind="nodes" />,
             <Roles of={node.roles} />,
             node.address,
-            <StandingMark of={node.standing} />,
+            <StatusMark of={node.standing} />,
           ],
         }))}
       />
@@ -59,8 +59,8 @@ function EnrolNode({ close }: { readonly close: () => void }) {
       <KeyField label="Public key" value={key} set={setKey} />
       <Choices label="Roles" value={roles} set={setRoles} options={NODE_ROLE_OPTIONS} />
       <p class="quiet small">
-        Make it a validator only when it runs and is ready: from then on, the others need its vote. They must agree to
-        that.
+        Make the node a validator only once it is running and ready, because the network then depends on its vote. The
+        other members must approve this.
       </p>
     </Form>
   );

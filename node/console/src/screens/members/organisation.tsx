@@ -5,7 +5,7 @@ import { nameOf } from "../../formats/words.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { History } from "../../operations/history.js";
 import { CertificateView } from "../../registry/certificate-view.js";
-import { StandingMark } from "../../registry/members.js";
+import { StatusMark } from "../../registry/members.js";
 import { activeMembers, isActive, lostMembers, useRegistry } from "../../registry/registry.js";
 import { Form } from "../../signing/form.js";
 import { useSigning } from "../../signing/provider.js";
@@ -30,9 +30,9 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="Organisation">
         <dl>
-          <dt>State</dt>
+          <dt>Status</dt>
           <dd>
-            <StandingMark of={standing} />
+            <StatusMark of={standing} />
           </dd>
           <dt>Certificate authority</dt>
           <dd>
@@ -40,7 +40,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
           </dd>
           {former_ca && (
             <>
-              <dt>Former one, still trusted</dt>
+              <dt>Former CA, still trusted</dt>
               <dd>
                 <CertificateView pem={former_ca} />
               </dd>
@@ -65,7 +65,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
               <button
                 onClick={() =>
                   void sign({
-                    warning: "Whoever has a certificate of the former CA cannot connect any more.",
+                    warning: "Certificates issued by the former CA will stop working.",
                     what: { change: { change_organisation: { organisation: name, revision } } },
                   })
                 }
@@ -77,7 +77,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
               class="danger"
               onClick={() =>
                 void sign({
-                  warning: `This revokes its ${members} for ever.`,
+                  warning: `This permanently revokes its ${members}.`,
                   what: { change: { remove_organisation: { organisation: name, revision } } },
                 })
               }
@@ -109,11 +109,9 @@ function ReplaceCa({ of: { name, ca: present, former_ca, revision = 0 }, close }
       operation={{ change: { change_organisation: { organisation: name, revision, ca } } }}
       close={close}
     >
-      <p class="quiet">The present CA stays trusted beside it, until you drop it.</p>
+      <p class="quiet">The current CA remains trusted until you drop it.</p>
       {former_ca && ca !== former_ca && (
-        <Notice tone="warn">
-          The one before it is not trusted any more then: whoever still has a certificate of it cannot connect.
-        </Notice>
+        <Notice tone="warn">The CA before it will no longer be trusted, and its certificates will stop working.</Notice>
       )}
       <CertificateField label="Certificate of the new CA" value={ca} set={setCa} />
     </Form>

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { href } from "../../browser/router.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { EntryTable } from "../../registry/entry-table.js";
-import { StandingMark } from "../../registry/members.js";
+import { StatusMark } from "../../registry/members.js";
 import { activeFirst, activeMembers, useRegistry } from "../../registry/registry.js";
 import { Choices, Form, NameField } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
@@ -21,12 +21,12 @@ export function Organisations() {
       </FormButton>
       <EntryTable
         label="Organisations"
-        columns={["Organisation", "Active users", "Active nodes", "State"]}
+        columns={["Organisation", "Active users", "Active nodes", "Status"]}
         none="There are no organisations."
         rows={activeFirst(registry.organisations).map(({ name, standing }) => {
           const { users, nodes } = activeMembers(registry, name);
           const link = <a href={href("organisations", name)}>{name}</a>;
-          return { key: name, cells: [link, users.length, nodes.length, <StandingMark of={standing} />] };
+          return { key: name, cells: [link, users.length, nodes.length, <StatusMark of={standing} />] };
         })}
       />
     </>
@@ -61,7 +61,7 @@ function AddOrganisation({ close }: { readonly close: () => void }) {
       <NameField label="Name of its first admin" value={name} set={setName} />
       <KeyField label="Public key of its first admin" value={public_key} set={setKey} />
       <Choices
-        label="What the first admin may do, besides managing users and organisations"
+        label="Roles of the first admin, besides managing users and organisations"
         value={roles}
         set={setRoles}
         options={userRoleOptions(["userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"])}

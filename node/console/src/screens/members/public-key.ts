@@ -13,7 +13,9 @@ const BIT_STRING = 3;
 
 export class NoPublicKey extends TypeError {
   constructor() {
-    super("This is no public key of secp256k1, Ed25519 or P-256. Give 66 hexadecimal digits, or a PEM file.");
+    super(
+      "This is not a valid public key (secp256k1, Ed25519 or P-256). Enter 66 hexadecimal digits or choose a PEM file.",
+    );
   }
 }
 

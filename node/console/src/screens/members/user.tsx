@@ -5,7 +5,7 @@ import { nameOf } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { History } from "../../operations/history.js";
 import { gatewaysText } from "../../operations/members.js";
-import { KeyView, StandingMark } from "../../registry/members.js";
+import { KeyView, StatusMark } from "../../registry/members.js";
 import { useRegistry } from "../../registry/registry.js";
 import { roleAllows, roleName } from "../../registry/roles.js";
 import { Form } from "../../signing/form.js";
@@ -17,7 +17,7 @@ import { DisplayName } from "./display-name.js";
 import { LostDevice } from "./invite.js";
 import { KeyField } from "./key-fields.js";
 import { mayChangeUser } from "./rights.js";
-import { StandingButtons } from "./standing.js";
+import { StatusButtons } from "./status-buttons.js";
 
 export function UserEntry({ name }: { readonly name: string }) {
   const session = useSession();
@@ -28,9 +28,9 @@ export function UserEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="User">
         <dl>
-          <dt>State</dt>
+          <dt>Status</dt>
           <dd>
-            <StandingMark of={user.standing} />
+            <StatusMark of={user.standing} />
           </dd>
           <dt>Roles</dt>
           <dd>
@@ -48,14 +48,14 @@ export function UserEntry({ name }: { readonly name: string }) {
           </dd>
         </dl>
         {mayChangeUser(session, user) && !edited && (
-          <StandingButtons
+          <StatusButtons
             of={user}
             edit={edit(user)}
             operation={(standing) => ({
               change: { change_user: { user: name, revision: user.revision ?? 0, standing } },
             })}
-            suspended="Until the user is resumed, it can neither read nor submit nor sign anything."
-            revoked="It can never be resumed, and its name never be used again."
+            suspended="A suspended user cannot read, submit or sign anything."
+            revoked="This cannot be undone, and the name cannot be reused."
           />
         )}
       </section>
@@ -90,7 +90,7 @@ function ChangeUser({ user, close }: ChangeProps) {
     >
       <RoleChoice value={roles} set={setRoles} />
       <GatewayChoice value={gateways} set={setGateways} />
-      <KeyField label="New public key, if the old one is to be replaced" value={public_key} set={setKey} />
+      <KeyField label="New public key (optional)" value={public_key} set={setKey} />
     </Form>
   );
 }

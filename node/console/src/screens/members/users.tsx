@@ -5,7 +5,7 @@ import { nameOf } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { gatewaysText } from "../../operations/members.js";
 import { EntryTable } from "../../registry/entry-table.js";
-import { Roles, StandingMark } from "../../registry/members.js";
+import { Roles, StatusMark } from "../../registry/members.js";
 import { activeFirst, useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
 import { useEditor } from "../../ui/editor.js";
@@ -42,7 +42,7 @@ export function Users() {
       <Invitations {...invitations} />
       <EntryTable
         label="Users"
-        columns={["User", "Roles", "Gateways", "State"]}
+        columns={["User", "Roles", "Gateways", "Status"]}
         none="There are no users."
         rows={activeFirst(users).map((user) => ({
           key: nameOf(user),
@@ -50,7 +50,7 @@ export function Users() {
             <Member of={user} />,
             <Roles of={user.roles} />,
             gatewaysText(user.gateways),
-            <StandingMark of={user.standing} />,
+            <StatusMark of={user.standing} />,
           ],
         }))}
       />
@@ -79,7 +79,7 @@ function EnrolUser({ close }: { readonly close: () => void }) {
       <RoleChoice value={roles} set={setRoles} />
       <GatewayChoice value={gateways} set={setGateways} />
       <p class="quiet small">
-        The user also needs a certificate of your organisation's CA, which <code>minidlt renew</code> makes.
+        The user also needs a certificate from your organisation's CA. Issue one with <code>minidlt renew</code>.
       </p>
     </Form>
   );

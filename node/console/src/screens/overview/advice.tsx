@@ -6,7 +6,7 @@ import type { ComponentChildren } from "preact";
 import { counted, nameOf } from "../../formats/words.js";
 import { otherNodesAdvice } from "../../ledger/other-nodes.js";
 import { useSession } from "../../ledger/session.js";
-import { type NodeState, isThere, refusalOf } from "../../ledger/status.js";
+import { type NodeState, isResponding, refusalOf } from "../../ledger/status.js";
 import type { Tone } from "../../ui/notice.js";
 import { TransactionLink } from "../../ui/values.js";
 import { RulesProposal } from "./rules-proposal.js";
@@ -33,7 +33,7 @@ export function Warnings({ nodeState }: { readonly nodeState: NodeState }) {
     ? [...fork(status), ...lies(status), ...certificates(status, certificate ?? null), ...node(status)]
     : [];
   const todo = refusalOf(nodeState) ?? otherNodesAdvice(status, identity);
-  const first = isThere(nodeState) ? [] : [{ what: "What you see below is older.", todo }];
+  const first = isResponding(nodeState) ? [] : [{ what: "The information below may be out of date.", todo }];
   return <Items title="To do" items={[...first, ...items]} />;
 }
 
@@ -67,8 +67,8 @@ function fork({ fork }: api.Status): Item[] {
   return [
     {
       tone: "bad",
-      what: `Two blocks are certified at height ${height}. ${nameOf(fork.shown_by)} showed the other one.`,
-      todo: "This node does not vote any more. Decide with the other members which chain counts, and carry on from it.",
+      what: `Two blocks are certified at height ${height}. ${nameOf(fork.shown_by)} reported the conflicting block.`,
+      todo: "This node has stopped voting. Agree with the other members which chain to keep, and recover from it.",
       command: "minidlt revive make --help",
     },
   ];
@@ -79,12 +79,12 @@ function lies({ evidence }: api.Status): Item[] {
     const lies = evidence.filter((one) => nameOf(one.voter) === voter);
     return {
       tone: "bad",
-      what: `${voter} has contradicted itself ${counted(lies.length, "time")}: it signed two votes or blocks at once.`,
+      what: `${voter} has signed conflicting votes or blocks ${counted(lies.length, "time")}.`,
       todo: (
         <>
-          It lost its record of votes, runs twice, or lies. Have its operator stop it and find the cause. The proof is
-          on the ledger: <TransactionLink id={lies.at(-1)?.transaction ?? ""} />. An administrator of its organisation
-          can suspend it:
+          The node lost its vote history, is running twice, or is malicious. Ask its operator to stop it and find the
+          cause. The evidence is on the ledger: <TransactionLink id={lies.at(-1)?.transaction ?? ""} />. An
+          administrator of its organisation can suspend it:
         </>
       ),
       command: `minidlt node suspend ${voter}`,
@@ -100,25 +100,25 @@ function certificates(
   const item = (whose: string, validity: api.Validity | null, todo: string, command?: string): Item[] => {
     if (validity === null || validity.days_left > SOON_DAYS) return [];
     const { days_left: days } = validity;
-    const when = days < 0 ? "has ended" : days === 0 ? "ends today" : `ends in ${counted(days, "day")}`;
+    const when = days < 0 ? "has expired" : days === 0 ? "expires today" : `expires in ${counted(days, "day")}`;
     return [{ tone: days < 7 ? "bad" : "warn", what: `${whose} ${when}.`, todo, ...(command && { command }) }];
   };
   return [
     ...item(
       "Your certificate",
       yours,
-      "After its end no node lets you in. Ask an administrator of your organisation for a new tls.p12, and import it.",
+      "Nodes reject expired certificates. Ask an administrator of your organisation for a new tls.p12, and import it.",
     ),
     ...item(
       `The certificate of ${nameOf(node)}`,
       own,
-      "After its end nobody can connect with this node. Renew it; the node need not stop:",
+      "Once it expires, nobody can connect to this node. You can renew it while the node is running:",
       `minidlt renew network/${node.name} --ca network/organisations/${organisation}`,
     ),
     ...item(
       `The CA of ${organisation}`,
       ca,
-      "After its end no certificate of your organisation counts. Replace it in time:",
+      "Once it expires, all certificates of your organisation are invalid. Replace it before then:",
       `minidlt organisation change-ca ${organisation}`,
     ),
     ...item(
@@ -131,7 +131,7 @@ function certificates(
       item(
         `The certificate of ${nameOf(peer)}`,
         peer.certificate,
-        `After its end the two nodes cannot connect again. Ask an administrator of ${peer.organisation} whether it is renewed: this node sees that when they next connect.`,
+        `Once it expires, the two nodes cannot reconnect. Ask an administrator of ${peer.organisation} whether it was renewed: this node sees a new certificate only when they reconnect.`,
       ),
     ),
   ];
@@ -140,16 +140,16 @@ function certificates(
 function node({ voting, fork, indexes, private_lacking }: api.Status): Item[] {
   const items: Item[] = [];
   if (voting.reason && fork === null)
-    items.push({ tone: "warn", what: "This node does not vote.", todo: `It says: ${voting.reason}` });
+    items.push({ tone: "warn", what: "This node is not voting.", todo: `Reason: ${voting.reason}` });
   if (indexes.failed !== null) {
-    const todo = `Some searches fail. Make room on its disk if it is full. It says: ${indexes.failed}`;
+    const todo = `Some searches will fail. Free up space if the disk is full. Reason: ${indexes.failed}`;
     items.push({ tone: "warn", what: "This node cannot write its index.", todo });
   }
   if (private_lacking) {
-    const what = `${counted(private_lacking, "private record")} of your organisation did not come yet.`;
+    const what = `This node is missing ${counted(private_lacking, "private record")} of your organisation.`;
     items.push({
       what,
-      todo: "The node asks the other holders for them. Nothing needs to be done while they are there.",
+      todo: "It is requesting them from the other holders. No action is needed as long as they are online.",
     });
   }
   return items;
@@ -158,16 +158,16 @@ function node({ voting, fork, indexes, private_lacking }: api.Status): Item[] {
 function newRules({ rules: { known, left_behind } }: api.Status): Item {
   return {
     what: `The members can agree on version ${known} of the rules.`,
-    todo: `It brings what the new release can do. There is no way back. ${behind(left_behind)}`,
+    todo: `It enables the features of the new release and cannot be undone. ${behind(left_behind)}`,
     button: <RulesProposal version={known} warning={behind(left_behind)} />,
   };
 }
 
 function agreedRules({ rules: { known, waits_for, left_behind } }: api.Status): Item {
-  const waits = waits_for.length > 0 ? `It waits for ${listed(waits_for.map(nameOf))} to connect or upgrade. ` : "";
+  const waits = waits_for.length > 0 ? `Waiting for ${listed(waits_for.map(nameOf))} to connect or upgrade. ` : "";
   return {
-    what: `Version ${known} of the rules is agreed on, and comes in force by itself.`,
-    todo: `${waits}${behind(left_behind)}` || "Nothing needs to be done.",
+    what: `Version ${known} of the rules is approved and will take effect automatically.`,
+    todo: `${waits}${behind(left_behind)}` || "No action is needed.",
   };
 }
 

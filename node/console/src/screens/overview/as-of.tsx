@@ -1,13 +1,13 @@
-import { type NodeState, isThere } from "../../ledger/status.js";
+import { type NodeState, isResponding } from "../../ledger/status.js";
 import { Time } from "../../ui/time.js";
 
 /** Says from when the numbers below it are, if the node does not tell newer ones. */
 export function AsOf({ nodeState }: { readonly nodeState: NodeState }) {
   const { at } = nodeState;
-  if (isThere(nodeState) || at === undefined) return null;
+  if (isResponding(nodeState) || at === undefined) return null;
   return (
     <p class="quiet small">
-      as it was at <Time ms={at} short />
+      as of <Time ms={at} short />
     </p>
   );
 }

@@ -2,7 +2,7 @@ import type { Identity, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { nameOf } from "../../formats/words.js";
-import { type NodeState, isThere } from "../../ledger/status.js";
+import { type NodeState, isResponding } from "../../ledger/status.js";
 import { voting } from "../../registry/voters.js";
 import { Mark } from "../../ui/notice.js";
 import { clock } from "../../ui/time.js";
@@ -17,7 +17,7 @@ export function Nodes({ nodeState, voters }: { readonly nodeState: NodeState; re
   const { status, gone } = nodeState;
   if (status === undefined) return null;
   const { node, version, height, peers } = status;
-  const isNow = isThere(nodeState);
+  const isNow = isResponding(nodeState);
   const present = voting(status, voters);
   const votes = (node: Identity) =>
     present.includes(nameOf(node)) ? "yes" : voters.has(nameOf(node)) ? <Mark tone="warn">not now</Mark> : "no";
@@ -30,7 +30,7 @@ export function Nodes({ nodeState, voters }: { readonly nodeState: NodeState; re
           <thead>
             <tr>
               <th scope="col">Node</th>
-              <th scope="col">State</th>
+              <th scope="col">Status</th>
               <th scope="col">Block</th>
               <th scope="col">Votes</th>
             </tr>
@@ -38,7 +38,7 @@ export function Nodes({ nodeState, voters }: { readonly nodeState: NodeState; re
           <Node
             node={node}
             about={`this node, version ${version}`}
-            state={isNow ? <Mark tone="good">runs</Mark> : <Mark tone="bad">no answer</Mark>}
+            state={isNow ? <Mark tone="good">running</Mark> : <Mark tone="bad">not responding</Mark>}
             height={height}
             votes={votes(node)}
           />

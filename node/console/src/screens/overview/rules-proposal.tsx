@@ -25,7 +25,7 @@ export function RulesProposal({ version, warning }: RulesProposalProps) {
   if (proposed) {
     return (
       <p>
-        It is proposed, and <a href={href("inbox", proposed.id)}>waits in the inbox</a> for signatures.
+        It has been proposed and is <a href={href("inbox", proposed.id)}>waiting in the inbox</a> for signatures.
       </p>
     );
   }

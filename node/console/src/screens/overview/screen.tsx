@@ -2,7 +2,7 @@ import type { api } from "minidlt/browser";
 
 import { counted, sizeInWords } from "../../formats/words.js";
 import { useBlockFeed } from "../../ledger/feed.js";
-import { type NodeState, isThere, useNodeStatus } from "../../ledger/status.js";
+import { type NodeState, isResponding, useNodeStatus } from "../../ledger/status.js";
 import { useVoters } from "../../registry/voters.js";
 import { Time } from "../../ui/time.js";
 import { useActivity, useRate } from "./activity.js";
@@ -32,14 +32,14 @@ export function Overview() {
         {summary?.text}
       </p>
       <Warnings nodeState={nodeState} />
-      <Speed activity={activity} now={isThere(nodeState) ? rate : undefined} />
+      <Speed activity={activity} now={isResponding(nodeState) ? rate : undefined} />
       {status && voters && (
         <div class="columns wide">
           <Nodes nodeState={nodeState} voters={voters} />
           <Ledger status={status} nodeState={nodeState} />
         </div>
       )}
-      {status && isThere(nodeState) && <Decisions status={status} />}
+      {status && isResponding(nodeState) && <Decisions status={status} />}
     </>
   );
 }

@@ -12,15 +12,15 @@ export function SpeedTable({ points }: { readonly points: readonly Point[] }) {
   );
   return (
     <details>
-      <summary>The same as a table</summary>
-      <div class="table" tabIndex={0} role="region" aria-label="Speed as a table">
+      <summary>Show as a table</summary>
+      <div class="table" tabIndex={0} role="region" aria-label="Performance table">
         <table>
           <thead>
             <tr>
               <th scope="col">Until</th>
-              <th scope="col">Transactions a second</th>
-              <th scope="col">Half took less than</th>
-              <th scope="col">One of a hundred took over</th>
+              <th scope="col">Transactions per second</th>
+              <th scope="col">Median</th>
+              <th scope="col">99th percentile</th>
             </tr>
           </thead>
           <tbody>

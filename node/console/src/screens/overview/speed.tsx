@@ -27,7 +27,7 @@ export function Speed({ activity, now }: SpeedProps) {
     missing: missing(activity),
   };
   return (
-    <section class="stack speed" aria-label="Speed">
+    <section class="stack speed" aria-label="Performance">
       <div class="columns wide">
         <Rate now={now} every={activity.state === "ready" ? activity.value.every_s : 0} {...parts} />
         <CommitTime {...parts} />
@@ -41,7 +41,7 @@ export function Speed({ activity, now }: SpeedProps) {
 function missing(activity: Resource<api.Activity>): ComponentChildren {
   if (activity.state === "loading") return <span class="loading">Loading …</span>;
   if (activity.state === "failed") return activity.error.message;
-  return "This node has just started. It shows its speed here within half a minute.";
+  return "This node has just started. Figures will appear within 30 seconds.";
 }
 
 interface PartProps {
@@ -67,18 +67,18 @@ function Rate(given: PartProps & { readonly now: number | undefined; readonly ev
   const rate = writeRate(shown?.rate ?? now ?? 0);
   const when = shown ? `at ${clock(shown.at * 1000)}` : "now";
   // Shorter bursts are faster, so it tells over which time it counts.
-  const most = `busiest ${every} seconds: ${writeRate(Math.max(...points.map(({ rate }) => rate ?? 0)))} a second`;
+  const most = `busiest ${every} seconds: ${writeRate(Math.max(...points.map(({ rate }) => rate ?? 0)))} per second`;
   return (
     <figure class="card">
       <figcaption>
-        <h2>Transactions a second</h2>
+        <h2>Transactions per second</h2>
         <p>
           <span class="number">{rate}</span> <span class="quiet">{when}</span>
         </p>
       </figcaption>
       <ChartOr
         missing={missing}
-        label={`Transactions a second ${since}: ${rate} ${when}, ${most}.`}
+        label={`Transactions per second ${since}: ${rate} ${when}, ${most}.`}
         write={writeStep}
         least={1}
         onPoint={setPointed}
@@ -104,8 +104,7 @@ function CommitTime({ points, at, since, setPointed, missing }: PartProps) {
   const [median, slow] = [shown?.median, shown?.slow].map((time) => (time == null ? "–" : writeTime(time)));
   const when =
     shown?.median == null ? `nothing ${at ? `at ${clock(at.at * 1000)}` : since}` : `at ${clock(shown.at * 1000)}`;
-  const what =
-    shown?.median == null ? when : `half took less than ${median} ${when}, and one of a hundred more than ${slow}`;
+  const what = shown?.median == null ? when : `median ${median} ${when}, 99th percentile ${slow}`;
   return (
     <figure class="card">
       <figcaption>
@@ -123,8 +122,8 @@ function CommitTime({ points, at, since, setPointed, missing }: PartProps) {
         {...{ times, lines }}
       />
       <p class="chart-key quiet small">
-        <span class="median">half took less: {median}</span>
-        <span class="slow">one of a hundred took more: {slow}</span>
+        <span class="median">median: {median}</span>
+        <span class="slow">99th percentile: {slow}</span>
       </p>
     </figure>
   );

@@ -3,7 +3,7 @@
 import type { api } from "minidlt/browser";
 
 import { nameOf } from "../../formats/words.js";
-import { type NodeState, isThere, refusalOf } from "../../ledger/status.js";
+import { type NodeState, isResponding, refusalOf } from "../../ledger/status.js";
 import { quorum, voting } from "../../registry/voters.js";
 import type { Tone } from "../../ui/notice.js";
 import { clock } from "../../ui/time.js";
@@ -29,12 +29,13 @@ export function summaryOf(
   samples: readonly api.ActivitySample[],
 ): Summary | undefined {
   const { status, lost } = nodeState;
-  if (lost && !isThere(nodeState)) {
-    const why = refusalOf(nodeState) ?? "The other nodes may go on without it.";
-    const text = `This node has not answered since ${clock(lost.since)}. ${why}`;
+  if (lost && !isResponding(nodeState)) {
+    const why = refusalOf(nodeState) ?? "The other nodes may still be running.";
+    const text = `This node has not responded since ${clock(lost.since)}. ${why}`;
     return { tone: "bad", text };
   }
-  if (status === undefined) return lost && { tone: "bad", text: `This node gives no answer: ${lost.error.message}` };
+  if (status === undefined)
+    return lost && { tone: "bad", text: `The node’s status is unavailable: ${lost.error.message}` };
 
   const missing = status.peers.filter(({ state }) => state !== "connected").map(nameOf);
   const have = missing.length === 1 ? "has" : "have";
@@ -43,13 +44,13 @@ export function summaryOf(
   const needed = quorum(status.consensus.mode, voters.size);
 
   if (status.fork) {
-    return { tone: "bad", text: "The chain has forked: this node has seen two certified blocks of one height." };
+    return { tone: "bad", text: "The chain has forked: this node has seen two certified blocks at the same height." };
   }
   if (voting(status, voters).length < needed) {
     const count = `${needed} of ${voters.size} validators are needed.`;
     if (!missed) {
-      const { reason = "it gives no reason" } = status.voting;
-      return { tone: "bad", text: `The network cannot commit, because this node does not vote: ${reason}. ${count}` };
+      const { reason = "no reason given" } = status.voting;
+      return { tone: "bad", text: `The network cannot commit, because this node is not voting: ${reason}. ${count}` };
     }
     // Those that this node does not reach may reach each other.
     const isAlone = missing.filter((name) => voters.has(name)).length >= needed;
@@ -60,17 +61,17 @@ export function summaryOf(
   if (stalled !== undefined) {
     const { waits_for, missing, height } = status.consensus;
     const awaited = listed((waits_for.length > 0 ? waits_for : missing).map(nameOf));
-    const text = `The network does not commit: block ${height} has waited since ${clock(stalled)}`;
+    const text = `The network has stalled: block ${height} has been waiting since ${clock(stalled)}`;
     return { tone: "bad", text: awaited ? `${text} for ${awaited}.` : `${text}.` };
   }
-  if (missed) return { tone: "warn", text: `The network commits, but ${missed}.` };
+  if (missed) return { tone: "warn", text: `The network is running, but ${missed}.` };
   if (voters.has(nameOf(status.node)) && status.voting.state !== "voting") {
-    return { tone: "warn", text: "The network commits, but this node does not vote at the moment." };
+    return { tone: "warn", text: "The network is running, but this node is not voting." };
   }
   const all = status.peers.length + 1;
   return {
     tone: "good",
-    text: `The network commits, and ${all === 1 ? "its only node is" : `all ${all} nodes are`} there.`,
+    text: `The network is running, and ${all === 1 ? "its only node is" : `all ${all} nodes are`} online.`,
   };
 }
 

@@ -22,7 +22,7 @@ export function SetPolicy({ entry, close }: SetPolicyProps) {
   const set_policy = { name, policy, ...(entry && { revision: entry.revision }) };
   return (
     <Form
-      title={entry ? `Change policy ${name}` : "Set another policy"}
+      title={entry ? `Change policy ${name}` : "Add a policy"}
       submit={entry ? "Change" : "Set"}
       isReady={!isTaken && agreed === undefined && isMeetable(policy, "network", registry)}
       isSame={isSame}
@@ -30,8 +30,8 @@ export function SetPolicy({ entry, close }: SetPolicyProps) {
       close={close}
     >
       {!entry && <NameField label="Name" value={name} set={setName} />}
-      {isTaken && <p role="status">There is a policy of this name. Open it to change it.</p>}
-      {agreed !== undefined && <p role="status">This name is for the consent to version {agreed} of the rules.</p>}
+      {isTaken && <p role="status">A policy with this name already exists. Open it to change it.</p>}
+      {agreed !== undefined && <p role="status">This name is reserved for approving version {agreed} of the rules.</p>}
       <PolicyBuilder label="Who has to sign" use="network" value={policy} set={setPolicy} />
     </Form>
   );

@@ -35,7 +35,7 @@ function List() {
   const maySet = hasRole(useSession(), "policyinvoker");
   return (
     <>
-      <FormButton label="Set another policy" isAllowed={maySet}>
+      <FormButton label="Add a policy" isAllowed={maySet}>
         {(close) => <SetPolicy close={close} />}
       </FormButton>
       <div class="columns">

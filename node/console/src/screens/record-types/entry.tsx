@@ -3,7 +3,7 @@ import type { api } from "minidlt/browser";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { History } from "../../operations/history.js";
 import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
-import { StandingMark } from "../../registry/members.js";
+import { StatusMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
 import { changeOf, useRecordType } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
@@ -35,7 +35,7 @@ interface CurrentProps {
   readonly edit: ((type: api.RecordType) => Opener) | undefined;
 }
 
-/** It follows all blocks. The form does not: drawn anew, it would lose what is being typed. */
+/** It follows all blocks. The form does not: re-rendered, it would lose what is being typed. */
 function Current({ name, revision, edit }: CurrentProps) {
   const [entry, again] = useRecordType(name, revision);
   return (
@@ -71,7 +71,7 @@ function Facts({ name, type, edit }: FactsProps) {
   return (
     <section class="card" aria-label="Record type">
       <div class="head">
-        <StandingMark of={standing} />
+        <StatusMark of={standing} />
         <PeriodStatement type={name} />
       </div>
       <SchemaTable schema={schema} />
@@ -86,7 +86,10 @@ function Facts({ name, type, edit }: FactsProps) {
       {typeof tally_since === "number" && (
         <>
           <h2>Tally</h2>
-          <p>The ledger counts its records since {tally_since === 0 ? "it was made" : <Time ms={tally_since} />}.</p>
+          <p>
+            The ledger has counted its records since{" "}
+            {tally_since === 0 ? "the type was created" : <Time ms={tally_since} />}.
+          </p>
         </>
       )}
       <details>
@@ -100,7 +103,7 @@ function Facts({ name, type, edit }: FactsProps) {
             onClick={() =>
               void sign({
                 what: { change: { set_record_type } },
-                ...(isActive && { warning: "Until the type is resumed, no record of it is accepted." }),
+                ...(isActive && { warning: "Records of this type are rejected until it is resumed." }),
               })
             }
           >

@@ -53,7 +53,7 @@ export function FieldList({ type, of: { fields, rest }, set, setSchema, needed, 
             })
           }
         />
-        Records have no other fields
+        Allow no other fields
       </label>
       <JsonField label="JSON Schema" value={schemaOf({ fields, rest })} set={setSchema} read={readSchema} />
     </fieldset>

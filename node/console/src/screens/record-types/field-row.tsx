@@ -34,7 +34,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
   return (
     <div class="field-row" role="group" aria-label={`Field ${name}`}>
       <label>
-        <span>Name of the field</span>
+        <span>Field name</span>
         <input
           required
           readOnly={!remove}
@@ -49,7 +49,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
         <input autocomplete="off" {...text("title")} />
       </label>
       <label>
-        <span>What it holds</span>
+        <span>Data type</span>
         <select value={kind} onChange={({ currentTarget }) => set(withKind(field, currentTarget.value as Kind))}>
           {[...new Set([...kinds, kind])].map((kind) => (
             <option key={kind} value={kind}>
@@ -66,7 +66,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
         <button
           type="button"
           class="plain"
-          aria-label={`More of ${titleOfField(field)}`}
+          aria-label={`More options for ${titleOfField(field)}`}
           aria-expanded={isOpen}
           onClick={() => setOpen(!isOpen)}
         >
@@ -81,7 +81,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
       )}
       {reference !== undefined && (
         <label class="detail">
-          to records of the type
+          Referenced type
           <select value={reference} onChange={({ currentTarget }) => set({ ...field, reference: currentTarget.value })}>
             {[...new Set([OWN_TYPE, ...targets, reference])].map((target) => (
               <option key={target} value={target}>
@@ -93,7 +93,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
       )}
       {kind === "choice" && (
         <label class="detail">
-          of these, with commas between them
+          Options, separated by commas
           <ParsedInput
             attributes={{ required: true }}
             text={(keywords.enum as string[]).join(", ")}
@@ -178,9 +178,9 @@ function Limits({ kind, schema, put }: LimitsProps) {
   if (kind === "text") {
     return (
       <>
-        {number("maxLength", "most characters", 0)}
+        {number("maxLength", "maximum length", 0)}
         <label>
-          fits the pattern
+          pattern
           <input
             spellcheck={false}
             value={(schema.pattern ?? "") as string}
@@ -190,5 +190,5 @@ function Limits({ kind, schema, put }: LimitsProps) {
       </>
     );
   }
-  return kind === "list" || kind === "references" ? number("minItems", "least items", 0) : null;
+  return kind === "list" || kind === "references" ? number("minItems", "minimum items", 0) : null;
 }

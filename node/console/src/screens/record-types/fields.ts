@@ -49,7 +49,7 @@ const ALL = {
   reference: { name: "reference", schema: TEXT, later: true },
   references: { name: "list of references", schema: LIST, later: true },
   any: { name: "anything", schema: {} },
-  json: { name: "as the JSON says", schema: {} },
+  json: { name: "defined in JSON", schema: {} },
 };
 
 export type Kind = keyof typeof ALL;
@@ -161,13 +161,15 @@ export function orderedSchemaOf(edited: Fields): Readonly<Record<string, unknown
  */
 export function readSchema(text: string): Readonly<Record<string, unknown>> {
   const schema = readJson(text);
-  if (!isObject(schema)) throw new TypeError("A schema is a JSON object.");
+  if (!isObject(schema)) throw new TypeError("A schema must be a JSON object.");
   const { properties = {}, required = [] } = schema;
-  if (!isObject(properties)) throw new TypeError("properties is a JSON object: each field with its schema.");
+  if (!isObject(properties))
+    throw new TypeError("properties must be a JSON object that maps each field to its schema.");
   if (!Array.isArray(required) || !required.every((name) => typeof name === "string")) {
-    throw new TypeError("required is a list of names.");
+    throw new TypeError("required must be a list of names.");
   }
   const isSchema = (value: unknown) => isObject(value) || typeof value === "boolean";
-  if (!Object.values(properties).every(isSchema)) throw new TypeError("The schema of each field is a JSON object.");
+  if (!Object.values(properties).every(isSchema))
+    throw new TypeError("The schema of each field must be a JSON object.");
   return schema;
 }

@@ -77,19 +77,19 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
     <>
       {!entry && hasLaterRules && <SampleDrop of={sample} />}
       <Form
-        title={entry ? `Change record type ${name}` : "Make a record type"}
-        submit={entry ? "Change" : "Make"}
+        title={entry ? `Change record type ${name}` : "Create a record type"}
+        submit={entry ? "Change" : "Create"}
         isReady={!isTaken && !problem && canBeSigned && isSampleGood}
         isSame={isSame}
         operation={{ change: { set_record_type } }}
         close={close}
       >
         <div class="type-form stack">
-          {entry && <p class="quiet">Records that are on the ledger stay as they are.</p>}
+          {entry && <p class="quiet">Existing records are not changed.</p>}
           <div class="columns">
             {!entry && <NameField label="Name" value={name} set={setName} />}
             <label>
-              What the menu calls it (optional)
+              Menu label (optional)
               <input
                 autocomplete="off"
                 value={(rest.title ?? "") as string}
@@ -99,7 +99,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               />
             </label>
           </div>
-          {isTaken && <p role="status">There is a record type of this name. Open it to change it.</p>}
+          {isTaken && <p role="status">A record type with this name already exists. Open it to change it.</p>}
           <h3>Fields</h3>
           <FieldList
             type={name}
@@ -130,24 +130,24 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
                 checked={others.common === true}
                 onChange={() => setOthers({ common: !others.common })}
               />
-              All organisations share the keys: each is taken once
+              Keys are unique across all organisations
             </label>
           )}
           <h3>Signers</h3>
           <Signers
-            question="Each record needs certain signatures; its author's counts, too"
+            question="Require signatures on each record (the author's signature counts)"
             label="Who has to sign"
             {...{ fields, policy, set: setPolicy }}
           />
           {keyed && (
             <>
               <Signers
-                question="Choose who signs an amendment; else the same, and a submitter of the owner"
+                question="Choose who signs an amendment (default: the same signers, and a submitter of the owner)"
                 label="Who has to sign an amendment"
                 {...{ fields, policy: others.amend, set: (amend) => setOthers({ amend }) }}
               />
               <Signers
-                question="Choose who signs a cancellation; else the same as for an amendment"
+                question="Choose who signs a cancellation (default: the same as for an amendment)"
                 label="Who has to sign a cancellation"
                 {...{ fields, policy: others.cancel, set: (cancel) => setOthers({ cancel }) }}
               />
@@ -158,17 +158,17 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               <h3>Statements</h3>
               <label class="check">
                 <input type="checkbox" checked={tally} disabled={hasTally(entry)} onChange={() => setTally(!tally)} />
-                Keep a tally, so that statements can prove that no record is left out; it never ends
+                Keep a tally, so that statements can prove that no record is missing (cannot be turned off)
               </label>
             </>
           )}
           {kept.length > 0 && (
             <>
-              <h3>This stays as it is</h3>
+              <h3>Not editable here</h3>
               <KeyFacts of={kept} />
               <p class="quiet small">
-                To change it, give a file with the whole type to <code>minidlt record-type set {name} --from FILE</code>
-                .
+                To change this, pass a file with the complete type to{" "}
+                <code>minidlt record-type set {name} --from FILE</code>.
               </p>
             </>
           )}
@@ -185,12 +185,12 @@ function problemOf(fields: readonly Field[], type: api.SetRecordType, before: ap
   const names = fields.map(({ name }) => name).filter(Boolean);
   if (new Set(names).size < names.length) return "Two fields have the same name.";
   if (!type.keyed && fields.some(({ reference }) => reference !== undefined))
-    return "Only a type with a key has references.";
+    return "Only a type with a key can have references.";
   const known = [...names, ...(before ? partiesOf(before).filter((path) => !fieldNamesOf(before).includes(path)) : [])];
   const lost = partiesOf(type).find((path) => !known.some((name) => `${path}.`.startsWith(`${name}.`)));
   return lost === undefined
     ? undefined
-    : `The signers name the field “${lost}”, which is not there. Choose another one.`;
+    : `The signers refer to the field “${lost}”, which does not exist. Choose another field.`;
 }
 
 function fieldNamesOf({ schema }: api.RecordType): readonly string[] {

@@ -30,7 +30,7 @@ const LOOKS: readonly (readonly [Kind, RegExp])[] = [
 ];
 
 /** What the ledger has. */
-export interface Surroundings {
+export interface SampleContext {
   readonly organisations: readonly string[];
   /** The types with a key. */
   readonly targets: readonly string[];
@@ -42,8 +42,9 @@ interface Sheet {
   readonly records: readonly { readonly value: unknown; readonly fault: string | null }[];
 }
 
-export async function inferFields(file: File, reading: Reading, around: Surroundings): Promise<readonly Field[]> {
-  if (file.size > MAX_BYTES) throw new Error(`${file.name} has more than 2 MiB. Its first thousand rows are enough.`);
+export async function inferFields(file: File, reading: Reading, around: SampleContext): Promise<readonly Field[]> {
+  if (file.size > MAX_BYTES)
+    throw new Error(`${file.name} is larger than 2 MiB. The first thousand rows are enough for a sample.`);
   const [reader, bytes] = [await Reader.load(), new Uint8Array(await file.arrayBuffer())];
   const read = (schema: Schema | null, reading: Reading): Sheet => {
     reader.want({ schema, private: null });
@@ -51,7 +52,7 @@ export async function inferFields(file: File, reading: Reading, around: Surround
   };
   // An export has these two for itself.
   const columns = read(null, reading).columns.filter(({ name }) => !["", "_revision", "_owner"].includes(name));
-  if (columns.length === 0) throw new Error(`${file.name} has no columns. Take a CSV file or a workbook.`);
+  if (columns.length === 0) throw new Error(`${file.name} has no columns. Choose a CSV file or a workbook.`);
   const texts = read(
     { properties: Object.fromEntries(columns.map(({ name }) => [name, { type: "string" }])) },
     { ...reading, number: [] },
@@ -113,7 +114,7 @@ function kindFor(
   name: string,
   column: Column,
   cells: readonly string[],
-  around: Surroundings,
+  around: SampleContext,
   loadsAs: (kind: Kind) => boolean,
 ): Kind {
   const all = (test: RegExp) => cells.every((cell) => test.test(cell));

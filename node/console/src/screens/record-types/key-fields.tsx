@@ -48,17 +48,21 @@ export function KeyFields({ fields, set, settled, state }: KeyFieldsProps) {
     <>
       {settled ? (
         <p>
-          The key is <bdi>{enumerate(settled)}</bdi>. It never changes.
+          The key is <bdi>{enumerate(settled)}</bdi>. It cannot be changed.
         </p>
       ) : (
         choices(
-          "The key: the fields that tell one record from all others. Without one, records cannot be amended.",
+          "The key: the fields that uniquely identify a record. Records without a key cannot be amended.",
           "isKey",
           (field) => FOR_KEYS.includes(kindOf(field)),
         )
       )}
       {(settled !== undefined || fields.some(({ isKey }) => isKey)) &&
-        choices("Fixed fields: no amendment changes them", "isFixed", ({ isKey, name }) => !isKey && name !== state)}
+        choices(
+          "Fixed fields: amendments cannot change them",
+          "isFixed",
+          ({ isKey, name }) => !isKey && name !== state,
+        )}
     </>
   );
 }

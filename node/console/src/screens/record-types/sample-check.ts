@@ -10,7 +10,7 @@ import { inParallel } from "../../ledger/parallel.js";
 import type { Batch } from "../submit/batch.js";
 import { faultsIn, titled } from "../submit/fault-words.js";
 import { partiesOf } from "../submit/form/shape.js";
-import type { Surroundings } from "./inference.js";
+import type { SampleContext } from "./inference.js";
 
 /** Limit: so many different references are looked up. */
 export const LOOKUPS = 500;
@@ -27,13 +27,14 @@ export interface SampleCheck {
 export async function checkSample(
   batch: Batch,
   type: api.SetRecordType,
-  around: Surroundings,
+  around: SampleContext,
   signal: AbortSignal,
 ): Promise<SampleCheck> {
   await batch.want({ schema: type.schema, private: null });
   await batch.whenRead();
   signal.throwIfAborted();
-  if (batch.refusal) return { faults: ["It cannot be read so. The reason stands below its name."], isPartial: false };
+  if (batch.refusal)
+    return { faults: ["The file cannot be read with these settings. See the error below its name."], isPartial: false };
   const fields = recordFields(type);
   const isClosed = typeof type.schema === "object" && type.schema.additionalProperties === false;
   const strangers = batch.columns.filter(({ name, path = [name] }) => {
@@ -54,13 +55,13 @@ export async function checkSample(
     if (fault !== null) continue;
     const own = keyOf(key, value);
     if (own === undefined) {
-      if (key.length > 0) add(place, "", "Its key is empty, or neither text nor a whole number.");
+      if (key.length > 0) add(place, "", "The key must be non-empty text or a whole number.");
     } else if (firsts.has(own)) add(place, "", `${firsts.get(own)} has the same key.`);
-    else if (new TextEncoder().encode(own).length > MAX_KEY_BYTES) add(place, "", "Its key is too long.");
+    else if (new TextEncoder().encode(own).length > MAX_KEY_BYTES) add(place, "", "The key is too long.");
     else firsts.set(own, place);
     for (const path of parties) {
       const [party] = valuesAt(value, path).map(textOf);
-      if (!around.organisations.includes(party ?? "")) add(place, path, `“${party ?? ""}” is no organisation.`);
+      if (!around.organisations.includes(party ?? "")) add(place, path, `“${party ?? ""}” is not an organisation.`);
     }
     for (const [path, target] of Object.entries(references)) {
       for (const name of valuesAt(value, path).map(textOf).filter(Boolean)) {
@@ -74,7 +75,7 @@ export async function checkSample(
   for (const { place, path, name } of own ?? []) if (!firsts.has(name)) add(place, path, `No row has the key ${name}.`);
   await inParallel(foreign?.slice(0, LOOKUPS) ?? [], async ({ place, path, target, name }) => {
     signal.throwIfAborted();
-    if (!(await around.hasRecord(target, name))) add(place, path, `There is no single ${target} ${name}.`);
+    if (!(await around.hasRecord(target, name))) add(place, path, `${target} ${name} does not exist or is ambiguous.`);
   });
   return { faults, isPartial: (foreign?.length ?? 0) > LOOKUPS };
 }

@@ -15,7 +15,7 @@ import { Batch } from "../submit/batch.js";
 import { RefusedFile } from "../submit/reader.js";
 import { DropZone, ReadingNotes } from "../submit/source.js";
 import type { Field } from "./fields.js";
-import { type Surroundings, inferFields } from "./inference.js";
+import { type SampleContext, inferFields } from "./inference.js";
 import { LOOKUPS, type SampleCheck, checkSample } from "./sample-check.js";
 
 /** The sheet is read again when nothing was typed for so long. */
@@ -36,7 +36,7 @@ export interface Sample {
 export function useSample(type: api.SetRecordType, propose: (fields: readonly Field[], file: File) => void): Sample {
   const batch = useMemo(() => new Batch(), []);
   useObservable(batch);
-  const around = useSurroundings();
+  const around = useSampleContext();
   const { file, reading } = batch;
   const latest = useRef(propose);
   latest.current = propose;
@@ -64,7 +64,7 @@ export function useSample(type: api.SetRecordType, propose: (fields: readonly Fi
   return { batch, error, check: file && !error ? check : undefined, again };
 }
 
-function useSurroundings(): Surroundings {
+function useSampleContext(): SampleContext {
   const { ledger } = useSession();
   const registry = useRegistry();
   // The node of another organisation is not to see the sheet's values.
@@ -93,8 +93,8 @@ export function SampleDrop({ of: { batch, error } }: { readonly of: Sample }) {
   if (!batch.isReading) notes.current = <ReadingNotes batch={batch} />;
   return (
     <section class="card" aria-label="Sample sheet">
-      <h2>Begin with a sample sheet</h2>
-      <DropZone batch={batch} hint="or drop it here. Its columns become the fields; none of its rows is submitted." />
+      <h2>Start from a sample sheet</h2>
+      <DropZone batch={batch} hint="or drop it here. Its columns become the fields. No rows are submitted." />
       {error && !(error instanceof RefusedFile) && <Notice tone="bad">{error.message}</Notice>}
       {notes.current}
     </section>
@@ -110,13 +110,13 @@ export function SampleVerdict({ of: { batch, check, again } }: { readonly of: Sa
       {({ faults, isPartial }) =>
         faults.length === 0 ? (
           <Notice tone="good">
-            {name} loads under this type: {counted(batch.good, "row")}.
-            {Object.keys(batch.reading).length > 0 && " Whoever loads it must say the same of how the file is read."}
+            {name} matches this type: {counted(batch.good, "row")}.
+            {Object.keys(batch.reading).length > 0 && " Use the same import settings when you load it."}
             {isPartial && ` Only its first ${LOOKUPS} references were looked up.`}
           </Notice>
         ) : (
           <div class="notice bad stack" role="status">
-            {name} would not load under this type. Correct the type or the sheet, or discard the sheet.
+            {name} does not match this type. Correct the type or the sheet, or discard the sheet.
             <ul class="faults">
               {faults.slice(0, LISTED).map((fault) => (
                 <li key={fault}>{fault}</li>

@@ -3,7 +3,7 @@
 import { type ScreenProps, href } from "../../browser/router.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { EntryTable } from "../../registry/entry-table.js";
-import { StandingMark } from "../../registry/members.js";
+import { StatusMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
 import { FormButton } from "../../ui/form-button.js";
@@ -27,20 +27,20 @@ function List() {
   const maySet = hasRole(useSession(), "policyinvoker");
   return (
     <>
-      <FormButton label="Make a record type" isAllowed={maySet}>
+      <FormButton label="Create a record type" isAllowed={maySet}>
         {(close) => <SetRecordType close={close} />}
       </FormButton>
       <EntryTable
         label="Record types"
-        columns={["Type", "Key", "Whose signatures a record needs", "State"]}
-        none="There are no record types. Records without a type can hold anything."
+        columns={["Type", "Key", "Required signatures", "Status"]}
+        none="There are no record types. Records without a type can contain anything."
         rows={recordTypes.map(({ name, keyed, policy, standing }) => ({
           key: name,
           cells: [
             <a href={href("record-types", name)}>{name}</a>,
             keyed ? <bdi>{keyed.key.join(", ")}</bdi> : <span class="quiet">none</span>,
-            policy ? <PolicyTree policy={policy} /> : <span class="quiet">only its author's</span>,
-            <StandingMark of={standing} />,
+            policy ? <PolicyTree policy={policy} /> : <span class="quiet">author only</span>,
+            <StatusMark of={standing} />,
           ],
         }))}
       />

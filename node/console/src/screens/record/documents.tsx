@@ -36,7 +36,9 @@ export function Documents({ record }: { readonly record: KeyedRecord }) {
                 <Attachments key={id} of={added} fetch={(name) => ledger.document(id, name)} />
               ),
             )}
-            {isCut && <p class="quiet small">Earlier revisions may have more: open them in the history.</p>}
+            {isCut && (
+              <p class="quiet small">Earlier revisions may have other documents. Open them from the history.</p>
+            )}
           </section>
         )
       }

@@ -4,7 +4,7 @@ import { type KeyedRecord, type Ledger, type api, refusals } from "minidlt/brows
 import { useMemo } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
-import { useRecordNews } from "../../ledger/record-news.js";
+import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { useSession } from "../../ledger/session.js";
 import { useKnownTypes } from "../../registry/record-types.js";
 import { useRegistry } from "../../registry/registry.js";
@@ -17,7 +17,7 @@ import { Picture } from "./picture.js";
 const MAX_LINKED = 2000;
 /** The depths that are tried in turn while the node finds a walk too large. */
 const DEPTHS = [undefined, 3, 1] as const;
-const NEWS_EVERY_MS = 10_000;
+const REFRESH_MS = 10_000;
 
 interface Walk {
   readonly records: readonly api.KeyedRecord[];
@@ -31,7 +31,7 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
   const [walks, again] = useLiveResource(
     () => Promise.all([walk(ledger, record, "out"), walk(ledger, record, "in")]),
     [record.revision],
-    useRecordNews(NEWS_EVERY_MS),
+    useRecordUpdates(REFRESH_MS),
   );
   const neighbours = useMemo(() => {
     const names = new Set(organisations.map(({ name }) => name));
@@ -69,7 +69,7 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
               </p>
             </>
           ) : (
-            <p class="quiet">It names no other record, and no public record names it.</p>
+            <p class="quiet">This record refers to no other record, and no public record refers to it.</p>
           )
         }
       </ResourceView>
@@ -90,8 +90,8 @@ function receivers(own: LinkedRecord, destinations: readonly LinkedRecord[]) {
 function Cut({ count, isOut }: { readonly count: number; readonly isOut: boolean }) {
   return (
     <Notice tone="warn">
-      This is not all: only the nearest {counted(count, "record")} {isOut ? "that it came from" : "that it went to"} are
-      shown. Open one to go on from there. The command <code>minidlt record links</code> lists all.
+      Showing only the nearest {counted(count, "record")} {isOut ? "that it came from" : "that it went to"}. Open one to
+      continue from there, or list them all with <code>minidlt record links</code>.
     </Notice>
   );
 }

@@ -81,9 +81,9 @@ export function Picture({ of }: { readonly of: Neighbours<LinkedRecord> }) {
       </svg>
       {boxes.some(({ records }) => records.length > 1) && (
         <p class="quiet small">
-          {counted(boxes.flatMap(({ records }) => records).length - 1, "linked record")}. Where a row has more than{" "}
-          {most}, they stand in groups: open one to list it.{" "}
-          {isFolded && `Row ${ROWS} from this record has all that are further.`}
+          {counted(boxes.flatMap(({ records }) => records).length - 1, "linked record")}. Rows with more than {most} are
+          grouped: open a group to list its records.{" "}
+          {isFolded && `Row ${ROWS} from this record includes all more distant records.`}
         </p>
       )}
       {group && <Group key={group.id} of={group.records} />}
@@ -145,7 +145,7 @@ function Group({ of: records }: { readonly of: readonly LinkedRecord[] }) {
   // It may be far below the box that opened it.
   useLayoutEffect(() => heading.current?.focus(), []);
   return (
-    <section class="stack" aria-label="Records of the group">
+    <section class="stack" aria-label="Records in the group">
       <h3 ref={heading} tabIndex={-1}>
         {visible(linesOf(records).join(" · "))}
       </h3>

@@ -22,10 +22,11 @@ export function Proofs({ record, type, title }: ProofsProps) {
   return (
     <StatementButton label="Prove" title={`Prove ${title}`}>
       {!holders && <Proof record={record} />}
-      <section class="stack" aria-label="All its revisions">
-        <h3>All its revisions</h3>
+      <section class="stack" aria-label="All revisions">
+        <h3>All revisions</h3>
         <p class="quiet">
-          A statement has its whole history, and proves that no revision is left out. {holders && "It shows the key."}
+          A statement contains the full history and proves that no revision is missing.{" "}
+          {holders && "It discloses the key."}
         </p>
         <StatementForm
           name="history"
@@ -45,8 +46,8 @@ function Proof({ record }: Pick<ProofsProps, "record">) {
     [revision],
   );
   return (
-    <section class="stack" aria-label="What it is now">
-      <h3>What it is now</h3>
+    <section class="stack" aria-label="Current revision">
+      <h3>Current revision</h3>
       <ResourceView of={proof} again={again}>
         {(proof) => <Verification proof={proof} noun="proof" file={`${type}-${name}.json`} again={again} />}
       </ResourceView>

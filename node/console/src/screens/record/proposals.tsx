@@ -30,7 +30,7 @@ export function Proposals({ record }: { readonly record: KeyedRecord }) {
     <>
       {about.map(({ id, author, asks_you, waits_for }) => (
         <Notice key={id} tone="warn">
-          A proposal of <Member of={author} /> would change it, and waits for{" "}
+          A change proposed by <Member of={author} /> is waiting for{" "}
           {asks_you ? "your signature" : waits_for || "its commit"}. <a href={href("inbox", id)}>Open the proposal</a>
         </Notice>
       ))}

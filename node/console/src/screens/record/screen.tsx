@@ -5,7 +5,7 @@ import { useEffect } from "preact/hooks";
 
 import { type ScreenProps, href } from "../../browser/router.js";
 import { enumerate } from "../../formats/words.js";
-import { useRecordNews } from "../../ledger/record-news.js";
+import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { useSession } from "../../ledger/session.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry } from "../../registry/registry.js";
@@ -22,7 +22,7 @@ import { recordAt } from "./reading.js";
 import "./screen.css";
 import { Timeline } from "./timeline.js";
 
-const NEWS_EVERY_MS = 1000;
+const REFRESH_MS = 1000;
 
 export function RecordScreen({ path }: ScreenProps) {
   const [type = "", name = "", holders, revisedBy] = path;
@@ -38,7 +38,7 @@ export function RecordScreen({ path }: ScreenProps) {
       <ResourceView of={types} again={again}>
         {() => (
           <Notice tone="warn">
-            This address names no record of a type with a key. Choose a type in the menu, or search for the key.
+            This address does not identify a record. Choose a type in the menu, or search for the key.
           </Notice>
         )}
       </ResourceView>
@@ -48,7 +48,7 @@ export function RecordScreen({ path }: ScreenProps) {
 
 function Lookup({ type, address }: { readonly type: RecordType; readonly address: RecordAddress }) {
   const { ledger } = useSession();
-  const [record, again] = useLiveResource(() => recordAt(ledger, address), [], useRecordNews(NEWS_EVERY_MS));
+  const [record, again] = useLiveResource(() => recordAt(ledger, address), [], useRecordUpdates(REFRESH_MS));
   const title = visible(`${type.title} ${record.state === "ready" ? record.value.key : address.name}`);
   useEffect(() => void (document.title = `${title} · minidlt`), [title]);
   if (record.state === "ready") return <Details record={record.value} type={type} title={title} again={again} />;
@@ -58,7 +58,7 @@ function Lookup({ type, address }: { readonly type: RecordType; readonly address
       <h1 class="lines">{title}</h1>
       {error instanceof refusals.NotFound || error instanceof refusals.AmbiguousKey ? (
         <Notice tone="warn">
-          The node says: <bdi>{visible(error.problem.detail ?? error.message)}</bdi>.{" "}
+          Could not load the record: <bdi>{visible(error.problem.detail ?? error.message)}</bdi>.{" "}
           <a href={href("search", address.name.replace(/@[^@]*$/, ""))}>Search for this key</a>
         </Notice>
       ) : (
@@ -92,10 +92,12 @@ function Details({ record, type, title, again }: DetailsProps) {
         </div>
         <Actions record={record} type={type} title={title} again={again} />
       </header>
-      {cancelled && <Notice tone="warn">It was cancelled, which is for ever. This is what it said until then.</Notice>}
+      {cancelled && (
+        <Notice tone="warn">This record was permanently cancelled. Its last content is shown below.</Notice>
+      )}
       {others.length > 0 && (
         <Notice>
-          Others have a record with this key, too:{" "}
+          Other organisations also have a record with this key:{" "}
           {others.map((other, at) => [
             at > 0 && ", ",
             <RecordLink to={{ type: type.name, name: `${key}@${other}`, holders }}>{other}</RecordLink>,

@@ -35,14 +35,16 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
       )}
       {omitted.length > 0 && (
         <Notice tone="warn">
-          These fields have no column, because the record type lacks them: {visible(omitted.join(", "))}.
+          These fields are omitted because the record type does not define them: {visible(omitted.join(", "))}.
         </Notice>
       )}
-      {lost > 0 && <Notice tone="warn">It leaves out {counted(lost, "private record")} that this node lacks.</Notice>}
+      {lost > 0 && (
+        <Notice tone="warn">The file omits {counted(lost, "private record")} missing from this node.</Notice>
+      )}
       <p class="quiet small">
         {type.keyed
           ? "Cancelled and private records are left out. To amend many records, edit the workbook and load it again. Keep its last two columns. "
-          : "It includes the private records that you may read, so take care whom you give it to. "}
+          : "The file includes the private records that you can read, so share it with care. "}
         A sheet holds at most {MAX_ROWS.toLocaleString()} records, and a cell {MAX_TEXT.toLocaleString()} characters.
         Whole numbers of more than 15 digits become text.
       </p>

@@ -65,7 +65,7 @@ export function Filters({ fields, isKeyed, view, show }: FiltersProps) {
       id: "day",
       title: "As of",
       words: view.day === undefined ? "" : wordsOf(DATE, view.day),
-      inputs: <Input title="As they were at the end of" name="day" type="date" text={view.day} />,
+      inputs: <Input title="Show records as they were at the end of" name="day" type="date" text={view.day} />,
       apply: (given) => ({ ...view, day: given("day") }),
     },
   ];

@@ -1,4 +1,4 @@
-/** Reads the pages of a source as far as somebody wants, and can be stopped and go on. */
+/** Reads the pages of a source as far as somebody wants, and can be stopped and continue. */
 
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";

@@ -34,7 +34,7 @@ export function Records({ path: [name = ""] }: ScreenProps) {
           <>
             <h1>Records</h1>
             <Notice>
-              There is no record type “{visible(name)}”. <a href={href("record-types")}>See which there are</a>
+              There is no record type “{visible(name)}”. <a href={href("record-types")}>See all record types</a>
             </Notice>
           </>
         );
@@ -98,9 +98,9 @@ function OfType({ type }: { readonly type: RecordType }) {
       </section>
       {isKeyed && (
         <p class="quiet small">
-          {view.cancelled && "Totals and exports leave out cancelled records. "}
-          Private records are not listed. <a href={href("ledger", "recordType", type.name)}>The ledger</a> has them, and
-          every revision.
+          {view.cancelled && "Totals and exports exclude cancelled records. "}
+          Private records are not listed. <a href={href("ledger", "recordType", type.name)}>The ledger</a> shows them,
+          along with every revision.
         </p>
       )}
       {isExporting && (
@@ -135,7 +135,7 @@ function Footer({ list, view }: { readonly list: List; readonly view: View }) {
   if (error) return <ResourceView of={{ state: "failed", error }} again={again} />;
   if (state === "complete" && rows.length === 0) {
     return (
-      <p class="quiet empty">{isFiltered(view) ? "No record fits these filters." : "There are no records yet."}</p>
+      <p class="quiet empty">{isFiltered(view) ? "No records match these filters." : "There are no records yet."}</p>
     );
   }
   if (state === "complete" && rows.length <= wanted) return null;
@@ -146,12 +146,12 @@ function Footer({ list, view }: { readonly list: List; readonly view: View }) {
     <div class={`row ${isReading && count === 0 ? "loading" : ""}`}>
       {count < MAX_SHOWN && (
         <button onClick={() => (isReading ? scan.pause() : more())}>
-          {isReading ? "Stop" : isFull ? "Show more" : "Go on"}
+          {isReading ? "Stop" : isFull ? "Show more" : "Continue"}
         </button>
       )}
       <span class="quiet small">
         {isFull && (scan.source.type.keyed ? `The first ${records}, by key.` : `The newest ${records}.`)}
-        {count === MAX_SHOWN && " For others, choose a filter or export them."}
+        {count === MAX_SHOWN && " To see the rest, add a filter or export them."}
         {!isFull &&
           `${isReading ? "Searching, step" : "Stopped at step"} ${(Math.floor(cost / PAGE) + 1).toLocaleString()}: ${records} so far.`}
         {!isFull &&

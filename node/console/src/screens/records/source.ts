@@ -15,7 +15,7 @@ import { type Selection, endOf } from "./view.js";
 /** The most that a node gives at once. */
 export const PAGE = 1000;
 /** How long to wait for a node that is busy or builds its index, and how long between two questions. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 const PAUSE_MS = 500;
 
 export interface Row extends Pick<api.KeyedRecord, "content" | "author" | "created"> {
@@ -81,7 +81,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
 }
 
 async function ask(path: string, signal: AbortSignal): Promise<api.RecordPage> {
-  for (const end = performance.now() + PATIENCE_MS; ;) {
+  for (const end = performance.now() + TIMEOUT_MS; ;) {
     try {
       return await get<api.RecordPage>(path, signal);
     } catch (error) {
@@ -94,7 +94,7 @@ async function ask(path: string, signal: AbortSignal): Promise<api.RecordPage> {
 
 async function* searched({ user, type, selection, height }: Source, signal: AbortSignal) {
   // Its own, so that closing it ends the search.
-  const ledger = new Ledger(user, { patienceMs: PATIENCE_MS });
+  const ledger = new Ledger(user, { patienceMs: TIMEOUT_MS });
   signal.addEventListener("abort", () => void ledger.close());
   const time = timeOf(selection);
   let hasBegun = false;

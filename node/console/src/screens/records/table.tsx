@@ -22,7 +22,7 @@ interface TableProps {
 
 /** A row begins with the link to its record: the key, or else the time. */
 export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
-  // Blocks and progress draw the screen anew several times a second.
+  // Blocks and progress draw the screen again several times a second.
   return useMemo(() => {
     const shown = rows.slice(0, count);
     // One key field is the link. Several have their own columns beside it.

@@ -54,7 +54,7 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
             value={by === undefined ? "" : view.by}
             onChange={({ currentTarget }) => show({ ...view, by: currentTarget.value })}
           >
-            <option value="">All together</option>
+            <option value="">No grouping</option>
             {[...new Set([...groupings, ...(typeof by === "object" ? [by] : [])])].map((field) => (
               <option key={field.path} value={field.path}>
                 By {isDated(field) && "month: "}
@@ -70,13 +70,13 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
       </p>
       {isComplete && lost > 0 && (
         <Notice tone="warn">
-          These totals leave out {counted(lost, "private record")} that this node lacks. Ask its operator.
+          These totals exclude {counted(lost, "private record")} missing from this node. Contact its operator.
         </Notice>
       )}
       {isComplete && sums.skipped > 0 && (
         <Notice tone="warn">
-          These totals leave out {counted(sums.skipped, "value")} that{" "}
-          {sums.skipped === 1 ? "is no number" : "are no numbers"}.
+          These totals exclude {counted(sums.skipped, "value")} that{" "}
+          {sums.skipped === 1 ? "is not a number" : "are not numbers"}.
         </Notice>
       )}
       {isComplete && sums.groups.size > 0 && <Groups key={view.by} sums={sums} view={view} show={show} />}
@@ -127,19 +127,19 @@ function Figure({ title, text, isSum }: { readonly title: string; readonly text:
 function Progress(given: { readonly scan: Scan | undefined; readonly isWaiting: boolean; readonly again: () => void }) {
   const { scan, isWaiting, again } = given;
   if (scan === undefined) {
-    return <p class="quiet loading">{isWaiting ? "Adding up …" : "There are no totals until the search has ended."}</p>;
+    return <p class="quiet loading">{isWaiting ? "Calculating …" : "Totals appear when the search is complete."}</p>;
   }
   const { state, count, error } = scan;
   return (
     <div class="row">
       <p class={state === "failed" ? "notice bad" : "quiet"} role={state === "failed" ? "alert" : undefined}>
-        {state === "reading" && `Adding up … ${counted(count, "record")} so far.`}
-        {state === "paused" && `At least ${counted(count, "record")}. Totals need them all, which may take a while.`}
-        {state === "failed" && `There are no totals. ${error?.message}`}
+        {state === "reading" && `Calculating … ${counted(count, "record")} so far.`}
+        {state === "paused" && `At least ${counted(count, "record")}. Calculating totals may take a while.`}
+        {state === "failed" && `Could not calculate totals. ${error?.message}`}
       </p>
       {/* One button, so that it keeps the focus. */}
       <button onClick={() => (state === "failed" ? again() : state === "reading" ? scan.pause() : scan.read())}>
-        {state === "failed" ? "Try again" : state === "reading" ? "Stop" : "Add up all"}
+        {state === "failed" ? "Try again" : state === "reading" ? "Stop" : "Calculate totals"}
       </button>
     </div>
   );

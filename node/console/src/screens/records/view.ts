@@ -82,7 +82,7 @@ export function withoutCancelled(selection: Selection): Selection {
   return { ...selection, cancelled: undefined };
 }
 
-/** Puts these filters in the place of a field's. */
+/** Puts these filters in place of a field's. */
 export function withFilters(view: View, field: string, filters: readonly Filter[]): View {
   return { ...view, filters: [...view.filters.filter((filter) => filter.field !== field), ...filters] };
 }

@@ -10,7 +10,7 @@ import { useNodeStatus } from "../../ledger/status.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
-import { Further } from "../../ui/further.js";
+import { LookupProgress } from "../../ui/lookup-progress.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
 import { LONGEST_TEXT, type Question } from "./hits.js";
@@ -79,11 +79,11 @@ function Results({ text, types }: { readonly text: string; readonly types: reado
       ))}
       {results.length === 0 && !found.isRunning && (
         <Notice>
-          Nothing was found{found.open.size > 0 && " so far"}. Try a shorter text, or the filters of a record type in
-          the menu.
+          Nothing was found{found.open.size > 0 && " so far"}. Try a shorter search term, or choose a record type in the
+          menu and filter it.
         </Notice>
       )}
-      <Further of={found} />
+      <LookupProgress of={found} />
     </>
   );
 }

@@ -38,7 +38,7 @@ export function Contents({ transaction }: { readonly transaction: Transaction })
       )}
       {result && (result.result !== undefined || result.events) && (
         <>
-          <h2>What came of it</h2>
+          <h2>Result</h2>
           <Value of={{ returned: result.result, events: result.events, "fuel used": result.fuel }} />
         </>
       )}

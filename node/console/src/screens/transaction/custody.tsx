@@ -49,7 +49,8 @@ export function Custody({ id, secret, again }: CustodyProps) {
           </label>
           <button>Share</button>
           <span class="quiet small">
-            It gets {isKeyed ? "all of this revision, and no other" : "the whole record"}. This cannot be taken back.
+            The organisation receives {isKeyed ? "this revision only, with all its fields" : "the whole record"}. This
+            cannot be undone.
           </span>
         </form>
       )}
@@ -58,8 +59,8 @@ export function Custody({ id, secret, again }: CustodyProps) {
           Destroy
         </button>
         <span class="quiet small">
-          For ever, {isKeyed && "with all its revisions, "}at all holders. An admin of each of them must agree:{" "}
-          {holders.join(", ")}.
+          Permanently deletes the record {isKeyed && "and all its revisions "}from all holders. An admin of each must
+          approve: {holders.join(", ")}.
         </span>
       </div>
     </section>

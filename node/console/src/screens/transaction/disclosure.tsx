@@ -17,14 +17,14 @@ export function Disclosure({ id, fields }: { readonly id: string; readonly field
     const name = `proof-${id.slice(0, 12)}.json`;
     save(name, proof.text);
     setSuperseded(proof.superseded > 0);
-    setDone(`${name} proves ${chosen.join(", ")}, and says nothing of the other fields.`);
+    setDone(`${name} proves ${chosen.join(", ")} and reveals nothing about the other fields.`);
   };
   return (
     <section class="card" aria-labelledby="disclose">
-      <h2 id="disclose">Prove single fields</h2>
+      <h2 id="disclose">Prove selected fields</h2>
       <p class="quiet">
-        Choose what somebody else may know, such as an auditor. The file says nothing of the other fields. Whoever has
-        the genesis file can check it.
+        Choose the fields to disclose, for example to an auditor. The proof reveals nothing about the other fields.
+        Anyone with the genesis file can verify it.
       </p>
       <fieldset class="row">
         <legend class="unseen">Fields to prove</legend>
@@ -43,14 +43,14 @@ export function Disclosure({ id, fields }: { readonly id: string; readonly field
         ))}
       </fieldset>
       <div class="row">
-        <Action run={disclose} disabled={chosen.length === 0} working="Making the proof …">
+        <Action run={disclose} disabled={chosen.length === 0} working="Creating the proof …">
           Download proof
         </Action>
       </div>
       {done !== undefined && <Notice tone="good">{done}</Notice>}
       {done !== undefined && isSuperseded && (
         <Notice tone="warn">
-          This revision is superseded. The file proves what was signed then, not what holds now.
+          This revision is superseded. The file proves what was signed at the time, not the current content.
         </Notice>
       )}
     </section>

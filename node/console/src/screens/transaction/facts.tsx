@@ -11,7 +11,7 @@ export function Facts({ transaction: { id, author, height, json } }: { readonly 
   const { endorsements = [] } = json;
   const others = endorsements.map(({ endorser }) => nameOf(endorser));
   return (
-    <section class="card" aria-label="Facts">
+    <section class="card" aria-label="Summary">
       <dl>
         <dt>Author</dt>
         <dd>
@@ -37,7 +37,7 @@ export function Facts({ transaction: { id, author, height, json } }: { readonly 
           </>
         )}
         <dt>Endorsed by</dt>
-        <dd>{others.length > 0 ? others.join(", ") : "nobody else; nobody had to"}</dd>
+        <dd>{others.length > 0 ? others.join(", ") : "none required"}</dd>
         <dt>Id</dt>
         <dd>
           <CopyableText text={id} name="the id" />

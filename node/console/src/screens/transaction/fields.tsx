@@ -7,7 +7,7 @@ const HASH = /^[0-9a-f]{64}$/;
 /** The fields of a record or of an operation, a line each. `mark` may add something to the value of a field. */
 export function Fields({ of, mark }: FieldsProps) {
   const fields = Object.entries(of as Record<string, unknown>).filter(([, value]) => value !== undefined);
-  if (fields.length === 0) return <p class="quiet">It has no fields.</p>;
+  if (fields.length === 0) return <p class="quiet">No fields.</p>;
   return (
     <dl>
       {fields.map(([name, value]) => (
@@ -56,7 +56,7 @@ function Text({ text }: { readonly text: string }) {
   return (
     <>
       <bdi class="lines">{text.slice(0, LONGEST_TEXT)}</bdi>
-      <span class="quiet"> … {text.length.toLocaleString()} characters in all</span>
+      <span class="quiet"> … {text.length.toLocaleString()} characters in total</span>
     </>
   );
 }

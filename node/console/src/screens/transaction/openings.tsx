@@ -42,22 +42,22 @@ export function Openings({ records, opened, setOpened }: OpeningsProps) {
       const { found, problems } = await check(await file.text(), records);
       for (const [place, opening] of found) all.set(place, opening);
       setOpened(new Map(all));
-      if (problems.length > 0) setSaid({ tone: "bad", text: `${file.name} does not fit: ${problems.join("; ")}` });
+      if (problems.length > 0) setSaid({ tone: "bad", text: `${file.name} does not match: ${problems.join("; ")}` });
       else if (found.size === 0)
         setSaid({
           tone: "warn",
-          text: `${file.name} says nothing of this transaction. Choose the file of the day when it was submitted.`,
+          text: `${file.name} has no entries for this transaction. Choose the file from the day it was submitted.`,
         });
       else setSaid({ tone: "good", text: `${counted(found.size, "value")} checked: this is what was submitted.` });
     }
   };
   return (
     <>
-      <Drop label="File of openings" take={(files) => void take(files)}>
+      <Drop label="Openings file" take={(files) => void take(files)}>
         <span class="button">Choose a file</span>
         <span>
-          or drop it here. Some values look like hashes. Whoever hid values has a file that ends in{" "}
-          <span class="mono">.openings.jsonl</span>, with which you can see and check them. It stays in this browser.
+          or drop it here. Some values appear to be hidden behind hashes. To reveal and verify them, use the submitter’s{" "}
+          <span class="mono">.openings.jsonl</span> file. It stays in this browser.
         </span>
       </Drop>
       {said && <Notice tone={said.tone}>{said.text}</Notice>}

@@ -43,7 +43,7 @@ function Held({ transaction, secret, again }: PrivateProps) {
     <>
       <div class="columns">
         <section class="card" aria-labelledby="contents">
-          <h2 id="contents">Only holders see this</h2>
+          <h2 id="contents">Visible to holders only</h2>
           {content.state === "loading" && <p class="quiet loading">Loading …</p>}
           {content.state === "failed" && <Notice>{reasonOf(content.error)}</Notice>}
           {content.state === "ready" && (
@@ -80,7 +80,7 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
   const { holders, type, until, root } = secret;
   return (
     <section class="card" aria-labelledby="outside">
-      <h2 id="outside">Everybody sees this</h2>
+      <h2 id="outside">Visible to all members</h2>
       <dl>
         <dt>Holders</dt>
         <dd>
@@ -103,8 +103,7 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
         <dd class="mono">{root}</dd>
       </dl>
       <p class="quiet small">
-        And who submitted it, and when. Not its fields, its attachments or its size: nobody can guess them from the
-        hash.
+        Members also see who submitted it and when. The hash does not reveal its fields, attachments or size.
       </p>
     </section>
   );

@@ -14,7 +14,9 @@ export function Receipt({ transaction }: { readonly transaction: Transaction }) 
   return (
     <section class="card" aria-labelledby="receipt">
       <h2 id="receipt">Receipt</h2>
-      <Superseded transaction={transaction}>The receipt proves what was signed then, not what holds now.</Superseded>
+      <Superseded transaction={transaction}>
+        The receipt proves what was signed at the time, not the current content.
+      </Superseded>
       {receipt.state === "loading" && (
         <p class="quiet loading">Waiting for the next block, which confirms the result. This takes about a second …</p>
       )}

@@ -28,7 +28,7 @@ export function Transaction({ path: [id = ""] }: ScreenProps) {
     <>
       <h1>Transaction</h1>
       <Notice tone="warn">
-        “{id}” is no id of a transaction. An id has 64 digits from 0 to 9 and a to f. You can also{" "}
+        “{id}” is not a transaction id. An id has 64 hexadecimal digits. You can also{" "}
         <a href={href("ledger")}>search the ledger</a>.
       </Notice>
     </>
@@ -56,7 +56,7 @@ function Lookup({ id }: { readonly id: string }) {
       <>
         <h1>Transaction</h1>
         <ResourceView of={transaction} again={again} />
-        {isAwaited && <p class="quiet">If a new block holds it, it appears here by itself.</p>}
+        {isAwaited && <p class="quiet">The transaction will appear here if it is committed.</p>}
       </>
     );
   }
@@ -75,7 +75,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
       <div class="head">
         <h1>{titleOf(operation, { keys })}</h1>
         {height === undefined ? (
-          <Mark tone="warn">waits for a block</Mark>
+          <Mark tone="warn">waiting for a block</Mark>
         ) : (
           <Mark tone={isFailed ? "bad" : isSuperseded ? "warn" : "good"}>
             {isFailed ? "failed" : isSuperseded ? "committed, changed since" : "committed"}
@@ -84,7 +84,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
       </div>
       {isFailed && (
         <Notice tone="bad">
-          It is in block {height}, but it changed nothing. The reason: <bdi>{result.reason}</bdi>
+          The transaction failed in block {height} and changed nothing. Reason: <bdi>{result.reason}</bdi>
         </Notice>
       )}
       <Superseded transaction={transaction} />
@@ -102,12 +102,12 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
         </section>
       )}
       {height === undefined ? (
-        <Notice>There is a receipt as soon as the transaction is in a block. This page waits for it.</Notice>
+        <Notice>The receipt will appear here once the transaction is committed.</Notice>
       ) : (
         <Receipt transaction={transaction} />
       )}
       <section class="card" aria-label="JSON">
-        <More title="All of it as JSON">
+        <More title="Full transaction as JSON">
           {() => <Json value={result === undefined ? json : { ...json, result }} />}
         </More>
       </section>

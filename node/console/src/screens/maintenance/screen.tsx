@@ -12,13 +12,13 @@ import "./screen.css";
 import { Task } from "./task.js";
 
 /** What an administrator can have this node do. */
-export function Operation() {
+export function Maintenance() {
   const { status } = useNodeStatus();
   const node = status ? nameOf(status.node) : "this node";
   return (
     <>
       <div class="head">
-        <h1>Operation</h1>
+        <h1>Maintenance</h1>
         <p class="quiet">{node}</p>
       </div>
       <div class="columns wide operations">
@@ -44,15 +44,15 @@ function Message() {
   return (
     <Task
       title="Write to all logs"
-      about={`All nodes write the text to their logs, with your name, ${nameOf(me.identity)}. Nobody can take it back.`}
+      about={`All nodes write the text to their logs with your name, ${nameOf(me.identity)}. This cannot be undone.`}
       button="Send"
-      question={{ title: "Write to the logs of all nodes?", text: `Nobody can take it back: “${text}”` }}
+      question={{ title: "Write to the logs of all nodes?", text: `This cannot be undone: “${text}”` }}
       act={async () => {
         await send("POST", "/v1/admin/message", { text });
         setText("");
         return text;
       }}
-      outcome={(sent) => <p>Sent to all nodes that are connected: “{sent}”</p>}
+      outcome={(sent) => <p>Sent to all connected nodes: “{sent}”</p>}
     >
       <label>
         Text
@@ -70,11 +70,11 @@ function Message() {
 
 const LEVELS = {
   off: "nothing, not even errors",
-  error: "only what fails",
-  warn: "also warnings",
-  info: "as usual",
-  debug: "much, for developers",
-  trace: "everything, and slower",
+  error: "errors only",
+  warn: "errors and warnings",
+  info: "default",
+  debug: "detailed, for developers",
+  trace: "everything; slows the node",
 } satisfies Record<api.LogLevel["level"], string>;
 
 function LogLevel({ node }: NodeProps) {
@@ -84,15 +84,15 @@ function LogLevel({ node }: NodeProps) {
   return (
     <Task
       title="Log level"
-      about={`Sets how much ${node} logs, until it is started again. The levels debug and trace can fill its disk.`}
+      about={`Sets how much ${node} logs until its next restart. The debug and trace levels can fill the disk.`}
       button="Set"
       question={
         level === "off"
-          ? { title: `Switch off the log of ${node}?`, text: "Then nobody learns from it why something fails." }
+          ? { title: `Switch off the log of ${node}?`, text: "Even errors will no longer be logged." }
           : undefined
       }
       act={() => send<api.LogLevel>("PUT", "/v1/admin/log-level", { level })}
-      outcome={({ level }) => <p>The level is {level} now.</p>}
+      outcome={({ level }) => <p>The level is now {level}.</p>}
     >
       <label>
         Level
@@ -118,14 +118,14 @@ function Backup({ node }: NodeProps) {
       title="Back up the ledger"
       about={
         <>
-          The node copies its ledger while it runs. The copy is on the same disk: move it to another machine afterwards.
-          It holds no keys and no private records.
+          The node copies its ledger while running. The backup is on the same disk, so move it to another machine
+          afterwards. It contains no keys or private records.
         </>
       }
       button="Back up"
       question={{
         title: `Back up ${node}?`,
-        text: "Its disk has more to do meanwhile, so it may answer and vote more slowly.",
+        text: "The extra disk load may slow down the node’s responses and votes.",
       }}
       act={() => send<api.Copied>("POST", "/v1/admin/backup", { directory })}
       outcome={({ path, height }) => (
@@ -135,7 +135,7 @@ function Backup({ node }: NodeProps) {
       )}
     >
       <label>
-        Name of the copy
+        Backup name
         <input
           required
           pattern="[A-Za-z0-9][A-Za-z0-9._\-]{0,63}"
@@ -152,16 +152,16 @@ function Verify({ node }: NodeProps) {
   return (
     <Task
       title="Check the whole chain"
-      about="The node reads every block again, and checks hashes, signatures and state. With a long chain this takes minutes."
+      about="The node rereads every block and verifies hashes, signatures and state. A long chain takes several minutes."
       button="Check"
       question={{
         title: `Check the whole chain of ${node}?`,
-        text: "Its disk and one processor are busy meanwhile, so it may answer and vote more slowly.",
+        text: "The extra disk and CPU load may slow down the node’s responses and votes.",
       }}
       act={() => send<api.Verification>("POST", "/v1/admin/verify")}
       outcome={({ height, first_bad }) =>
         first_bad === null ? (
-          <p>All {height} blocks are sound.</p>
+          <p>All {height} blocks are valid.</p>
         ) : (
           <p>
             <strong>Block {first_bad.height} is damaged:</strong> {first_bad.reason}. Stop the node, and restore its
@@ -178,12 +178,12 @@ function Stop({ node, status }: NodeProps & { readonly status: api.Status | unde
   return (
     <Task
       title="Stop the node"
-      about={`${node} ends, and this page with it. Only somebody at its machine can start it again.`}
+      about={`Shuts down ${node}, including this console. Restarting it requires access to its machine.`}
       button="Stop"
-      isGrave
+      isDestructive
       question={{ title: `Stop ${node}?`, text: status && voters ? consequence(status, voters) : "" }}
       act={() => send("POST", "/v1/admin/stop")}
-      outcome={() => <p>{node} stops. This page does not work until it is started again.</p>}
+      outcome={() => <p>{node} is stopping. This page will not work until the node is restarted.</p>}
     />
   );
 }
@@ -193,6 +193,6 @@ function consequence(status: api.Status, voters: ReadonlySet<string>): string {
   const left = voting(status, voters).filter((name) => name !== nameOf(status.node)).length;
   const needed = quorum(status.consensus.mode, voters.size);
   return left >= needed
-    ? "The other nodes go on without it. Who uses only this node cannot work until it is started again."
-    : `Then nobody can commit anything: ${needed} validators are needed, and only ${left} are left without it.`;
+    ? "The other nodes continue without it. Users who depend on this node cannot work until it is restarted."
+    : `The network will stop committing: it needs ${needed} validators, and only ${left} will be left.`;
 }

@@ -3,7 +3,7 @@ import type { Operation, api } from "minidlt/browser";
 import { useSigning } from "../../signing/provider.js";
 import type { Opener } from "../../ui/editor.js";
 
-interface StandingProps {
+interface StatusButtonsProps {
   readonly of: { readonly standing?: api.Standing };
   readonly edit: Opener;
   /** Returns what sets it. */
@@ -14,7 +14,7 @@ interface StandingProps {
 }
 
 /** The buttons that change an entry. The person reads whom it disturbs before it is signed. */
-export function StandingButtons({ of, edit, operation, suspended, revoked }: StandingProps) {
+export function StatusButtons({ of, edit, operation, suspended, revoked }: StatusButtonsProps) {
   const sign = useSigning();
   const { standing = "active" } = of;
   if (standing === "revoked") return null;

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { useBlockFeed } from "./feed.js";
 
 /** Returns a number that changes when records were made or changed: at once, and then at most once in `everyMs`. */
-export function useRecordNews(everyMs: number): number {
+export function useRecordUpdates(everyMs: number): number {
   const { height = 0 } =
     useBlockFeed().blocks.find(({ transactions }) =>
       transactions.some(({ operation }) => operation.revise ?? operation.private ?? operation.record?.type),

@@ -18,20 +18,20 @@ const PAGE = { records: 20, transactions: 100 };
 type Person = Pick<api.Caller, "identity" | "roles">;
 
 /** A record, and a step from its state that this person must sign. */
-export interface Duty {
+export interface Task {
   readonly record: ListedRecord & { readonly height: number };
   readonly type: RecordType;
   readonly to: string;
 }
 
 /** Which records wait for a step. */
-interface Rule extends Omit<Duty, "record"> {
+interface Rule extends Omit<Task, "record"> {
   readonly values: readonly (readonly [field: string, value: string])[];
   readonly owner?: string;
 }
 
 /** Looks for the records whose next step asks for this person. */
-export function dutiesOf(me: Person, types: readonly RecordType[]): readonly Lookup<Duty>[] {
+export function tasksOf(me: Person, types: readonly RecordType[]): readonly Lookup<Task>[] {
   // Others cannot begin a step. They are asked by a proposal.
   if (!hasRole(me, "submitter")) return [];
   const rules = types.filter(isActive).flatMap((type) => rulesOf(type, me));
@@ -40,7 +40,7 @@ export function dutiesOf(me: Person, types: readonly RecordType[]): readonly Loo
     const ask = recordPages(type.name, { where, owner, limit: PAGE.records }, (record) => ({ record, type, to }));
     return { about: `the records of ${type.title}`, ask };
   });
-  return rules.length > 0 ? [...lookups, privateDuties(rules, me)] : [];
+  return rules.length > 0 ? [...lookups, privateTasks(rules, me)] : [];
 }
 
 function rulesOf(type: RecordType, me: Person): readonly Rule[] {
@@ -60,8 +60,8 @@ function rulesOf(type: RecordType, me: Person): readonly Rule[] {
 }
 
 /** Nodes list no private records. Among the transactions, from the newest on, the first with a tag is its current revision. */
-function privateDuties(rules: readonly Rule[], me: Person): Lookup<Duty> {
-  const dutiesIn = ({ transaction, height, result }: api.FoundTransaction, seen: Set<string>): readonly Duty[] => {
+function privateTasks(rules: readonly Rule[], me: Person): Lookup<Task> {
+  const tasksIn = ({ transaction, height, result }: api.FoundTransaction, seen: Set<string>): readonly Task[] => {
     const { is, tag = "" } = privateEditOf(transaction.operation.private) ?? {};
     if (result.status === "failed" || seen.has(tag)) return [];
     seen.add(tag);
@@ -78,10 +78,10 @@ function privateDuties(rules: readonly Rule[], me: Person): Lookup<Duty> {
       })),
     );
   };
-  const ask: Lookup<Duty>["ask"] = (signal) => {
+  const ask: Lookup<Task>["ask"] = (signal) => {
     const seen = new Set<string>();
     const pick = ({ transactions }: api.FoundTransactions) => ({
-      hits: transactions.flatMap((found) => dutiesIn(found, seen)),
+      hits: transactions.flatMap((found) => tasksIn(found, seen)),
       read: transactions.length,
     });
     return pagesOf("/v1/transactions", { operation: "private", order: "desc", limit: PAGE.transactions }, pick)(signal);

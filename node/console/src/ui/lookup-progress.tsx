@@ -5,8 +5,8 @@ import { Notice } from "./notice.js";
 /** Limit: how many of the places are named that were not looked through. */
 const NAMED = 4;
 
-/** Says where there may be more than was found, and goes on there. */
-export function Further<Hit>({ of }: { readonly of: Lookups<Hit> }) {
+/** Says where there may be more than was found, and continues there. */
+export function LookupProgress<Hit>({ of }: { readonly of: Lookups<Hit> }) {
   const { hits, open, isRunning, error, further, stop } = of;
   if (open.size === 0) return null;
   const placeOf = (about: string, read: number) => (read > 0 ? `${about} (${read.toLocaleString()} read)` : about);
@@ -18,10 +18,10 @@ export function Further<Hit>({ of }: { readonly of: Lookups<Hit> }) {
       {error && <Notice tone="bad">{error.message}</Notice>}
       <div class={`row small ${isRunning ? "loading" : ""}`}>
         <p class="quiet grows" role="status">
-          {isRunning ? "Looking" : "There may be more"} among <bdi>{named}</bdi>
-          {isRunning ? " …" : isFull ? `. This list ends at ${MAX_HITS.toLocaleString()}.` : "."}
+          {isRunning ? "Searching" : "There may be more"} in <bdi>{named}</bdi>
+          {isRunning ? " …" : isFull ? `. This list is limited to ${MAX_HITS.toLocaleString()}.` : "."}
         </p>
-        {!isFull && <button onClick={isRunning ? stop : further}>{isRunning ? "Stop" : "Look further"}</button>}
+        {!isFull && <button onClick={isRunning ? stop : further}>{isRunning ? "Stop" : "Search further"}</button>}
       </div>
     </>
   );

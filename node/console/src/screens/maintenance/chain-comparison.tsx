@@ -28,8 +28,8 @@ export function ChainComparison() {
       title="Compare blocks"
       about={
         <>
-          Shows whose signatures this node has for a block. Each block holds the hash of the one before, so whoever
-          signed it has the same chain up to there. It asks no other node, and changes nothing.
+          Shows which nodes signed a block. Each block contains the hash of the previous one, so its signers have the
+          same chain up to that block. This does not contact other nodes or change anything.
         </>
       }
       button="Compare"
@@ -48,11 +48,11 @@ export function ChainComparison() {
           </ul>
           {names.some((name) => signed.get(name) !== height) && (
             <p class="quiet small">
-              A block does not hold every signature. So the others may have it, too: compare its hash with theirs.
+              A block does not include every signature, so other nodes may have it too. Compare its hash with theirs.
             </p>
           )}
           <label>
-            The hash of this block at another node, as this screen shows it there
+            Hash of this block on another node
             <input
               class="mono"
               value={theirs}
@@ -73,12 +73,12 @@ export function ChainComparison() {
       )}
     >
       <label>
-        Height of the block
+        Block height
         <input
           type="number"
           min="1"
           max={status?.height}
-          placeholder="the last one"
+          placeholder="latest"
           value={height}
           onInput={({ currentTarget }) => setHeight(currentTarget.value)}
         />
@@ -89,7 +89,7 @@ export function ChainComparison() {
 
 /** The last block that a node signed, up to the one that was asked for. */
 function LastSignature({ last, height }: { readonly last: number | undefined; readonly height: number }) {
-  if (last === undefined) return <Mark>no signature in the last blocks</Mark>;
+  if (last === undefined) return <Mark>no signature in recent blocks</Mark>;
   return <Mark tone={last === height ? "good" : undefined}>signed block {last}</Mark>;
 }
 

@@ -9,62 +9,62 @@ import { send } from "../ledger/requests.js";
 import { Action } from "../ui/action.js";
 import { Notice } from "../ui/notice.js";
 import { getSignIn } from "./confirmation.js";
-import { type Arrival, type Outside, endSession, goToProvider } from "./entrance.js";
+import { type Attempt, type SignInStep, endSession, goToProvider } from "./flow.js";
 import { Invitation, Waiting } from "./invitation.js";
 import { listLogins, unsealLogin } from "./logins.js";
 import "./sign-in.css";
 
-export interface DoorProps<At extends Outside["at"] = Outside["at"]> {
-  readonly stage: Extract<Outside, { at: At }>;
-  readonly arrive: (arrival: Arrival) => void;
+export interface SignInProps<At extends SignInStep["at"] = SignInStep["at"]> {
+  readonly stage: Extract<SignInStep, { at: At }>;
+  readonly signInWith: (attempt: Attempt) => void;
 }
 
 const TITLES = {
-  door: "Sign in",
-  link: "You are signed in already",
+  "sign-in": "Sign in",
+  link: "You are already signed in",
   invitation: "You are invited",
   waiting: "Almost there",
 };
 
-export function Door({ stage, arrive }: DoorProps) {
+export function SignInPage({ stage, signInWith }: SignInProps) {
   const title = TITLES[stage.at];
   useLayoutEffect(() => {
     document.title = `${title} · minidlt`;
-    // So that keyboards and screen readers go on there.
+    // So that keyboards and screen readers continue there.
     document.querySelector("h1")?.focus();
   }, [title]);
   return (
-    <main class="door">
+    <main class="sign-in">
       <p class="quiet">
         <b>minidlt</b> at {stage.signIn.organisation}
       </p>
       <div class="card">
         <h1 tabIndex={-1}>{title}</h1>
-        {stage.at === "door" && <SignIn stage={stage} arrive={arrive} />}
-        {stage.at === "link" && <LinkQuestion stage={stage} arrive={arrive} />}
-        {stage.at === "invitation" && <Invitation stage={stage} arrive={arrive} />}
-        {stage.at === "waiting" && <Waiting stage={stage} arrive={arrive} />}
+        {stage.at === "sign-in" && <SignIn stage={stage} signInWith={signInWith} />}
+        {stage.at === "link" && <LinkQuestion stage={stage} signInWith={signInWith} />}
+        {stage.at === "invitation" && <Invitation stage={stage} signInWith={signInWith} />}
+        {stage.at === "waiting" && <Waiting stage={stage} signInWith={signInWith} />}
       </div>
     </main>
   );
 }
 
-function SignIn({ stage: { signIn, refusal, farewell }, arrive }: DoorProps<"door">) {
+function SignIn({ stage: { signIn, refusal, notice }, signInWith }: SignInProps<"sign-in">) {
   const { provider, session, organisation } = signIn;
   const user = session?.state === "active" ? session.user : null;
   return (
     <>
-      {refusal ? <Notice tone="warn">{sentence(refusal)}</Notice> : farewell && <Notice>{farewell}</Notice>}
+      {refusal ? <Notice tone="warn">{sentence(refusal)}</Notice> : notice && <Notice>{notice}</Notice>}
       {user ? (
-        <button class="main" onClick={() => arrive({})}>
-          Go on as {nameOf(user)}
+        <button class="main" onClick={() => signInWith({})}>
+          Continue as {nameOf(user)}
         </button>
       ) : provider ? (
         <button class="main" onClick={goToProvider}>
           Use your company’s account
         </button>
       ) : (
-        <Action class="main" working="Waiting for your passkey …" run={async () => arrive(await signInByPasskey())}>
+        <Action class="main" working="Waiting for your passkey …" run={async () => signInWith(await signInByPasskey())}>
           Sign in with a passkey
         </Action>
       )}
@@ -76,21 +76,23 @@ function SignIn({ stage: { signIn, refusal, farewell }, arrive }: DoorProps<"doo
       {!refusal && (
         <p class="quiet small">
           New here, or lost your device? Ask an administrator of {organisation} for an invitation. To add this device,
-          make a link under “Your key” on one that you use already.
+          create a link under “Your key” on a device where you are signed in.
         </p>
       )}
     </>
   );
 }
 
-function LinkQuestion({ stage: { link, user }, arrive }: DoorProps<"link">) {
+function LinkQuestion({ stage: { link, user }, signInWith }: SignInProps<"link">) {
   return (
     <>
-      <p>This link signs you out, and in as whoever made it. Use it only if you made it yourself.</p>
-      <button class="main" onClick={() => arrive({})}>
-        Go on as {user}
+      <p>
+        This link signs you out, then signs you in as the person who created it. Use it only if you created it yourself.
+      </p>
+      <button class="main" onClick={() => signInWith({})}>
+        Continue as {user}
       </button>
-      <button class="plain" onClick={() => arrive({ link, isWanted: true })}>
+      <button class="plain" onClick={() => signInWith({ link, isWanted: true })}>
         Use the link
       </button>
     </>
@@ -98,7 +100,7 @@ function LinkQuestion({ stage: { link, user }, arrive }: DoorProps<"link">) {
 }
 
 /** The same touch unlocks the signing key. */
-async function signInByPasskey(): Promise<Arrival> {
+async function signInByPasskey(): Promise<Attempt> {
   const { assertion, secret } = await touch([], (await getSignIn()).challenge);
   const { state } = await send<api.Session>("POST", "/v1/sign-in/passkey", assertion);
   return state === "active" ? { unsealed: await unsealLogin(await listLogins(), assertion.id, secret) } : {};

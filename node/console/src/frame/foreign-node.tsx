@@ -8,7 +8,7 @@ import { useNodeStatus } from "../ledger/status.js";
 import { Notice } from "../ui/notice.js";
 
 /** Tells the keyring whose node this is, and the person where to sign if it is another organisation's. */
-export function GuestNotice() {
+export function ForeignNodeNotice() {
   const { me, keys } = useSession();
   const { status } = useNodeStatus();
   const host = status?.node.organisation;

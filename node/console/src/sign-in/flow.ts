@@ -1,4 +1,4 @@
-/** Who gets in, and who stands at the door. */
+/** The steps of signing in and out. */
 
 import type { api } from "minidlt/browser";
 import { useLayoutEffect, useState } from "preact/hooks";
@@ -8,27 +8,27 @@ import { fromBase64Url } from "../formats/base64url.js";
 import { nameOf } from "../formats/words.js";
 import { unseal } from "../keys/sealing.js";
 import { dropPrefetched } from "../ledger/prefetch.js";
-import { NodeProblem, SESSION_IN_DOUBT, send } from "../ledger/requests.js";
+import { NodeProblem, CHECK_SESSION, send } from "../ledger/requests.js";
 import { type Session, openSession } from "../ledger/session.js";
 import { type Resource, useResource } from "../ui/load.js";
 import { getSignIn } from "./confirmation.js";
 
-/** What a person comes with. */
-export interface Arrival {
+/** The input of an attempt to sign in. */
+export interface Attempt {
   readonly link?: { readonly token: string; readonly secret: string | undefined };
-  /** The person wants the link in the place of the session that the browser has. */
+  /** The person wants the link in place of the session that the browser has. */
   readonly isWanted?: true;
   /** The signing key as PEM, which a passkey has just unsealed. */
   readonly unsealed?: string | undefined;
-  /** What the door says, unless the node has more to say. */
-  readonly farewell?: string | undefined;
+  /** What the sign-in page says, unless the node has more to say. */
+  readonly notice?: string | undefined;
 }
 
-export type Stage = { readonly at: "inside"; readonly session: Session; readonly isByLink: boolean } | Outside;
+export type Stage = { readonly at: "signed-in"; readonly session: Session; readonly isByLink: boolean } | SignInStep;
 
-export type Outside = { readonly signIn: api.SignIn } & (
-  | { readonly at: "door"; readonly refusal?: string | undefined; readonly farewell?: string | undefined }
-  | { readonly at: "link"; readonly link: NonNullable<Arrival["link"]>; readonly user: string }
+export type SignInStep = { readonly signIn: api.SignIn } & (
+  | { readonly at: "sign-in"; readonly refusal?: string | undefined; readonly notice?: string | undefined }
+  | { readonly at: "link"; readonly link: NonNullable<Attempt["link"]>; readonly user: string }
   | { readonly at: "invitation"; readonly token: string; readonly invitation: api.Invitation }
   | { readonly at: "waiting"; readonly unsealed: string | undefined }
 );
@@ -40,18 +40,18 @@ const LINK = /^#\/(link|invitation)\/([^/]+)(?:\/(.*))?$/;
 let isSigningOut = false;
 
 /** Returns where the person is, a function that looks again, and one to call when the person has signed in. */
-export function useEntrance(): [Resource<Stage>, () => void, (arrival: Arrival) => void] {
-  const [arrival, arrive] = useState(takeArrival);
-  const [stage, again] = useResource(() => admit(arrival), [arrival]);
+export function useSignInFlow(): [Resource<Stage>, () => void, (attempt: Attempt) => void] {
+  const [attempt, signInWith] = useState(takeAttempt);
+  const [stage, again] = useResource(() => resolveStage(attempt), [attempt]);
   useLayoutEffect(() => addEventListener("hashchange", () => LINK.test(location.hash) && location.reload()), []);
-  const session = stage.state === "ready" && stage.value.at === "inside" ? stage.value.session : undefined;
+  const session = stage.state === "ready" && stage.value.at === "signed-in" ? stage.value.session : undefined;
   useLayoutEffect(() => (session?.isSignedIn ? watch(session) : undefined), [session]);
-  return [stage, again, arrive];
+  return [stage, again, signInWith];
 }
 
-/** Goes to the door. The page is loaded anew, so that the next person finds nothing that this one has read or typed. */
-function leave(farewell: string): void {
-  keepInTab("farewell", farewell);
+/** Goes to the sign-in page. The page is reloaded, so that the next person finds nothing that this one has read or typed. */
+function leave(notice: string): void {
+  keepInTab("farewell", notice);
   location.reload();
 }
 
@@ -80,21 +80,21 @@ export function goToProvider(): void {
 }
 
 /** Takes a link or an invitation out of the address and the history, or puts back the address from before the provider. */
-function takeArrival(): Arrival {
+function takeAttempt(): Attempt {
   const [, kind, token, secret] = LINK.exec(location.hash) ?? [];
-  const [before, farewell] = [fromTab("address"), fromTab("farewell")];
+  const [before, notice] = [fromTab("address"), fromTab("farewell")];
   keepInTab("address", undefined);
   keepInTab("farewell", undefined);
   if (token === undefined) {
     if (before && location.hash === "") history.replaceState(null, "", before);
-    return { farewell };
+    return { notice };
   }
   history.replaceState(null, "", "#/");
   keepInTab("invitation", kind === "invitation" ? token : undefined);
   return kind === "link" ? { link: { token, secret } } : {};
 }
 
-async function admit({ link, isWanted, unsealed, farewell }: Arrival): Promise<Stage> {
+async function resolveStage({ link, isWanted, unsealed, notice }: Attempt): Promise<Stage> {
   const signOutUrl = fromTab("sign-out");
   keepInTab("sign-out", undefined);
   if (signOutUrl) location.assign(signOutUrl);
@@ -114,24 +114,24 @@ async function admit({ link, isWanted, unsealed, farewell }: Arrival): Promise<S
   } catch (error) {
     if (!(error instanceof NodeProblem) || (error.problem.status ?? 0) >= 429) throw error;
     keepInTab("invitation", undefined);
-    return { at: "door", signIn: await getSignIn(), refusal: error.message };
+    return { at: "sign-in", signIn: await getSignIn(), refusal: error.message };
   }
   try {
     const session = await openSession();
     // If it is not the ledger's key, the first signature says so.
     if (unsealed !== undefined) await session.keys.borrow(unsealed).catch(() => undefined);
-    return { at: "inside", session, isByLink: false };
+    return { at: "signed-in", session, isByLink: false };
   } catch (error) {
     dropPrefetched();
     // With a certificate, the refusal is all there is to say.
     const signIn = error instanceof NodeProblem ? await getSignIn().catch(() => undefined) : undefined;
     if (signIn === undefined || signIn.session?.state === "active") throw error;
     if (signIn.session?.state === "unconfirmed") return { at: "waiting", signIn, unsealed };
-    return { at: "door", signIn, refusal: signIn.session?.detail ?? undefined, farewell };
+    return { at: "sign-in", signIn, refusal: signIn.session?.detail ?? undefined, notice };
   }
 }
 
-async function openLink({ token, secret }: NonNullable<Arrival["link"]>): Promise<Stage> {
+async function openLink({ token, secret }: NonNullable<Attempt["link"]>): Promise<Stage> {
   const { sealed_key } = await send<api.OpenedLink>("POST", "/v1/sign-in/link", { token });
   const session = await openSession();
   keepInTab("guest", session.keys.isKept ? undefined : session.keys.owner);
@@ -139,10 +139,10 @@ async function openLink({ token, secret }: NonNullable<Arrival["link"]>): Promis
     if (sealed_key) await session.keys.keep(await unseal(sealed_key, fromBase64Url(secret ?? "")));
   } catch {
     const refusal =
-      "This link brought no signing key: it may have been cut off. You can read, but need a new link to sign";
-    return { at: "door", signIn: await getSignIn(), refusal };
+      "This link contains no signing key and may be incomplete. You can read the ledger, but need a new link to sign";
+    return { at: "sign-in", signIn: await getSignIn(), refusal };
   }
-  return { at: "inside", session, isByLink: true };
+  return { at: "signed-in", session, isByLink: true };
 }
 
 /** Leaves when the session has ended, or is somebody else's: all tabs share it. Returns what ends the watch. */
@@ -153,10 +153,9 @@ function watch(session: Session): () => void {
     if (isSigningOut) return;
     if (now?.state === "active" && now.user && nameOf(now.user) === session.keys.owner) return;
     end.abort();
-    leave("Your session has ended. Sign in again to go on where you were.");
+    leave("Your session has ended. Sign in again to continue.");
   };
   // A node that does not answer is shown elsewhere.
-  for (const event of [SESSION_IN_DOUBT, "focus"])
-    addEventListener(event, () => void check().catch(() => undefined), end);
+  for (const event of [CHECK_SESSION, "focus"]) addEventListener(event, () => void check().catch(() => undefined), end);
   return () => end.abort();
 }

@@ -1,4 +1,4 @@
-/** Work that a node does. It goes on when another screen is shown, and what came of it is there afterwards. */
+/** Work that a node does. It continues when another screen is shown, and what came of it is there afterwards. */
 
 import { useEffect, useState } from "preact/hooks";
 

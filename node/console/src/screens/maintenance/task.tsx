@@ -16,7 +16,7 @@ interface TaskProps<Result> {
   /** What is asked once more before it is done. */
   readonly question?: { readonly title: string; readonly text: string } | undefined;
   /** It ends something. */
-  readonly isGrave?: boolean;
+  readonly isDestructive?: boolean;
   readonly act: () => Promise<Result>;
   /** Says what came of it. */
   readonly outcome: (result: Result) => ComponentChildren;
@@ -26,7 +26,7 @@ interface TaskProps<Result> {
 
 /** Something that an administrator has the node do. */
 export function Task<Result>(given: TaskProps<Result>) {
-  const { title, about, button, question, isGrave = false, act, outcome, children } = given;
+  const { title, about, button, question, isDestructive = false, act, outcome, children } = given;
   const [work, begin] = useWork<Result>(title);
   const [isAsking, setAsking] = useState(false);
   const heading = useId();
@@ -44,7 +44,7 @@ export function Task<Result>(given: TaskProps<Result>) {
       >
         {children}
         {/* A disabled button would lose the focus. */}
-        <button class={isGrave ? "danger" : ""} aria-disabled={work.state === "going-on"}>
+        <button class={isDestructive ? "danger" : ""} aria-disabled={work.state === "going-on"}>
           {button}
         </button>
       </form>
@@ -63,7 +63,7 @@ export function Task<Result>(given: TaskProps<Result>) {
       {question && isAsking && (
         <Question
           {...question}
-          {...{ button, isGrave }}
+          {...{ button, isDestructive }}
           answer={(isYes) => {
             setAsking(false);
             if (isYes) begin(act);
@@ -76,7 +76,7 @@ export function Task<Result>(given: TaskProps<Result>) {
 
 function reason(error: Error): string {
   if (error instanceof NodeProblem) return error.message;
-  return "The connection was lost before the node answered. It may do it all the same: look at its log.";
+  return "The connection was lost before the node responded. The task may still run: check the node’s log.";
 }
 
 function Progress({ since }: { readonly since: number }) {
@@ -89,8 +89,8 @@ function Progress({ since }: { readonly since: number }) {
     <div class="stack">
       <progress aria-label="The node is working" />
       <p class="quiet">
-        The node is working<span aria-hidden="true">, for {Math.round((now - since) / 1000)} s now</span>. You can look
-        at other screens meanwhile.
+        The node is working<span aria-hidden="true"> ({Math.round((now - since) / 1000)} s)</span>. You can open other
+        pages in the meantime.
       </p>
     </div>
   );

@@ -63,7 +63,6 @@ export async function sign(page, name, action = "Sign") {
   const dialog = page.getByRole("dialog");
   const button = dialog.getByRole("button", { name: action, exact: true });
   await button.waitFor();
-  await dialog.getByText("Waiting for the node to say whose it is").waitFor({ state: "detached" });
   const key = dialog.locator("input[type=file]");
   if ((await key.count()) > 0) await key.setInputFiles(await keyOf(beside(name)));
   await button.click();

@@ -3,6 +3,7 @@
 import { useRef } from "preact/hooks";
 
 import { useBlockFeed } from "../ledger/feed.js";
+import { useSession } from "../ledger/session.js";
 import { isResponding, useNodeStatus } from "../ledger/status.js";
 import { Notice } from "../ui/notice.js";
 
@@ -12,12 +13,11 @@ const LATE_MS = 15_000;
 export function LagNotice() {
   const nodeState = useNodeStatus();
   const { status } = nodeState;
-  const newest = useBlockFeed().blocks[0]?.height ?? 0;
-  const network = useRef<string>(undefined);
+  const newest = useBlockFeed().height;
+  const { network } = useSession().initialStatus;
   const since = useRef<number>(undefined);
-  network.current ??= status?.network.id;
-  since.current = newest >= (status?.height ?? 0) ? undefined : (since.current ?? Date.now());
-  if (status && status.network.id !== network.current) {
+  since.current = newest >= status.height ? undefined : (since.current ?? Date.now());
+  if (status.network.id !== network.id) {
     return <Notice tone="warn">The network was recovered with a new genesis file. Reload this page.</Notice>;
   }
   if (since.current === undefined || Date.now() - since.current < LATE_MS || !isResponding(nodeState)) return null;

@@ -1,5 +1,5 @@
 import { type Identity, visible } from "minidlt/browser";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { type Path, href } from "../browser/router.js";
 import { nameOf } from "../formats/words.js";
@@ -39,7 +39,7 @@ export function Menu({ links, type, title, who }: MenuProps) {
   const [isOpen, setOpen] = useState(false);
   const place = useRef<HTMLElement>(null);
   const button = useRef<HTMLButtonElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!isOpen) return;
     const end = new AbortController();
     const close = () => setOpen(false);

@@ -17,34 +17,34 @@ const AWAY_MS = 30_000;
 const SHOWN_EVERY_MS = 400;
 
 export interface BlockFeed {
+  /** The latest known height, also before the first block arrives. */
+  readonly height: number;
   /** The newest first. */
   readonly blocks: readonly Block[];
   /** The height of the newest block that changed members, rules or contracts. Left out until there is one. */
   readonly changed?: number | undefined;
 }
 
-export const BlockFeedContext = createContext<BlockFeed>({ blocks: [] });
+export const BlockFeedContext = createContext<BlockFeed>({ height: 0, blocks: [] });
 
 export function useBlockFeed(): BlockFeed {
   return useContext(BlockFeedContext);
 }
 
 /** Follows the chain for as long as the component is there, also after an error. */
-export function useBlockStream({ ledger }: Session): BlockFeed {
-  const [live, setLive] = useState<BlockFeed>({ blocks: [] });
+export function useBlockStream({ ledger, initialStatus }: Session): BlockFeed {
+  const [blocks, setBlocks] = useState<readonly Block[]>([]);
   const [changed, setChanged] = useState<number>();
-  // As soon as the screens ask for anything, so that no change comes between their answers and the first block.
   useLayoutEffect(() => {
     const end = new AbortController();
     const throttle = new Throttle<Block>(SHOWN_EVERY_MS, (fresh) =>
-      setLive(({ blocks }) => ({ blocks: [...fresh.toReversed(), ...blocks].slice(0, KEPT) })),
+      setBlocks((blocks) => [...fresh.toReversed(), ...blocks].slice(0, KEPT)),
     );
     void (async () => {
-      let start: number | undefined;
+      // The last block may be the empty one that follows a change.
+      let start = Math.max(1, initialStatus.height - 1);
       while (!end.signal.aborted) {
         try {
-          // The last one may be the empty block that follows a change.
-          start ??= Math.max(1, (await ledger.status()).height - 1);
           let heard = Date.now();
           for await (const block of ledger.blocks({ start, signal: end.signal })) {
             const wasAway = Date.now() - heard > AWAY_MS;
@@ -75,5 +75,6 @@ export function useBlockStream({ ledger }: Session): BlockFeed {
       throttle.end();
     };
   }, [ledger]);
-  return useMemo(() => ({ ...live, changed }), [live, changed]);
+  const height = Math.max(initialStatus.height, blocks[0]?.height ?? 0);
+  return useMemo(() => ({ height, blocks, changed }), [blocks, changed]);
 }

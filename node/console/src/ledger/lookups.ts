@@ -42,10 +42,10 @@ export interface Lookups<Hit> extends Progress<Hit> {
   readonly stop: () => void;
 }
 
-/** Asks each for its first page, and again with `news`, unless the person has looked further. */
-export function useLookups<Hit>(lookups: readonly Lookup<Hit>[], news?: unknown): Lookups<Hit> {
+/** Asks each for its first page, and again with `trigger`, unless the person has looked further. */
+export function useLookups<Hit>(lookups: readonly Lookup<Hit>[], trigger?: unknown): Lookups<Hit> {
   const [progress, show] = useState(() => new LookupRunner(lookups, () => undefined).progress(true));
-  const [told, tell] = useState(news);
+  const [told, tell] = useState(trigger);
   const runner = useRef<LookupRunner<Hit>>(undefined);
   useLayoutEffect(() => {
     const isFirst = runner.current === undefined;
@@ -56,8 +56,8 @@ export function useLookups<Hit>(lookups: readonly Lookup<Hit>[], news?: unknown)
     return () => begun.end();
   }, [lookups, told]);
   useEffect(() => {
-    if (!runner.current?.isRunning && !runner.current?.wentFurther) tell(news);
-  }, [news, progress]);
+    if (!runner.current?.isRunning && !runner.current?.wentFurther) tell(trigger);
+  }, [trigger, progress]);
   return { ...progress, further: () => void runner.current?.run(true), stop: () => runner.current?.stop() };
 }
 

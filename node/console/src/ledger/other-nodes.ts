@@ -11,11 +11,7 @@ const NAMED = 2;
  * Names other nodes, the best ones first. The ledger has the addresses at which nodes find each other, and not those for
  * browsers, so it cannot lead there.
  */
-export function otherNodesAdvice(
-  status: api.Status | undefined,
-  { organisation }: { readonly organisation: string },
-): string {
-  if (status === undefined) return "Open the address of another node of your organisation.";
+export function otherNodesAdvice(status: api.Status, { organisation }: { readonly organisation: string }): string {
   const isOwn = (peer: api.Peer) => peer.organisation === organisation;
   const there = status.peers.filter(({ state }) => state === "connected");
   const own = there.some(isOwn) ? there.filter(isOwn) : status.peers.filter(isOwn);

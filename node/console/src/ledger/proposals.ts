@@ -27,12 +27,11 @@ export function useProposalCounts(): api.FolderCounts | undefined {
 }
 
 export function useHasAgreementRules(): boolean {
-  return (useNodeStatus().status?.rules.version ?? 0) >= AGREEMENT_RULES;
+  return useNodeStatus().status.rules.version >= AGREEMENT_RULES;
 }
 
-/** While the rules are not known, it is assumed: a refusal is better than a withdrawal that does not bind. */
 export function useHasWithdrawalRules(): boolean {
-  return (useNodeStatus().status?.rules.version ?? WITHDRAWAL_RULES) >= WITHDRAWAL_RULES;
+  return useNodeStatus().status.rules.version >= WITHDRAWAL_RULES;
 }
 
 /** Like `useResource`, and fetches again when there may be news of proposals. */

@@ -13,6 +13,8 @@ import { type Send, get, getText, send } from "./requests.js";
 
 export interface Session {
   readonly me: api.Caller;
+  /** Read before any screen loads data. The block feed starts at its height, so no screen misses a change. */
+  readonly initialStatus: api.Status;
   /** Whether the person has signed in, and has no certificate. */
   readonly isSignedIn: boolean;
   /** Asks the node for a change that is not signed in itself. Without a certificate, the person's key confirms it. */
@@ -36,8 +38,8 @@ export async function openSession(): Promise<Session> {
   let me = await get<api.Caller>("/v1/me");
   const isSignedIn = me.certificate === null;
   const keys = new Keyring(me, isSignedIn ? findSealedKey : undefined);
-  // People sign in only at nodes of their own organisation.
-  if (isSignedIn) await keys.locate(me.identity.organisation);
+  const initialStatus = await get<api.Status>("/v1/status");
+  await keys.locate(initialStatus.node.organisation);
   // The ledger reads the genesis when it signs or proves something.
   const user = { identity: me.identity, key: keys, genesis: "" };
   const ledger = new Ledger(user);
@@ -45,6 +47,7 @@ export async function openSession(): Promise<Session> {
     get me() {
       return me;
     },
+    initialStatus,
     isSignedIn,
     change: isSignedIn ? (...request) => sendConfirmed(me.identity, [keys], ...request) : send,
     renew: async () => {

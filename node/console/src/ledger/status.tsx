@@ -7,6 +7,7 @@ import { useContext, useLayoutEffect, useState } from "preact/hooks";
 import { nameOf } from "../formats/words.js";
 import { asError } from "../ui/load.js";
 import { NodeProblem, get } from "./requests.js";
+import { useSession } from "./session.js";
 
 /** A node that takes longer is as good as gone. */
 const TIMEOUT_MS = 4000;
@@ -19,9 +20,9 @@ const FRESH_MS = 60_000;
 
 export interface NodeState {
   /** What the node last reported. */
-  readonly status?: api.Status;
+  readonly status: api.Status;
   /** When it told that. All times are those of this browser, in ms since 1970. */
-  readonly at?: number;
+  readonly at: number;
   /** Why it does not tell more at the moment, and since when. */
   readonly lost?: { readonly since: number; readonly error: Error };
   /** When this page saw that nodes lost their connection, by their names. */
@@ -30,16 +31,19 @@ export interface NodeState {
   readonly undecidedSince?: number;
 }
 
-const StatusContext = createContext<NodeState>({ gone: new Map() });
+const StatusContext = createContext<NodeState | undefined>(undefined);
 
 export function useNodeStatus(): NodeState {
-  return useContext(StatusContext);
+  const state = useContext(StatusContext);
+  if (state === undefined) throw new Error("useNodeStatus must be called inside StatusProvider");
+  return state;
 }
 
 /** Follows the status for all that is in it. */
 export function StatusProvider(given: { readonly pauseMs: number; readonly children: ComponentChildren }) {
   const { pauseMs, children } = given;
-  const [nodeState, setNodeState] = useState<NodeState>({ gone: new Map() });
+  const { initialStatus } = useSession();
+  const [nodeState, setNodeState] = useState<NodeState>({ status: initialStatus, at: Date.now(), gone: new Map() });
   useLayoutEffect(() => {
     const end = new AbortController();
     void (async () => {
@@ -76,15 +80,15 @@ export function refusalOf({ lost }: NodeState): string | undefined {
 
 function withStatus(before: NodeState, status: api.Status, now: number): NodeState {
   // After a pause, such as that of a closed laptop, this page did not see when things happened.
-  const isFresh = before.at !== undefined && now - before.at < FRESH_MS;
-  const connected = isFresh ? before.status?.peers.filter(({ state }) => state === "connected").map(nameOf) : undefined;
+  const isFresh = now - before.at < FRESH_MS;
+  const connected = isFresh ? before.status.peers.filter(({ state }) => state === "connected").map(nameOf) : undefined;
   const gone = new Map<string, number>();
   for (const name of status.peers.filter(({ state }) => state !== "connected").map(nameOf)) {
     const since = before.gone.get(name) ?? (connected?.includes(name) === true ? now : undefined);
     if (since !== undefined) gone.set(name, since);
   }
   const { active, height } = status.consensus;
-  const isSame = isFresh && before.status?.consensus.height === height;
+  const isSame = isFresh && before.status.consensus.height === height;
   const undecidedSince = (isSame ? before.undecidedSince : undefined) ?? now;
   return { status, at: now, gone, ...(active && { undecidedSince }) };
 }

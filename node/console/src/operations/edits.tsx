@@ -21,7 +21,7 @@ const PAGE = 20;
 export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
   const [shown, pager, first] = usePage(edits, PAGE);
   const types = useMemo(() => typesOf(edits), [edits]);
-  const keys = useKeys(types);
+  const keys = useKeys();
   const created = useMemo(() => {
     const isTable = edits.length > 1 && types.length === 1 && edits.every((edit) => verbOf(edit) === "Create");
     return isTable ? edits.map(({ content }) => content) : undefined;

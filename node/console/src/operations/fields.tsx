@@ -5,7 +5,7 @@ import { writeJson } from "minidlt/browser";
 import type { FieldRow, Schema } from "../formats/schema.js";
 import { type FieldChange, compareFields } from "../formats/schema-changes.js";
 import { counted } from "../formats/words.js";
-import { useRecordType } from "../registry/record-type.js";
+import { useRecordType } from "../registry/record-types.js";
 import { FieldTable, moreText } from "../registry/schema-table.js";
 import { More } from "../ui/more.js";
 import { ResourceView, Mark } from "../ui/notice.js";
@@ -21,11 +21,9 @@ interface FieldChangesProps {
 /** Compares a schema with that of the type now, which lists of record types leave out. */
 export function FieldChanges({ type, revision, then }: FieldChangesProps) {
   const [entry, again] = useRecordType(type, revision);
-  // Until the next block, the node tells the type as it was before. Nobody signs by that.
-  const isLate = entry.state === "ready" && entry.value?.revision !== revision;
   return (
-    <ResourceView of={isLate ? { state: "loading" } : entry} again={again}>
-      {(now) => now && <Changes now={now.schema} then={then} />}
+    <ResourceView of={entry} again={again}>
+      {(now) => <Changes now={now.schema} then={then} />}
     </ResourceView>
   );
 }

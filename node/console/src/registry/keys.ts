@@ -1,27 +1,14 @@
-/** The fields that make the key of each record type, for screens that need no more of the registry. */
+import { useMemo } from "preact/hooks";
 
-import type { Ledger } from "minidlt/browser";
+import { useKnownTypes } from "./record-types.js";
 
-import { useBlockFeed } from "../ledger/feed.js";
-import { useSession } from "../ledger/session.js";
-import { useResource } from "../ui/load.js";
-
+/** The key fields of each record type. */
 export type Keys = ReadonlyMap<string, readonly string[]>;
 
 export const NO_KEYS: Keys = new Map();
 
-/** A key never changes, so only a type that is not known is asked for. */
-const known = new WeakMap<Ledger, Keys>();
-
-/** Returns the keys of these types. Until they have come, or if they do not, records are told without their keys. */
-export function useKeys(types: readonly string[]): Keys {
-  const { ledger } = useSession();
-  const { changed } = useBlockFeed();
-  const missing = types.find((type) => known.get(ledger)?.has(type) !== true);
-  useResource(async () => {
-    if (missing === undefined) return;
-    const listed = await ledger.entries("record-types");
-    known.set(ledger, new Map(listed.map(({ name, keyed }) => [name, keyed?.key ?? []])));
-  }, [ledger, missing, changed]);
-  return known.get(ledger) ?? NO_KEYS;
+/** Until the types are loaded, records are described without their keys. */
+export function useKeys(): Keys {
+  const types = useKnownTypes();
+  return useMemo(() => new Map(types.map(({ name, keyed }) => [name, keyed?.key ?? []])), [types]);
 }

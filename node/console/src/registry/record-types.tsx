@@ -2,13 +2,14 @@
 
 import { type Ledger, type api, refusals } from "minidlt/browser";
 import { type ComponentChildren, createContext } from "preact";
-import { useContext, useMemo, useRef } from "preact/hooks";
+import { useContext, useLayoutEffect, useMemo } from "preact/hooks";
 
 import { type RecordField, recordFields, titleOf } from "../formats/record-fields.js";
 import { useBlockFeed } from "../ledger/feed.js";
 import { inParallel } from "../ledger/parallel.js";
 import { useSession } from "../ledger/session.js";
-import { type Resource, useResource } from "../ui/load.js";
+import { type Resource, useLastReady, useResource } from "../ui/load.js";
+import { entriesAt } from "./entries.js";
 
 export interface RecordType extends api.RecordType {
   readonly name: string;
@@ -17,7 +18,11 @@ export interface RecordType extends api.RecordType {
   readonly fields: readonly RecordField[];
 }
 
-type RecordTypes = readonly [types: Resource<readonly RecordType[]>, again: () => void];
+type RecordTypes = readonly [
+  types: Resource<readonly RecordType[]>,
+  again: () => void,
+  reloadError?: Error | undefined,
+];
 
 const RecordTypesContext = createContext<RecordTypes>([{ state: "loading" }, () => undefined]);
 
@@ -34,37 +39,32 @@ export function useKnownTypes(): readonly RecordType[] {
   return types.state === "ready" ? types.value : NONE;
 }
 
+/** One type. With a `revision`, it is known to exist, and is loading until that revision or a later one is here. */
+export function useRecordType(name: string, revision?: number): readonly [Resource<RecordType>, () => void] {
+  const [types, again, error] = useRecordTypes();
+  const value = useKnownTypes().find((type) => type.name === name && type.revision >= (revision ?? 0));
+  if (value) return [{ state: "ready", value }, again];
+  if (!error && (types.state === "loading" || revision !== undefined)) return [{ state: "loading" }, again];
+  return [{ state: "failed", error: error ?? new Error(`There is no record type “${name}”.`) }, again];
+}
+
 export function RecordTypesProvider({ children }: { readonly children: ComponentChildren }) {
   const { ledger } = useSession();
-  const { changed, blocks } = useBlockFeed();
+  const { changed, height } = useBlockFeed();
   const known = useMemo(() => new Map<string, RecordType>(), [ledger]);
-  // Nodes tell a schema one block after the list. That block is also the time to try again after a failure.
-  const awaitsBlock = useRef(false);
-  // After a failure, what was whole once may stay. A part would deny the other types.
-  const wasWhole = useRef(false);
-  const lastHeight = useRef<number | undefined>(undefined);
-  if (awaitsBlock.current) lastHeight.current = blocks[0]?.height;
-  const [loaded, again] = useResource(
-    async (signal) => {
-      awaitsBlock.current = false;
-      try {
-        const listed = await ledger.entries("record-types");
-        const isLate = ({ name, revision }: api.ListedRecordType) => (known.get(name)?.revision ?? -1) < revision;
-        await inParallel(listed.filter(isLate), ({ name }) => fetchInto(known, ledger, name, signal));
-        // A load that was given up leaves the flag to its successor.
-        awaitsBlock.current ||= !signal.aborted && listed.some(isLate);
-        wasWhole.current = true;
-      } catch (error) {
-        awaitsBlock.current ||= !signal.aborted;
-        if (!wasWhole.current) throw error;
-      }
-      return [...known.values()].sort((one, other) =>
-        one.title.localeCompare(other.title, undefined, { numeric: true }),
-      );
-    },
-    [changed, lastHeight.current],
-  );
-  const value = useMemo(() => [loaded, again] as const, [loaded]);
+  const load = async (signal: AbortSignal) => {
+    const listed = await entriesAt(ledger, "record-types", changed);
+    const outdated = listed.filter(({ name, revision }) => (known.get(name)?.revision ?? -1) < revision);
+    await inParallel(outdated, ({ name }) => fetchInto(known, ledger, name, signal));
+    return [...known.values()].sort((one, other) => one.title.localeCompare(other.title, undefined, { numeric: true }));
+  };
+  // A node serves a schema only once the next block proves it, so load at a change and again after it.
+  const [loaded, again] = useResource(load, [changed, changed !== undefined && height > changed]);
+  const error = loaded.state === "failed" ? loaded.error : undefined;
+  // A new block shows that the node is reachable again.
+  useLayoutEffect(() => error && again(), [height]);
+  const types = useLastReady(loaded);
+  const value = useMemo(() => [types, again, error] as const, [loaded]);
   return <RecordTypesContext.Provider value={value}>{children}</RecordTypesContext.Provider>;
 }
 
@@ -72,7 +72,7 @@ async function fetchInto(known: Map<string, RecordType>, ledger: Ledger, name: s
   signal.throwIfAborted();
   try {
     const { value } = await ledger.entry("record-types", name);
-    if (known.get(name)?.revision === value.revision) return;
+    if ((known.get(name)?.revision ?? -1) >= value.revision) return;
     known.set(name, { ...value, name, title: titleOf(value.schema) ?? name, fields: recordFields(value) });
   } catch (error) {
     if (!(error instanceof refusals.NotFound)) throw error;

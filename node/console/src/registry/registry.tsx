@@ -2,13 +2,14 @@
 
 import type { Identity, Ledger, api } from "minidlt/browser";
 import { type ComponentChildren, createContext } from "preact";
-import { useContext, useRef } from "preact/hooks";
+import { useContext } from "preact/hooks";
 
 import { counted } from "../formats/words.js";
 import { useBlockFeed } from "../ledger/feed.js";
 import { useSession } from "../ledger/session.js";
-import { useResource } from "../ui/load.js";
+import { useLastReady, useResource } from "../ui/load.js";
 import { ResourceView } from "../ui/notice.js";
+import { entriesAt } from "./entries.js";
 
 export interface Registry {
   readonly users: readonly api.User[];
@@ -31,38 +32,24 @@ export function useRegistry(): Registry {
 export function WithRegistry({ children }: { readonly children: ComponentChildren }) {
   const { ledger } = useSession();
   const { changed } = useBlockFeed();
-  const [loaded, again] = useResource(() => latest(ledger, changed), [changed]);
+  const [loaded, again] = useResource(() => load(ledger, changed), [changed]);
   // What a person has typed must not go because one request failed.
-  const last = useRef(loaded);
-  if (loaded.state === "ready") last.current = loaded;
+  const last = useLastReady(loaded);
   return (
-    <ResourceView of={last.current.state === "ready" ? last.current : loaded} again={again}>
+    <ResourceView of={last} again={again}>
       {(registry) => <RegistryContext.Provider value={registry}>{children}</RegistryContext.Provider>}
     </ResourceView>
   );
 }
 
-/** What was fetched last, and the newest change at that time. */
-const known = new WeakMap<Ledger, { readonly changed: number | undefined; readonly registry: Promise<Registry> }>();
-
-/** Fetches the registry, unless nothing has changed since somebody here did. */
-function latest(ledger: Ledger, changed: number | undefined): Promise<Registry> {
-  const last = known.get(ledger);
-  if (last && last.changed === changed) return last.registry;
-  const registry = load(ledger);
-  known.set(ledger, { changed, registry });
-  registry.catch(() => known.delete(ledger));
-  return registry;
-}
-
-async function load(ledger: Ledger): Promise<Registry> {
+async function load(ledger: Ledger, changed: number | undefined): Promise<Registry> {
   const [users, nodes, organisations, policies, recordTypes, contracts] = await Promise.all([
-    ledger.entries("users"),
-    ledger.entries("nodes"),
-    ledger.entries("organisations"),
-    ledger.entries("policies"),
-    ledger.entries("record-types"),
-    ledger.entries("contracts"),
+    entriesAt(ledger, "users", changed),
+    entriesAt(ledger, "nodes", changed),
+    entriesAt(ledger, "organisations", changed),
+    entriesAt(ledger, "policies", changed),
+    entriesAt(ledger, "record-types", changed),
+    entriesAt(ledger, "contracts", changed),
   ]);
   return { users, nodes, organisations, policies, recordTypes, contracts };
 }

@@ -10,14 +10,14 @@ import { useResource } from "../ui/load.js";
 import { isActive } from "./registry.js";
 
 /** Returns the names of the nodes that vote, as soon as they are known. */
-export function useVoters(status: api.Status | undefined): ReadonlySet<string> | undefined {
-  const all = status && [status.node, ...status.peers].map(nameOf).join();
+export function useVoters(status: api.Status): ReadonlySet<string> | undefined {
+  const all = [status.node, ...status.peers].map(nameOf).join();
   // A node can also become a validator, or cease to be one.
   const { changed } = useBlockFeed();
   const [listed] = useResource((signal) => get<api.Nodes>("/v1/nodes", signal), [all, changed]);
   return useMemo(() => {
     if (listed.state === "loading") return undefined;
-    if (listed.state === "failed") return new Set(all?.split(","));
+    if (listed.state === "failed") return new Set(all.split(","));
     const votes = (node: api.Node) => isActive(node) && node.roles.includes("orderer");
     return new Set(listed.value.nodes.filter(votes).map(nameOf));
   }, [listed, all]);

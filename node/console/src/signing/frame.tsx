@@ -1,7 +1,7 @@
 /** The window in which a person is asked to sign, with the choice of the key. */
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { asError } from "../ui/load.js";
 import { Notice } from "../ui/notice.js";
@@ -46,7 +46,7 @@ export function Frame({ title, action, isReady, working, error, sign, decline, c
       if (before instanceof HTMLElement) before.focus({ preventScroll: true });
     };
   }, []);
-  useEffect(() => {
+  useLayoutEffect(() => {
     // Whoever goes to another screen does not sign.
     if (isWorking) return;
     addEventListener("hashchange", decline);

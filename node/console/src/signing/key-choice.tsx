@@ -1,24 +1,19 @@
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 
 import { href, usePath } from "../browser/router.js";
 import { KEY_RULES, type Keyring, NO_KEY } from "../keys/keyring.js";
-import { whereToSign } from "../ledger/other-nodes.js";
 import { useSession } from "../ledger/session.js";
 import { useNodeStatus } from "../ledger/status.js";
 import { keyKind } from "../registry/members.js";
 import { asError } from "../ui/load.js";
 import { Notice } from "../ui/notice.js";
+import { useObservable } from "../ui/observable.js";
+import { ForeignNodeNotice } from "./foreign-node.js";
 
 /** The person's key. The component is re-rendered when another one is there. */
 export function useKeyring(): Keyring {
   const { keys } = useSession();
-  const [, setRound] = useState(0);
-  useEffect(() => {
-    const tell = () => setRound((round) => round + 1);
-    // It may have changed since it was drawn.
-    tell();
-    return keys.follow(tell);
-  }, [keys]);
+  useObservable(keys);
   return keys;
 }
 
@@ -26,7 +21,7 @@ export function useKeyring(): Keyring {
 export function KeyChoice() {
   const keys = useKeyring();
   const { isSignedIn } = useSession();
-  if (!keys.isAtHome) return <GuestHint />;
+  if (!keys.isAtHome) return <ForeignNodeNotice />;
   if (keys.isSealed) return <p class="quiet small">Signed with the key of {keys.owner}, which your passkey unlocks.</p>;
   if (keys.isOpen) {
     return (
@@ -76,16 +71,6 @@ function KeyFile() {
   );
 }
 
-/** Says why no key is asked for. */
-function GuestHint() {
-  const { identity } = useSession().me;
-  const { status } = useNodeStatus();
-  if (status === undefined || status.node.organisation === identity.organisation) {
-    return <p class="quiet loading">Loading your key …</p>;
-  }
-  return <Notice tone="warn">{whereToSign(status, identity)}</Notice>;
-}
-
 /** Says why the browser will ask for the file again, and what helps. */
 function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
   const { status } = useNodeStatus();
@@ -97,7 +82,7 @@ function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
   return (
     <>
       for this visit only: browsers cannot store {kind} keys.{" "}
-      {status && status.rules.version >= KEY_RULES && screen !== "key" && (
+      {status.rules.version >= KEY_RULES && screen !== "key" && (
         <>
           Open <a href={href("key")}>Your key</a> to create one that can be stored.
         </>

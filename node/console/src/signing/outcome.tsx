@@ -1,5 +1,5 @@
 import type { Committed, Failed } from "minidlt/browser";
-import { useEffect } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 
 import { href } from "../browser/router.js";
 import { TransactionLink } from "../ui/values.js";
@@ -22,7 +22,7 @@ interface OutcomeProps extends Report {
 /** Says how it went, until the person continues to another screen. */
 export function Outcome(given: OutcomeProps) {
   const { end } = given;
-  useEffect(() => {
+  useLayoutEffect(() => {
     addEventListener("hashchange", end);
     return () => removeEventListener("hashchange", end);
   }, []);

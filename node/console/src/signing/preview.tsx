@@ -2,6 +2,7 @@ import type { Draft } from "minidlt/browser";
 
 import { nameOf } from "../formats/words.js";
 import { DraftView } from "../operations/draft-view.js";
+import { Fact } from "../ui/fact.js";
 import { More } from "../ui/more.js";
 import { Time } from "../ui/time.js";
 import { Json } from "../ui/values.js";
@@ -17,14 +18,12 @@ export function Preview({ draft }: { readonly draft: Draft }) {
           // It is scrolled, also by keyboard.
           <div class="stack whole" tabIndex={0} role="group" aria-label="Signed content">
             <dl>
-              <dt>Author</dt>
-              <dd>{nameOf(author)}</dd>
+              <Fact name="Author">{nameOf(author)}</Fact>
               <dt>Transaction</dt>
               <dd class="mono">{id}</dd>
-              <dt>Expires</dt>
-              <dd>
+              <Fact name="Expires">
                 <Time ms={expires.getTime()} />
-              </dd>
+              </Fact>
             </dl>
             <Json value={operation} />
           </div>

@@ -2,7 +2,7 @@
 
 import { type Statement, type StatementOptions, visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { save } from "../browser/download.js";
 import { sizeInWords } from "../formats/words.js";
@@ -20,7 +20,7 @@ interface ButtonProps {
 export function StatementButton({ label = "Statement", title, children }: ButtonProps) {
   const [isOpen, setOpen] = useState(false);
   const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), [isOpen]);
+  useLayoutEffect(() => dialog.current?.showModal(), [isOpen]);
   return (
     <>
       <button onClick={() => setOpen(true)}>{label}</button>
@@ -53,7 +53,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
   const [end] = useState(() => new AbortController());
   const [bytes, onProgress] = useState(0);
   const [made, setMade] = useState<Statement<Blob>>();
-  useEffect(() => () => end.abort(), []);
+  useLayoutEffect(() => () => end.abort(), []);
   const download = async () => {
     setMade(undefined);
     onProgress(0);

@@ -4,7 +4,7 @@ import { href } from "../browser/router.js";
 import { fieldsOf } from "../formats/schema.js";
 import { useSession } from "../ledger/session.js";
 import { hasTally } from "../registry/record-type.js";
-import { useResource } from "../ui/load.js";
+import { useRecordType } from "../registry/record-types.js";
 import { Notice, ResourceView } from "../ui/notice.js";
 import { StatementButton, StatementForm } from "./dialog.js";
 
@@ -20,11 +20,11 @@ export function PeriodStatement({ type }: { readonly type: string }) {
 
 function Period({ type }: { readonly type: string }) {
   const { ledger, me } = useSession();
-  const [entry, again] = useResource(() => ledger.entry("record-types", type), [type]);
+  const [entry, again] = useRecordType(type);
   if (entry.state !== "ready") {
     return <ResourceView of={entry} again={again} />;
   }
-  const { value } = entry.value;
+  const { value } = entry;
   if (!hasTally(value)) {
     return (
       <Notice>

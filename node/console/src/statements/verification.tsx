@@ -2,6 +2,7 @@ import { type Proof, type RecordProof, type api, adviceFor, explain } from "mini
 
 import { save } from "../browser/download.js";
 import { sizeInWords } from "../formats/words.js";
+import { Fact } from "../ui/fact.js";
 import { useResource } from "../ui/load.js";
 import { More } from "../ui/more.js";
 import { Notice } from "../ui/notice.js";
@@ -36,16 +37,16 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
         ✓ This {noun} is valid according to this node’s genesis file. {summary}
       </Notice>
       <dl>
-        <dt>Proven by</dt>
-        <dd>{basis}</dd>
-        <dt>Not proven</dt>
-        <dd>{limits}</dd>
+        <Fact name="Proven by">{basis}</Fact>
+        <Fact name="Not proven">{limits}</Fact>
       </dl>
       <More title="Proof details">
         {() => (
           <dl>
             {rows.map(([name, value]) => (
-              <Row key={name} name={name} value={value} />
+              <Fact key={name} name={name}>
+                <span class="lines">{value}</span>
+              </Fact>
             ))}
           </dl>
         )}
@@ -60,15 +61,6 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
         <code>minidlt verify-receipt FILE --genesis genesis.yaml</code>. They should confirm the network id above with
         another member.
       </p>
-    </>
-  );
-}
-
-function Row({ name, value }: { readonly name: string; readonly value: string }) {
-  return (
-    <>
-      <dt>{name}</dt>
-      <dd class="lines">{value}</dd>
     </>
   );
 }

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 import { hasFiles } from "../browser/file-drop.js";
 import "./drop.css";
@@ -29,7 +29,7 @@ export function Drop({ take, isWide = false, label, accept, children }: DropProp
     event.preventDefault();
     take([...(event.dataTransfer?.files ?? [])]);
   };
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!isWide) return undefined;
     const end = new AbortController();
     const { signal } = end;

@@ -29,22 +29,29 @@ export function useResource<Value>(
   return [loaded, () => setRound((round) => round + 1)];
 }
 
-/** Like `useResource`, and fetches again when `news` changes. News does not cut a request short. */
+/** Like `useResource`, and fetches again when `trigger` changes, without aborting a running request. */
 export function useLiveResource<Value>(
   load: (signal: AbortSignal) => Promise<Value>,
   inputs: Inputs,
-  news: unknown,
+  trigger: unknown,
 ): [Resource<Value>, () => void] {
-  const last = useRef({ news, isDone: false });
+  const last = useRef({ trigger, isDone: false });
   const [loaded, again] = useResource((signal) => {
-    last.current = { news, isDone: false };
+    last.current = { trigger, isDone: false };
     const request = last.current;
     return load(signal).finally(() => (request.isDone = true));
   }, inputs);
   useEffect(() => {
-    if (last.current.isDone && last.current.news !== news) again();
-  }, [news, loaded]);
+    if (last.current.isDone && last.current.trigger !== trigger) again();
+  }, [trigger, loaded]);
   return [loaded, again];
+}
+
+/** Keeps the last value when reloading fails. */
+export function useLastReady<Value>(loaded: Resource<Value>): Resource<Value> {
+  const last = useRef(loaded);
+  if (loaded.state === "ready" || last.current.state !== "ready") last.current = loaded;
+  return last.current;
 }
 
 export function asError(error: unknown): Error {

@@ -9,6 +9,7 @@ import { PolicyTree } from "../../registry/policy-tree.js";
 import { useRegistry } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
 import { type Opener, useEditor } from "../../ui/editor.js";
+import { Fact } from "../../ui/fact.js";
 import { Notice } from "../../ui/notice.js";
 import { Member } from "../../ui/values.js";
 import { CallForm } from "./call-form.js";
@@ -24,28 +25,24 @@ export function ContractEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="Contract">
         <dl>
-          <dt>Status</dt>
-          <dd>
+          <Fact name="Status">
             <StatusMark of={standing} />
-          </dd>
-          <dt>Version</dt>
-          <dd>{version}</dd>
-          <dt>Module</dt>
-          <dd>
+          </Fact>
+          <Fact name="Version">{version}</Fact>
+          <Fact name="Module">
             <ModuleView of={module} />
-          </dd>
+          </Fact>
           <dt>Functions</dt>
           <dd class="mono">{module.functions.join(", ") || "none"}</dd>
-          <dt>Deployed by</dt>
-          <dd>
+          <Fact name="Deployed by">
             <Member of={author} />
-          </dd>
-          <dt>Who signs calls and changes</dt>
-          <dd>
+          </Fact>
+          <Fact name="Who signs calls and changes">
             <PolicyTree policy={policy} />
-          </dd>
-          <dt>Who may call it</dt>
-          <dd>{invokers ? <PolicyTree policy={invokers} label="Who may call it" /> : "every contract manager"}</dd>
+          </Fact>
+          <Fact name="Who may call it">
+            {invokers ? <PolicyTree policy={invokers} label="Who may call it" /> : "every contract manager"}
+          </Fact>
         </dl>
         {mayChange && standing !== "proposed" && !edited && <Standing entry={entry} name={name} edit={edit(entry)} />}
       </section>

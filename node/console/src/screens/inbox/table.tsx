@@ -4,7 +4,7 @@ import { type api, visible, writeJson } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { clipped, isObject } from "../../formats/json.js";
-import { plain, typesOf } from "../../operations/edit-titles.js";
+import { plain } from "../../operations/edit-titles.js";
 import { type Operation, titleOf } from "../../operations/titles.js";
 import { useTitle } from "../../operations/use-title.js";
 import { useKeys } from "../../registry/keys.js";
@@ -29,7 +29,7 @@ interface TableProps {
 }
 
 export function ProposalTable({ proposals, isEnded, selection }: TableProps) {
-  const keys = useKeys(proposals.flatMap(({ operation }) => typesOf(operation?.revise)));
+  const keys = useKeys();
   const rows = proposals.map((proposal) => {
     const { id, operation, author, expires, ended, replaces, refusal, complete, waits_for } = proposal;
     const title = operation ? titleOf(operation, { keys }) : "A large proposal";

@@ -7,11 +7,11 @@ import { save } from "../../browser/download.js";
 import { KEY_RULES, type NewKeyPair } from "../../keys/keyring.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
+import { useNodeStatus } from "../../ledger/status.js";
 import { useKeyring } from "../../signing/key-choice.js";
 import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
-import { useResource } from "../../ui/load.js";
-import { ResourceView, Notice } from "../../ui/notice.js";
+import { Notice } from "../../ui/notice.js";
 import { replaceKey } from "./replacement.js";
 
 /** Another name than that of the old key, which is needed until the new one is in force. */
@@ -19,38 +19,33 @@ const FILE = "user-new.key";
 
 export function NewKey() {
   const keys = useKeyring();
-  const [status, again] = useResource((signal) => get<api.Status>("/v1/status", signal), []);
+  const { rules } = useNodeStatus().status;
   const { isSignedIn } = useSession();
   const [isDone, setDone] = useState(false);
   return (
     <section class="card" aria-labelledby="new-key">
       <h2 id="new-key">Replace your key</h2>
-      <ResourceView of={status} again={again}>
-        {({ rules }) =>
-          rules.version < KEY_RULES ? (
-            <p class="quiet">
-              Keys created in a browser require version {KEY_RULES} of the rules. This network uses version{" "}
-              {rules.version}.
-            </p>
-          ) : isSignedIn ? (
-            <Replacement />
-          ) : keys.made ? (
-            <Offer made={keys.made} done={() => setDone(true)} />
-          ) : isDone ? (
-            <Notice tone="good">
-              The new key is active and stored in this browser. The old key no longer works: use the file{" "}
-              <code>{FILE}</code> to replace <code>user.key</code>.
-            </Notice>
-          ) : (
-            <>
-              <p>Create a key in this browser, save it to a file, then activate it to replace the old key.</p>
-              <div>
-                <Action run={async () => save(FILE, await keys.make())}>Create a new key</Action>
-              </div>
-            </>
-          )
-        }
-      </ResourceView>
+      {rules.version < KEY_RULES ? (
+        <p class="quiet">
+          Keys created in a browser require version {KEY_RULES} of the rules. This network uses version {rules.version}.
+        </p>
+      ) : isSignedIn ? (
+        <Replacement />
+      ) : keys.made ? (
+        <Offer made={keys.made} done={() => setDone(true)} />
+      ) : isDone ? (
+        <Notice tone="good">
+          The new key is active and stored in this browser. The old key no longer works: use the file{" "}
+          <code>{FILE}</code> to replace <code>user.key</code>.
+        </Notice>
+      ) : (
+        <>
+          <p>Create a key in this browser, save it to a file, then activate it to replace the old key.</p>
+          <div>
+            <Action run={async () => save(FILE, await keys.make())}>Create a new key</Action>
+          </div>
+        </>
+      )}
     </section>
   );
 }

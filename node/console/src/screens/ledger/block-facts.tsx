@@ -4,6 +4,7 @@ import { Fragment } from "preact";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { get } from "../../ledger/requests.js";
 import { CopyableText } from "../../ui/copy.js";
+import { Fact } from "../../ui/fact.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
@@ -14,7 +15,7 @@ type Block = api.Block | api.GenesisBlock;
 
 /** Which block it is, who made and signed it, and the way to those beside it. */
 export function BlockFacts({ height }: { readonly height: number }) {
-  const head = useBlockFeed().blocks[0]?.height ?? Infinity;
+  const head = useBlockFeed().height;
   const [block] = useResource(
     async (signal) => (head < height ? undefined : get<Block>(`/v1/blocks/${height}?certificate=true`, signal)),
     [height, head < height],
@@ -40,37 +41,31 @@ function Header({ of: block }: { readonly of: Block }) {
   return (
     <>
       <dl>
-        <dt>Time</dt>
-        <dd>
+        <Fact name="Time">
           <Time ms={created} />
-        </dd>
-        <dt>Transactions</dt>
-        <dd>{content.length.toLocaleString()}</dd>
-        <dt>Hash</dt>
-        <dd>
+        </Fact>
+        <Fact name="Transactions">{content.length.toLocaleString()}</Fact>
+        <Fact name="Hash">
           <CopyableText text={hash} name="the hash" />
-        </dd>
+        </Fact>
         {"proposer" in block && (
           <>
-            <dt>Previous block</dt>
-            <dd>
+            <Fact name="Previous block">
               <BlockLink height={height - 1}>
                 <span class="mono">{previous}</span>
               </BlockLink>
-            </dd>
-            <dt>Proposed by</dt>
-            <dd>
+            </Fact>
+            <Fact name="Proposed by">
               <Member of={block.proposer} kind="nodes" />
-            </dd>
-            <dt>Signed by</dt>
-            <dd>
+            </Fact>
+            <Fact name="Signed by">
               {block.certificate?.signatures.map(({ voter }, at) => (
                 <Fragment key={at}>
                   {at > 0 && ", "}
                   <Member of={voter} kind="nodes" />
                 </Fragment>
               ))}
-            </dd>
+            </Fact>
           </>
         )}
       </dl>

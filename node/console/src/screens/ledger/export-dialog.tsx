@@ -1,6 +1,6 @@
 import { type Found, Ledger } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
 import { counted } from "../../formats/words.js";
@@ -27,7 +27,7 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
   const [what, setWhat] = useState<Subject>("records");
   const [format, setFormat] = useState<Format>("csv");
   const [state, setState] = useState<{ readonly lines?: number; readonly said?: string; readonly error?: Error }>({});
-  useEffect(() => {
+  useLayoutEffect(() => {
     dialog.current?.showModal();
     return () => void search.current?.close();
   }, []);

@@ -2,7 +2,7 @@ import { type api, refusals } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { useBlockFeed } from "../../ledger/feed.js";
-import { Notice } from "../../ui/notice.js";
+import { Notice, ResourceView } from "../../ui/notice.js";
 import { BlockLink } from "../../ui/values.js";
 import { type Query, findsAll, pathOf, without } from "./query.js";
 
@@ -37,17 +37,12 @@ export function Failure({
       </div>
     );
   }
-  return (
-    <div class="notice bad row" role="alert">
-      <span>{error.message}</span>
-      <button onClick={again}>Try again</button>
-    </div>
-  );
+  return <ResourceView of={{ state: "failed", error }} again={again} />;
 }
 
 /** Says what to do if nothing was found. */
 export function NoMatches({ query }: { readonly query: Query }) {
-  const head = useBlockFeed().blocks[0]?.height ?? Infinity;
+  const head = useBlockFeed().height;
   const { where = [], from = 0 } = query;
   if (findsAll(query)) {
     return (

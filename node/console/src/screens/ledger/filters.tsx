@@ -1,8 +1,7 @@
 import type { Condition } from "minidlt/browser";
 
-import { useSession } from "../../ledger/session.js";
 import { KINDS } from "../../operations/titles.js";
-import { useResource } from "../../ui/load.js";
+import { useEntryNames } from "../../registry/entries.js";
 import { type Query, type QueryInput, valueFor } from "./query.js";
 
 const TESTS: readonly (readonly [test: Condition[1], words: string])[] = [
@@ -15,14 +14,9 @@ const TESTS: readonly (readonly [test: Condition[1], words: string])[] = [
 
 /** Filters by name. They are fetched only when somebody opens them. */
 export function Filters({ query, fields }: { readonly query: Query; readonly fields: readonly string[] }) {
-  const { ledger } = useSession();
-  const [names] = useResource(async () => {
-    const kinds = ["organisations", "record-types", "contracts"] as const;
-    const [organisations, types, contracts] = await Promise.all(kinds.map((kind) => ledger.entries(kind)));
-    return { organisations, types, contracts };
-  }, [ledger]);
-  const { organisations = [], types = [], contracts = [] } = names.state === "ready" ? names.value : {};
-  const nameOf = ({ name = "" }: { readonly name?: string }) => name;
+  const organisations = useEntryNames("organisations");
+  const types = useEntryNames("record-types");
+  const contracts = useEntryNames("contracts");
   return (
     <div class="filters">
       <fieldset>
@@ -55,9 +49,9 @@ export function Filters({ query, fields }: { readonly query: Query; readonly fie
         Author
         <input name="author" placeholder="trader@Org01" autocomplete="off" defaultValue={query.author} />
       </label>
-      <Choice name="organisation" label="Organisation" of={organisations.map(nameOf)} chosen={query.organisation} />
-      <Choice name="recordType" label="Record type" of={types.map(nameOf)} chosen={query.recordType} />
-      <Choice name="contract" label="Contract" of={contracts.map(nameOf)} chosen={query.contract} />
+      <Choice name="organisation" label="Organisation" of={organisations} chosen={query.organisation} />
+      <Choice name="recordType" label="Record type" of={types} chosen={query.recordType} />
+      <Choice name="contract" label="Contract" of={contracts} chosen={query.contract} />
       <Choice name="operation" label="Operation" of={KINDS} chosen={query.operation} />
       <label>
         From

@@ -30,7 +30,7 @@ const NOTHING: Findings = { found: [], state: "searching", covered: Infinity };
 /** Returns what was found, a function that continues, and one that begins again. */
 export function useFindings(query: Query): [findings: Findings, more: () => void, again: () => void] {
   const { user } = useSession().ledger;
-  const head = useBlockFeed().blocks[0]?.height ?? 0;
+  const head = useBlockFeed().height;
   const [findings, setFindings] = useState(NOTHING);
   const [round, setRound] = useState(0);
   const search = useRef<Finder>(undefined);

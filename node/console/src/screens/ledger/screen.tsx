@@ -36,7 +36,7 @@ export function LedgerScreen({ path }: ScreenProps) {
   const columns = query.columns ?? defaultColumns(fields);
   const order = chosen && (chosen.column === AUTHOR || columns.includes(chosen.column)) ? chosen : undefined;
   const shown = useMemo(() => (order ? sorted(rows, order) : rows), [rows, order]);
-  const indexed = status?.indexes.fields.map(({ field }) => field) ?? [];
+  const indexed = status.indexes.fields.map(({ field }) => field);
   const isBlock = query.from !== undefined && query.from === query.to;
   const sort = (column: Order["column"]) => {
     setOrder(

@@ -4,7 +4,6 @@ import { useState } from "preact/hooks";
 import { href } from "../../browser/router.js";
 import { clipped } from "../../formats/json.js";
 import { privateEditOf } from "../../formats/keys.js";
-import { typesOf } from "../../operations/edit-titles.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
 import { titleOf } from "../../operations/titles.js";
 import { type Keys, useKeys } from "../../registry/keys.js";
@@ -34,9 +33,7 @@ interface TableProps {
 export function Table({ rows, columns, order, isNewestFirst, sort, sortByTime }: TableProps) {
   // Most records are of no type, and public.
   const hasKinds = columns.length === 0 || rows.some(({ record, found }) => record !== undefined && isSpecial(found));
-  const keys = useKeys(
-    rows.flatMap(({ edit, found }) => (edit ? [edit.type] : typesOf(found.transaction.operation.revise))),
-  );
+  const keys = useKeys();
   // Blocks follow each other in time.
   const time = order === undefined ? { column: "", isFalling: isNewestFirst } : undefined;
   return (

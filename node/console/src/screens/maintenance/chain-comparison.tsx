@@ -22,7 +22,7 @@ export function ChainComparison() {
   const { status } = useNodeStatus();
   const [height, setHeight] = useState("");
   const [theirs, setTheirs] = useState("");
-  const names = status?.peers.map(nameOf) ?? [];
+  const names = status.peers.map(nameOf);
   return (
     <Task
       title="Compare blocks"
@@ -33,7 +33,7 @@ export function ChainComparison() {
         </>
       }
       button="Compare"
-      act={() => chain(height === "" ? (status?.height ?? 0) : Number(height), names)}
+      act={() => chain(height === "" ? status.height : Number(height), names)}
       outcome={({ height, hash, signed }: Chain) => (
         <div class="stack">
           <p>
@@ -77,7 +77,7 @@ export function ChainComparison() {
         <input
           type="number"
           min="1"
-          max={status?.height}
+          max={status.height}
           placeholder="latest"
           value={height}
           onInput={({ currentTarget }) => setHeight(currentTarget.value)}

@@ -14,7 +14,7 @@ import { Task } from "./task.js";
 /** What an administrator can have this node do. */
 export function Maintenance() {
   const { status } = useNodeStatus();
-  const node = status ? nameOf(status.node) : "this node";
+  const node = nameOf(status.node);
   return (
     <>
       <div class="head">
@@ -173,7 +173,7 @@ function Verify({ node }: NodeProps) {
   );
 }
 
-function Stop({ node, status }: NodeProps & { readonly status: api.Status | undefined }) {
+function Stop({ node, status }: NodeProps & { readonly status: api.Status }) {
   const voters = useVoters(status);
   return (
     <Task
@@ -181,7 +181,7 @@ function Stop({ node, status }: NodeProps & { readonly status: api.Status | unde
       about={`Shuts down ${node}, including this console. Restarting it requires access to its machine.`}
       button="Stop"
       isDestructive
-      question={{ title: `Stop ${node}?`, text: status && voters ? consequence(status, voters) : "" }}
+      question={{ title: `Stop ${node}?`, text: voters ? consequence(status, voters) : "" }}
       act={() => send("POST", "/v1/admin/stop")}
       outcome={() => <p>{node} is stopping. This page will not work until the node is restarted.</p>}
     />

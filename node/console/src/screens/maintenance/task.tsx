@@ -37,19 +37,19 @@ export function Task<Result>(given: TaskProps<Result>) {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (work.state === "going-on") return;
+          if (work.state === "running") return;
           if (question) setAsking(true);
           else begin(act);
         }}
       >
         {children}
         {/* A disabled button would lose the focus. */}
-        <button class={isDestructive ? "danger" : ""} aria-disabled={work.state === "going-on"}>
+        <button class={isDestructive ? "danger" : ""} aria-disabled={work.state === "running"}>
           {button}
         </button>
       </form>
       <div role="status">
-        {work.state === "going-on" && <Progress since={work.since} />}
+        {work.state === "running" && <Progress since={work.since} />}
         {work.state === "done" && (
           <div class="notice answer">
             {outcome(work.result)}

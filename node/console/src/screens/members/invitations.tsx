@@ -33,7 +33,7 @@ interface InvitationList {
 
 /** Follows the invitations for as long as the component is there. */
 export function useInvitations(): InvitationList {
-  const hasKeyRules = (useNodeStatus().status?.rules.version ?? KEY_RULES) >= KEY_RULES;
+  const hasKeyRules = useNodeStatus().status.rules.version >= KEY_RULES;
   const mayInvite = rolesToGive(useSession()).length > 0 && hasKeyRules;
   const { changed } = useBlockFeed();
   const [list, setList] = useState<readonly api.Invitation[]>();

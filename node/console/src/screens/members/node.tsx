@@ -10,6 +10,7 @@ import { isActive, memberOf, useRegistry } from "../../registry/registry.js";
 import { NODE_ROLES } from "../../registry/roles.js";
 import { Choices, Form } from "../../signing/form.js";
 import { useEditor } from "../../ui/editor.js";
+import { Fact } from "../../ui/fact.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { AddressField } from "./address.js";
@@ -31,38 +32,29 @@ export function NodeEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="Node">
         <dl>
-          <dt>Status</dt>
-          <dd>
+          <Fact name="Status">
             <StatusMark of={standing} />
-          </dd>
-          <dt>Roles</dt>
-          <dd>
+          </Fact>
+          <Fact name="Roles">
             {roles.map((role) => (
               <div key={role}>
                 {NODE_ROLES[role].name} <span class="quiet small">{NODE_ROLES[role].allows}</span>
               </div>
             ))}
-          </dd>
-          <dt>Address</dt>
-          <dd>{address}</dd>
-          <dt>Public key</dt>
-          <dd>
+          </Fact>
+          <Fact name="Address">{address}</Fact>
+          <Fact name="Public key">
             <KeyView of={public_key} />
-          </dd>
+          </Fact>
           {former_key && (
-            <>
-              <dt>Former key</dt>
-              <dd>
-                <KeyView of={former_key.public_key} />, until <Time ms={former_key.until} />
-              </dd>
-            </>
+            <Fact name="Former key">
+              <KeyView of={former_key.public_key} />, until <Time ms={former_key.until} />
+            </Fact>
           )}
-          <dt>TLS certificate</dt>
-          <dd>
+          <Fact name="TLS certificate">
             <CertificateEnd of={node} />
-          </dd>
-          <dt>Gateway for</dt>
-          <dd>{counted(users.length, "user")}</dd>
+          </Fact>
+          <Fact name="Gateway for">{counted(users.length, "user")}</Fact>
         </dl>
         {mayChangeNode(session, node) && !edited && (
           <StatusButtons
@@ -83,7 +75,6 @@ export function NodeEntry({ name }: { readonly name: string }) {
 /** Until when the node's certificate is good, as the node that answers here sees it. */
 function CertificateEnd({ of }: { readonly of: api.Node }) {
   const { status } = useNodeStatus();
-  if (status === undefined) return <span class="quiet loading">Loading …</span>;
   const { node, peers, certificates } = status;
   const isAnswering = nameOf(node) === nameOf(of);
   const certificate = isAnswering ? certificates.own : memberOf(peers, of)?.certificate;

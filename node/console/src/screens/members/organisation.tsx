@@ -10,6 +10,7 @@ import { activeMembers, isActive, lostMembers, useRegistry } from "../../registr
 import { Form } from "../../signing/form.js";
 import { useSigning } from "../../signing/provider.js";
 import { useEditor } from "../../ui/editor.js";
+import { Fact } from "../../ui/fact.js";
 import { Notice } from "../../ui/notice.js";
 import { Member } from "../../ui/values.js";
 import { CertificateField } from "./key-fields.js";
@@ -30,33 +31,26 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="Organisation">
         <dl>
-          <dt>Status</dt>
-          <dd>
+          <Fact name="Status">
             <StatusMark of={standing} />
-          </dd>
-          <dt>Certificate authority</dt>
-          <dd>
+          </Fact>
+          <Fact name="Certificate authority">
             <CertificateView pem={ca} />
-          </dd>
+          </Fact>
           {former_ca && (
-            <>
-              <dt>Former CA, still trusted</dt>
-              <dd>
-                <CertificateView pem={former_ca} />
-              </dd>
-            </>
+            <Fact name="Former CA, still trusted">
+              <CertificateView pem={former_ca} />
+            </Fact>
           )}
-          <dt>Active nodes</dt>
-          <dd>
+          <Fact name="Active nodes">
             {nodes.map((node) => (
               <div key={nameOf(node)}>
                 <Member of={node} kind="nodes" />
               </div>
             ))}
             {nodes.length === 0 && "none"}
-          </dd>
-          <dt>Active users</dt>
-          <dd>{users.length}</dd>
+          </Fact>
+          <Fact name="Active users">{users.length}</Fact>
         </dl>
         {isAdmin && !edited && (
           <div class="row">

@@ -10,6 +10,7 @@ import { useRegistry } from "../../registry/registry.js";
 import { roleAllows, roleName } from "../../registry/roles.js";
 import { Form } from "../../signing/form.js";
 import { useEditor } from "../../ui/editor.js";
+import { Fact } from "../../ui/fact.js";
 import { Notice } from "../../ui/notice.js";
 import { GatewayChoice, RoleChoice } from "./choices.js";
 import { differences } from "./differences.js";
@@ -28,24 +29,20 @@ export function UserEntry({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-label="User">
         <dl>
-          <dt>Status</dt>
-          <dd>
+          <Fact name="Status">
             <StatusMark of={user.standing} />
-          </dd>
-          <dt>Roles</dt>
-          <dd>
+          </Fact>
+          <Fact name="Roles">
             {user.roles.map((role) => (
               <div key={role}>
                 {roleName(role)} <span class="quiet small">{roleAllows(role)}</span>
               </div>
             ))}
-          </dd>
-          <dt>Gateways</dt>
-          <dd>{gatewaysText(user.gateways)}</dd>
-          <dt>Public key</dt>
-          <dd>
+          </Fact>
+          <Fact name="Gateways">{gatewaysText(user.gateways)}</Fact>
+          <Fact name="Public key">
             <KeyView of={user.public_key} />
-          </dd>
+          </Fact>
         </dl>
         {mayChangeUser(session, user) && !edited && (
           <StatusButtons

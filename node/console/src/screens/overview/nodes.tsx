@@ -15,7 +15,6 @@ const TOLERATED_MS = 2000;
 /** This node and all others, as this one sees them. */
 export function Nodes({ nodeState, voters }: { readonly nodeState: NodeState; readonly voters: ReadonlySet<string> }) {
   const { status, gone } = nodeState;
-  if (status === undefined) return null;
   const { node, version, height, peers } = status;
   const isNow = isResponding(nodeState);
   const present = voting(status, voters);

@@ -4,6 +4,7 @@ import { counted, sizeInWords } from "../../formats/words.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { type NodeState, isResponding, useNodeStatus } from "../../ledger/status.js";
 import { useVoters } from "../../registry/voters.js";
+import { Fact } from "../../ui/fact.js";
 import { Time } from "../../ui/time.js";
 import { useActivity, useRate } from "./activity.js";
 import { Decisions, Warnings } from "./advice.js";
@@ -26,20 +27,20 @@ export function Overview() {
     <>
       <div class="head">
         <h1>Overview</h1>
-        {status && <p class="quiet">{status.network.name}</p>}
+        <p class="quiet">{status.network.name}</p>
       </div>
       <p class={`verdict ${summary?.tone ?? ""}`} role="status">
         {summary?.text}
       </p>
       <Warnings nodeState={nodeState} />
       <Speed activity={activity} now={isResponding(nodeState) ? rate : undefined} />
-      {status && voters && (
+      {voters && (
         <div class="columns wide">
           <Nodes nodeState={nodeState} voters={voters} />
           <Ledger status={status} nodeState={nodeState} />
         </div>
       )}
-      {status && isResponding(nodeState) && <Decisions status={status} />}
+      {isResponding(nodeState) && <Decisions status={status} />}
     </>
   );
 }
@@ -51,18 +52,15 @@ function Ledger({ status, nodeState }: { readonly status: api.Status; readonly n
       <h2>Ledger</h2>
       <AsOf nodeState={nodeState} />
       <dl>
-        <dt>Last block</dt>
-        <dd>
+        <Fact name="Last block">
           <span class="number">{height}</span>
-        </dd>
-        <dt>Committed</dt>
-        <dd>{height > 0 ? <Time ms={created} /> : "nothing yet"}</dd>
-        <dt>Waiting for a block</dt>
-        <dd>
+        </Fact>
+        <Fact name="Committed">{height > 0 ? <Time ms={created} /> : "nothing yet"}</Fact>
+        <Fact name="Waiting for a block">
           {mempool.transactions === 0
             ? "nothing"
             : `${counted(mempool.transactions, "transaction")}, ${sizeInWords(mempool.bytes)}`}
-        </dd>
+        </Fact>
       </dl>
       <p class="quiet small">Blocks are written only when there is something to commit.</p>
     </section>

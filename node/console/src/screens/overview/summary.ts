@@ -27,15 +27,13 @@ export function summaryOf(
   nodeState: NodeState,
   voters: ReadonlySet<string>,
   samples: readonly api.ActivitySample[],
-): Summary | undefined {
+): Summary {
   const { status, lost } = nodeState;
   if (lost && !isResponding(nodeState)) {
     const why = refusalOf(nodeState) ?? "The other nodes may still be running.";
     const text = `This node has not responded since ${clock(lost.since)}. ${why}`;
     return { tone: "bad", text };
   }
-  if (status === undefined)
-    return lost && { tone: "bad", text: `The node’s status is unavailable: ${lost.error.message}` };
 
   const missing = status.peers.filter(({ state }) => state !== "connected").map(nameOf);
   const have = missing.length === 1 ? "has" : "have";
@@ -77,7 +75,7 @@ export function summaryOf(
 
 /** Writes since when as few nodes are connected as now: as this page saw it, or else as the samples tell. */
 function missingSince({ status, gone }: NodeState, samples: readonly api.ActivitySample[]): string {
-  const { peers = [] } = status ?? {};
+  const { peers } = status;
   const now = peers.filter(({ state }) => state === "connected").length;
   if (gone.size === peers.length - now) return ` since ${clock(Math.max(...gone.values()))}`;
   const before = samples.findLastIndex(({ peers }) => peers > now);
@@ -89,7 +87,7 @@ function missingSince({ status, gone }: NodeState, samples: readonly api.Activit
 /** Since when transactions wait for the block under way, if that is too long. */
 function undecidedSince(nodeState: NodeState, samples: readonly api.ActivitySample[]): number | undefined {
   const { status, undecidedSince: seen } = nodeState;
-  if (status === undefined || seen === undefined) return undefined;
+  if (seen === undefined) return undefined;
   const moved = samples.findLastIndex(({ height, waiting }) => height !== status.height || waiting === 0);
   const since = Math.min(seen, samples[moved + 1]?.at ?? seen);
   return Date.now() - since >= UNDECIDED_MS ? since : undefined;

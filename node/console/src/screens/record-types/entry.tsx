@@ -5,7 +5,8 @@ import { History } from "../../operations/history.js";
 import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { StatusMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
-import { changeOf, useRecordType } from "../../registry/record-type.js";
+import { changeOf } from "../../registry/record-type.js";
+import { useRecordType } from "../../registry/record-types.js";
 import { useRegistry } from "../../registry/registry.js";
 import { SchemaTable } from "../../registry/schema-table.js";
 import { useSigning } from "../../signing/provider.js";
@@ -19,36 +20,19 @@ import { SetRecordType } from "./form.js";
 export function RecordTypeEntry({ name }: { readonly name: string }) {
   const listed = useRegistry().recordTypes.find((type) => type.name === name);
   const { edited, edit, close } = useEditor<api.RecordType>();
+  const [entry, again] = useRecordType(name, 0);
   if (listed === undefined) return <Notice>There is no record type {name}.</Notice>;
   return (
     <>
-      <Current name={name} revision={listed.revision} edit={edited ? undefined : edit} />
+      <ResourceView of={entry} again={again}>
+        {/* Only the latest revision can be edited. */}
+        {(type) => (
+          <Facts name={name} type={type} edit={!edited && type.revision === listed.revision ? edit(type) : undefined} />
+        )}
+      </ResourceView>
       {edited && <SetRecordType entry={{ ...edited, name }} close={close} />}
       <History kind="record-types" name={name} revision={listed.revision} />
     </>
-  );
-}
-
-interface CurrentProps {
-  readonly name: string;
-  readonly revision: number | undefined;
-  readonly edit: ((type: api.RecordType) => Opener) | undefined;
-}
-
-/** It follows all blocks. The form does not: re-rendered, it would lose what is being typed. */
-function Current({ name, revision, edit }: CurrentProps) {
-  const [entry, again] = useRecordType(name, revision);
-  return (
-    <ResourceView of={entry} again={again}>
-      {(type) =>
-        type ? (
-          // What was changed just now cannot be changed before it is shown.
-          <Facts name={name} type={type} edit={type.revision === revision ? edit?.(type) : undefined} />
-        ) : (
-          <p class="quiet loading">Loading …</p>
-        )
-      }
-    </ResourceView>
   );
 }
 

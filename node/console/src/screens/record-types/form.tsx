@@ -30,7 +30,7 @@ const LATER_RULES = 3;
 
 export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const registry = useRegistry();
-  const hasLaterRules = (useNodeStatus().status?.rules.version ?? 0) >= LATER_RULES;
+  const hasLaterRules = useNodeStatus().status.rules.version >= LATER_RULES;
   const [name, setName] = useState(entry?.name ?? "");
   const stateOf = (schema: api.RecordType["schema"], keyed: api.KeyRules | undefined) => {
     const { fields, rest } = fieldsOf(typeof schema === "object" ? schema : schema ? {} : { not: {} });

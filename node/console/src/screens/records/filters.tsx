@@ -8,8 +8,8 @@ import { amountOf } from "../../formats/decimal.js";
 import { clipped, textOf } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { useSession } from "../../ledger/session.js";
+import { useEntryNames } from "../../registry/entries.js";
 import { wordsOf } from "../../ui/field-value.js";
-import { useResource } from "../../ui/load.js";
 import { isDated, unknownField } from "./columns.js";
 import { type Filter, TESTS, type View, isFiltered, withFilters } from "./view.js";
 
@@ -253,9 +253,8 @@ function Select({ title, name, options, chosen = "" }: SelectProps) {
 }
 
 function Organisations({ title, chosen }: { readonly title: string; readonly chosen: string | undefined }) {
-  const { ledger, me } = useSession();
-  const [loaded] = useResource(() => ledger.entries("organisations"), []);
-  const known = loaded.state === "ready" ? loaded.value.map(({ name }) => name) : [];
+  const { me } = useSession();
+  const known = useEntryNames("organisations");
   const names = new Set([me.identity.organisation, ...known, ...(chosen === undefined ? [] : [chosen])]);
   const options = [...names].map((name) => [name, name] as const);
   return <Select title={title} name="eq" chosen={chosen} options={[["", "Any organisation"], ...options]} />;

@@ -34,7 +34,7 @@ export interface List {
 
 export function useList(type: RecordType, { filters, owner, day, cancelled }: Selection): List {
   const { user } = useSession().ledger;
-  const { blocks } = useBlockFeed();
+  const { blocks, height } = useBlockFeed();
   const selection = { filters, owner, day, cancelled };
   const address = JSON.stringify(pathOf(selection));
   const [round, setRound] = useState(0);
@@ -45,7 +45,7 @@ export function useList(type: RecordType, { filters, owner, day, cancelled }: Se
     const scan = new Scan({ user, type, selection, first: size.wanted }, (more) => {
       for (const row of more) rows.push(row);
     });
-    return { scan, rows, size, head: blocks[0]?.height ?? 0, changed: 0 };
+    return { scan, rows, size, head: height, changed: 0 };
   }, [type, size, round]);
   const fill = () => fresh.scan.read(() => fresh.rows.length >= size.wanted);
   useObservable(fresh.scan);

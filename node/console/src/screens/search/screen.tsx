@@ -25,7 +25,6 @@ const PAGE = 10;
 export function Search({ path }: ScreenProps) {
   const text = path.join("/").trim();
   const [types, again] = useRecordTypes();
-  const { status, lost } = useNodeStatus();
   if (text === "" || text.length > LONGEST_TEXT) {
     return (
       <>
@@ -40,7 +39,7 @@ export function Search({ path }: ScreenProps) {
         Search for “<bdi>{visible(text)}</bdi>”
       </h1>
       <WithRegistry>
-        <ResourceView of={(status ?? lost) ? types : { state: "loading" }} again={again}>
+        <ResourceView of={types} again={again}>
           {(types) => <Results key={text} text={text} types={types} />}
         </ResourceView>
       </WithRegistry>
@@ -60,7 +59,7 @@ function Results({ text, types }: { readonly text: string; readonly types: reado
       ...byId(text),
       ...types.flatMap((type) => byKey(text, type, organisations)),
       ...types.flatMap((type) => byIndex(text, type)),
-      ...(status?.indexes?.fields ?? []).map(({ field }) => byNodeIndex(text, field)),
+      ...status.indexes.fields.map(({ field }) => byNodeIndex(text, field)),
       ...byReadingTransactions(text),
       ...types.flatMap((type) => byReading(text, type)),
     ];

@@ -7,7 +7,7 @@ import { Time } from "../../ui/time.js";
 
 /** When a block was made. A block may be large, so only one of its transactions is fetched. */
 export function BlockTime({ height }: { readonly height: number }) {
-  const head = useBlockFeed().blocks[0]?.height ?? Infinity;
+  const head = useBlockFeed().height;
   const [page] = useResource(
     (signal) => get<api.FoundTransactions>(`/v1/transactions?from=${height}&to=${height}&limit=1`, signal),
     [height, head < height],

@@ -3,8 +3,8 @@ import { useState } from "preact/hooks";
 
 import { privateEditOf } from "../../formats/keys.js";
 import { hasRole, useSession } from "../../ledger/session.js";
+import { useEntryNames } from "../../registry/entries.js";
 import { useSigning } from "../../signing/provider.js";
-import { useResource } from "../../ui/load.js";
 
 interface CustodyProps {
   readonly id: string;
@@ -18,11 +18,9 @@ export function Custody({ id, secret, again }: CustodyProps) {
   const isKeyed = privateEditOf(secret) !== undefined;
   const session = useSession();
   const sign = useSigning();
-  const [organisations] = useResource(() => session.ledger.entries("organisations"), [session]);
+  const others = useEntryNames("organisations").filter((name) => !holders.includes(name));
   const [to, setTo] = useState("");
   if (!hasRole(session, "submitter", "admin")) return null;
-  const others =
-    organisations.state === "ready" ? organisations.value.filter(({ name }) => !holders.includes(name)) : [];
   const ask = async (custody: api.CustodyChange) => {
     const { state } = await sign({ what: { custody } });
     if (state === "committed") again();
@@ -42,7 +40,7 @@ export function Custody({ id, secret, again }: CustodyProps) {
             Organisation
             <select required value={to} onChange={({ currentTarget: { value } }) => setTo(value)}>
               <option value="">Choose one</option>
-              {others.map(({ name }) => (
+              {others.map((name) => (
                 <option key={name}>{name}</option>
               ))}
             </select>

@@ -2,6 +2,7 @@ import type { Transaction } from "minidlt/browser";
 
 import { nameOf } from "../../formats/words.js";
 import { CopyableText } from "../../ui/copy.js";
+import { Fact } from "../../ui/fact.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Member } from "../../ui/values.js";
 import { BlockTime } from "./block-time.js";
@@ -13,35 +14,25 @@ export function Facts({ transaction: { id, author, height, json } }: { readonly 
   return (
     <section class="card" aria-label="Summary">
       <dl>
-        <dt>Author</dt>
-        <dd>
+        <Fact name="Author">
           <Member of={author} />
-        </dd>
-        <dt>Signed</dt>
-        <dd>
+        </Fact>
+        <Fact name="Signed">
           <Time ms={json.created} />
-        </dd>
+        </Fact>
         {height === undefined ? (
-          <>
-            <dt>Expires</dt>
-            <dd>
-              <Time ms={json.expires} />
-            </dd>
-          </>
+          <Fact name="Expires">
+            <Time ms={json.expires} />
+          </Fact>
         ) : (
-          <>
-            <dt>Block</dt>
-            <dd>
-              <BlockLink height={height} /> <BlockTime height={height} />
-            </dd>
-          </>
+          <Fact name="Block">
+            <BlockLink height={height} /> <BlockTime height={height} />
+          </Fact>
         )}
-        <dt>Endorsed by</dt>
-        <dd>{others.length > 0 ? others.join(", ") : "none required"}</dd>
-        <dt>Id</dt>
-        <dd>
+        <Fact name="Endorsed by">{others.length > 0 ? others.join(", ") : "none required"}</Fact>
+        <Fact name="Id">
           <CopyableText text={id} name="the id" />
-        </dd>
+        </Fact>
       </dl>
     </section>
   );

@@ -4,6 +4,7 @@ import { href } from "../../browser/router.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { useSession } from "../../ledger/session.js";
 import { PrivateAttachments } from "../../ui/attachments.js";
+import { Fact } from "../../ui/fact.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
@@ -82,8 +83,7 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
     <section class="card" aria-labelledby="outside">
       <h2 id="outside">Visible to all members</h2>
       <dl>
-        <dt>Holders</dt>
-        <dd>
+        <Fact name="Holders">
           {holders.join(", ")}
           {height !== undefined && (
             <>
@@ -94,11 +94,9 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
               </a>
             </>
           )}
-        </dd>
-        <dt>Kept until</dt>
-        <dd>{until === undefined ? "its holders destroy it" : <Time ms={until} />}</dd>
-        <dt>Type</dt>
-        <dd>{type ?? "none"}</dd>
+        </Fact>
+        <Fact name="Kept until">{until === undefined ? "its holders destroy it" : <Time ms={until} />}</Fact>
+        <Fact name="Type">{type ?? "none"}</Fact>
         <dt>Hash</dt>
         <dd class="mono">{root}</dd>
       </dl>

@@ -6,7 +6,6 @@ import { useEffect, useRef } from "preact/hooks";
 import { type ScreenProps, href } from "../../browser/router.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
-import { typesOf } from "../../operations/edit-titles.js";
 import { EditedRecords } from "../../operations/edited-records.js";
 import { titleOf } from "../../operations/titles.js";
 import { useKeys } from "../../registry/keys.js";
@@ -37,7 +36,7 @@ export function Transaction({ path: [id = ""] }: ScreenProps) {
 
 function Lookup({ id }: { readonly id: string }) {
   const { ledger } = useSession();
-  const head = useBlockFeed().blocks[0]?.height;
+  const head = useBlockFeed().height;
   const [transaction, again] = useResource(() => ledger.transaction(id), [ledger, id]);
   const isAwaited =
     transaction.state === "ready"
@@ -68,7 +67,7 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
   const { id, operation, height, result, json } = transaction;
   const isFailed = result?.status === "failed";
   const documents = isFailed ? [] : documentsIn(operation);
-  const keys = useKeys(typesOf(operation.revise));
+  const keys = useKeys();
   const isSuperseded = supersededIn(transaction).length > 0;
   return (
     <>

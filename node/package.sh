@@ -46,8 +46,8 @@ lay_out() {
     put "$here/package/needrestart.conf" etc/needrestart/conf.d/minidlt.conf
     put "$here/package/monitoring/alerts.yml" usr/share/minidlt/monitoring/alerts.yml
     put "$here/package/monitoring/dashboard.json" usr/share/minidlt/monitoring/dashboard.json
-    put integration/data/trades.csv usr/share/minidlt/trades.csv
-    put integration/data/README.md usr/share/minidlt/README.md
+    put node/samples/trades.csv usr/share/minidlt/trades.csv
+    put node/samples/README.md usr/share/minidlt/README.md
     # The directories are as in the repository, so that links between the pages work; links to sources do not.
     find README.md protocol config actors node integration \( -name '*.md' -o -name '*.sql' -o -path 'node/docs/pictures/*' \) -not -path '*/node_modules/*' -not -path '*/target/*' \
         -print0 | while IFS= read -r -d '' page; do put "$page" "usr/share/doc/minidlt/$page"; done

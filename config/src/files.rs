@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use minidlt_import::text::as_utf_8;
+use minidlt_parse::unicode::as_utf_8;
 use minidlt_protocol::crypto::may_be_secret;
 use serde::de::DeserializeOwned;
 

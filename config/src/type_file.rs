@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use minidlt_import::{Fields, exact, with_order};
+use minidlt_parse::{
+    exact,
+    schema::{Fields, with_order},
+};
 use minidlt_protocol::{
     genesis::TypeDefinition,
     record_type::Schema,

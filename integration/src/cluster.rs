@@ -169,7 +169,7 @@ impl Cluster {
     /// The sample trades, in a file of this network's own: only one command at a time submits a file.
     pub fn trades(&self) -> PathBuf {
         let file = self.directory.path().join("trades.csv");
-        fs::copy(root().join("integration/data/trades.csv"), &file).expect("copied");
+        fs::copy(root().join("node/samples/trades.csv"), &file).expect("copied");
         file
     }
 

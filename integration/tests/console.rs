@@ -42,7 +42,7 @@ fn console_filters_adds_up_and_exports_the_records_of_a_type() {
 
 #[test]
 fn console_has_a_home_a_search_and_a_page_for_each_record() {
-    let food = root().join("integration/data/food");
+    let food = root().join("node/samples/food");
     let file = fs::read_to_string(food.join("network.yaml")).expect("a network file");
     let (members, _) = file.split_once("record_types:").expect("types");
     let types = format!("lot: {0}/lot.yaml, shipment: {0}/shipment.yaml", food.display());

@@ -404,7 +404,7 @@ fn contract_arguments_of_any_kind_have_equal_results() {
 
 #[test]
 fn contract_settles_each_sample_trade_in_microseconds() {
-    let trades = include_str!("../data/trades.csv");
+    let trades = include_str!("../../node/samples/trades.csv");
     let field = |line: &str, at: usize| line.split(',').nth(at).expect("a field").to_owned();
     let lines: Vec<&str> = trades.lines().skip(1).collect();
     let parties: BTreeSet<String> = lines.iter().flat_map(|line| [field(line, 4), field(line, 5)]).collect();

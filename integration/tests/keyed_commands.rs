@@ -20,7 +20,7 @@ const LOTS: &str = "number,product,kg,made\n";
 
 /// A farm and a mill, with the types of the food chain. Both use one node, so each sees at once what the other did.
 fn network_file() -> String {
-    let types = root().join("integration/data/food").display().to_string();
+    let types = root().join("node/samples/food").display().to_string();
     let rest = "roles: [admin, policyinvoker, submitter], gateways: [node0]";
     format!(
         "organisations: [Farm, Mill]\nnodes: [{{organisation: Farm}}, {{organisation: Mill}}]\n\

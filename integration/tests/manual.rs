@@ -297,7 +297,7 @@ fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
     let printed = type_at(directory.path(), &script.concat());
     // Each program lays its table out in its own way.
     let words = printed.split([' ', '|']).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
-    let sheet = fs::read_to_string(root().join("integration/data/food/farm-lots.csv")).expect("a sheet");
+    let sheet = fs::read_to_string(root().join("node/samples/food/farm-lots.csv")).expect("a sheet");
     let rye = sheet.lines().filter_map(|line| line.split_once(",rye,")?.1.split(',').next()?.parse::<u64>().ok());
     assert_eq!(words.matches(&format!("2026-08 rye {}", rye.sum::<u64>())).count(), 3, "{printed}");
     assert_eq!(words.matches("shipment S-5 Bakery").count(), 3, "{printed}");
@@ -375,7 +375,7 @@ fn manual_order_is_declined_replaced_and_signed() {
 fn manual_archive_brings_back_a_network_that_lost_all_disks() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let before = r#"trader="--as network/users/trader"
-        minidlt submit integration/data/trades.csv --wait $trader
+        minidlt submit node/samples/trades.csv --wait $trader
         minidlt user change trader@Org01 --roles submitter,auditor --as network/users/admin
         echo '{"price": 27.18}' | tee terms.json > invoice.txt
         minidlt submit terms.json --private-to Org03 --attach invoice.txt --wait $trader | sed -n 's/^transaction //p'"#;

@@ -8,10 +8,11 @@
 mod change;
 mod check;
 mod commands;
+mod console;
 mod entries;
 mod failure;
 #[cfg(test)]
-#[path = "../clients/rust/src/fixture.rs"]
+#[path = "../clients/rust/base/src/fixture.rs"]
 mod fixture;
 mod flags;
 mod from_archive;

@@ -64,6 +64,7 @@ use socket2::SockRef;
 use tokio::sync::{Notify, Semaphore, watch};
 
 use self::{
+    console::Console,
     limits::{PAGES, PREPARATIONS, PREPARATIONS_PER_CALLER, QUERIES, QUESTIONS, REPLAYS, SHOWN, TRANSFERS},
     routes::{
         activity::{self, Samples},
@@ -79,7 +80,7 @@ pub use minidlt_wire::{
     limits::{self, Limits},
 };
 
-pub use self::health::readiness;
+pub use self::{console::ConsoleFiles, health::readiness};
 
 /// The recipients of messages to the Mempool.
 #[derive(Clone)]
@@ -139,6 +140,7 @@ pub struct Api {
     /// The web applications whose pages may use the API.
     pub origins: Vec<String>,
     pub display_names: NameLinks,
+    pub console: ConsoleFiles,
 }
 
 /// The address for signing in.
@@ -193,6 +195,7 @@ struct State {
     backing_up: Arc<Semaphore>,
     preparing: Arc<Semaphore>,
     preparing_callers: Arc<Quotas<Identity>>,
+    console: Console,
     frames: Frames,
     activity: Samples,
     /// The genesis as JSON, once somebody has asked for it.
@@ -240,6 +243,7 @@ impl State {
             backing_up: Arc::new(Semaphore::new(1)),
             preparing: Arc::new(Semaphore::new(PREPARATIONS)),
             preparing_callers: Quotas::new(PREPARATIONS_PER_CALLER),
+            console: Console::new(api.console),
             frames: Frames::default(),
             activity: Samples::read(&api.activity),
             genesis_text: OnceLock::new(),
@@ -351,6 +355,7 @@ pub fn start(
             .wrap(Condition::new(!state.api.origins.is_empty(), cors::cross_origin(&state.api.origins)))
             .wrap(from_fn(middleware::outer))
             .configure(routes::configure)
+            .configure(|config| state.console.configure(config))
     });
     let server = tuned!(server, limits)
         .workers(limits.workers)

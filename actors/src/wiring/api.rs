@@ -3,7 +3,7 @@
 use std::{fs, net::TcpListener, num::NonZeroUsize, path::PathBuf, sync::Arc};
 
 use minidlt_api::{
-    self as api, Api, BadBlock, MempoolRecipients, NameLinks, ProposalLinks, SignInAddress, Verification,
+    self as api, Api, BadBlock, ConsoleFiles, MempoolRecipients, NameLinks, ProposalLinks, SignInAddress, Verification,
     health::{self, Health, HealthServer},
     readiness::Readiness,
 };
@@ -33,6 +33,7 @@ pub struct Settings {
     pub limits: Limits,
     pub origins: Vec<String>,
     pub display_names: NameLinks,
+    pub console: ConsoleFiles,
     pub sign_in: Option<(SignIn, TcpListener)>,
 }
 
@@ -58,6 +59,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         limits,
         origins,
         display_names,
+        console,
         sign_in,
     } = settings;
     let stop = Arc::new(Notify::new());
@@ -91,6 +93,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         limits: api::Limits::chosen(limits.requests, limits.subscribers),
         origins,
         display_names,
+        console,
     };
     let sign_in =
         sign_in.map(|(settings, listener)| SignInAddress { settings, listener, data_dir: node.data_dir.clone() });

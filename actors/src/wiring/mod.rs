@@ -14,7 +14,7 @@ use std::{io, net::SocketAddr, path::PathBuf, sync::Arc};
 
 use actix::{Actor, Addr, Arbiter};
 use minidlt_api::{
-    NameLinks,
+    ConsoleFiles, NameLinks,
     health::{self, HealthServer},
     readiness::{Connections, Readiness, Unready},
 };
@@ -170,7 +170,11 @@ impl Arbiters {
 
 /// Starts a node. `vote_from` is for a node that has lost its vote log: its operator confirms that it has never voted
 /// at this height or above.
-pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<RunningNode, StartError> {
+pub async fn start(
+    settings: Settings,
+    console: ConsoleFiles,
+    vote_from: Option<Height>,
+) -> Result<RunningNode, StartError> {
     let Settings { tls: Tls { certificate, key: tls_key, files }, authority, limits, .. } = settings;
     let (node, storage) = storage::open(storage::Settings {
         me: settings.identity,
@@ -208,6 +212,7 @@ pub async fn start(settings: Settings, vote_from: Option<Height>) -> Result<Runn
     let (name_store, names) = display_names::start(&node, &arbiters, &network, &blocks);
     let api_settings = api::Settings {
         display_names: NameLinks { store: name_store, set: names.clone().recipient() },
+        console,
         socket: storage.ports.api,
         health_socket: storage.ports.health,
         tls: tls.clone(),

@@ -178,7 +178,7 @@ mod tests {
             direct: Vec<String>,
             proxied: Vec<String>,
         }
-        let cases: Vec<Case> = serde_json::from_str(include_str!("../../../node/clients/proxy-cases.json")).unwrap();
+        let cases: Vec<Case> = serde_json::from_str(include_str!("../proxy-cases.json")).unwrap();
         for Case { no_proxy, direct, proxied } in cases {
             for exceptions in no_proxy {
                 let mut found = [direct.clone(), proxied.clone()].concat();

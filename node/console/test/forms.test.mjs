@@ -9,7 +9,7 @@ import { Ledger } from "minidlt";
 import { launch, open, shut, skip } from "./browser.mjs";
 import { directory, fresh, look, pagesOf, part, setRecordType, sign, unfold } from "./people.mjs";
 
-const FOOD = new URL("../../../integration/data/food/", import.meta.url);
+const FOOD = new URL("../../samples/food/", import.meta.url);
 const [LOT, SHIPMENT, SAMPLE] = [fresh("lot"), fresh("shipment"), fresh("sample")];
 const MARKUP = "<img src=x onerror=alert(1)>";
 const text = (title, more) => ({ title, type: "string", ...more });

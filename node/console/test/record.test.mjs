@@ -17,7 +17,7 @@ const heading = (page, name) => page.getByRole("heading", { name, exact: true })
 
 /** The rows of one of the example's sheets. */
 async function sheet(name) {
-  const text = await readFile(new URL(`../../../integration/data/food/${name}.csv`, import.meta.url), "utf8");
+  const text = await readFile(new URL(`../../samples/food/${name}.csv`, import.meta.url), "utf8");
   const [fields, ...lines] = text
     .trim()
     .split("\n")

@@ -9,7 +9,7 @@ import { Ledger, readUser } from "minidlt";
 import { launch, skip } from "./browser.mjs";
 import { beside, directory, fresh, look, pagesOf, setRecordType, sign } from "./people.mjs";
 
-const WORKBOOK = new URL("../../../config/import/src/table/samples/trades.xlsx", import.meta.url);
+const WORKBOOK = new URL("../../import/src/table/samples/trades.xlsx", import.meta.url);
 const LOT = fresh("lot");
 /** The ledger has these lots once, whatever other tests have made. */
 const lotAt = (at) => `${LOT}-${at % 3}`;

@@ -12,7 +12,7 @@ import { violations } from "./axe.mjs";
 import { faultsOf, keyOf, launch, shut, open, openBeside, skip } from "./browser.mjs";
 import { directory, part, setRecordType, unfold } from "./people.mjs";
 
-const WORKBOOK = new URL("../../../config/import/src/table/samples/trades.xlsx", import.meta.url);
+const WORKBOOK = new URL("../../import/src/table/samples/trades.xlsx", import.meta.url);
 const HIDDEN = new URL("hidden.xlsx", WORKBOOK);
 const TRADE = {
   type: "object",

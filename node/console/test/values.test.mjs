@@ -54,7 +54,7 @@ test("no two fields of a record are called the same", () => {
 });
 
 test("conditions hold as they do at a node", () => {
-  const cases = JSON.parse(readFileSync(new URL("../../clients/condition-cases.json", import.meta.url)));
+  const cases = JSON.parse(readFileSync(new URL("../../../actors/wire/condition-cases.json", import.meta.url)));
   for (const [field, found, expected, wanted] of cases) {
     const met = ["eq", "ge", "gt", "le", "lt"].filter((test) =>
       meets(found, [field, test, wanted], field === "amount"),

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use minidlt_client::follower::{CheckedBlock, Position};
+use minidlt_client_base::follower::{CheckedBlock, Position};
 use minidlt_protocol::{
     genesis::Lineage,
     governance,

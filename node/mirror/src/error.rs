@@ -1,6 +1,6 @@
 //! Why a mirror cannot go on, or a query has no answer.
 
-use minidlt_client::{ClientError, follower::FollowError};
+use minidlt_client_base::{ClientError, follower::FollowError};
 use minidlt_protocol::types::{Height, Name};
 use thiserror::Error;
 

@@ -2,7 +2,7 @@
 
 use std::{future::pending, mem::replace, sync::Arc};
 
-use minidlt_client::{
+use minidlt_client_base::{
     Session,
     follower::{FollowError, Follower, Position, Step, Task},
 };

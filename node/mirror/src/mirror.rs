@@ -2,7 +2,7 @@
 
 use std::{mem::take, time::Duration};
 
-use minidlt_client::{Progress, Session};
+use minidlt_client_base::{Progress, Session};
 use minidlt_protocol::{
     genesis::{Lineage, Recovery},
     types::{Height, Timestamp},

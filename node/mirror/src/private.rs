@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_client::{ClientError, NodeClient, Progress, Session, counted, time::now, wire::ProblemKind};
+use minidlt_client_base::{ClientError, NodeClient, Progress, Session, counted, time::now, wire::ProblemKind};
 use minidlt_protocol::{
     private::PrivateContent,
     types::{Hash, Height, Name, Timestamp},

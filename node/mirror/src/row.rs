@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use minidlt_client::time::rfc3339;
+use minidlt_client_base::time::rfc3339;
 use minidlt_protocol::types::Timestamp;
 use serde::Serialize;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client::{Progress, Session, time::now};
+use minidlt_client_base::{Progress, Session, time::now};
 use minidlt_protocol::{
     genesis::Lineage,
     types::{Height, Timestamp},

@@ -18,7 +18,7 @@ use minidlt_config::{LogFormat, Settings};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Height;
 
-use crate::{failure::Failure, flags::settings::NodeFlags, logging, service};
+use crate::{console, failure::Failure, flags::settings::NodeFlags, logging, service};
 
 /// Run a node until Ctrl-C, SIGTERM or an administrator stops it
 ///
@@ -67,7 +67,7 @@ async fn serve(settings: Settings, vote_from: Option<Height>) -> Result<(), Fail
     let (me, network) = (settings.identity.clone(), settings.genesis.network.clone());
     let mut interrupts = Interrupts::listen_beside_hang_up()?;
     let mut hang_up = signal(SignalKind::hangup())?;
-    let node = wiring::start(settings, vote_from).await?;
+    let node = wiring::start(settings, console::FILES, vote_from).await?;
     info!(address:% = node.api; "{me} of network {network} serves its API at https://{}", node.api);
     let why = told_to_end(&node, &mut interrupts, &mut hang_up).await;
     service::tell_stopping();

@@ -37,7 +37,7 @@ use self::{
     contracts::{calls, state},
     sign_in::{invitations, logins},
 };
-use crate::{console, server::problem::Problem};
+use crate::server::problem::Problem;
 
 /// The handler of the endpoint with this id.
 fn handler(id: &str) -> Route {
@@ -133,7 +133,6 @@ pub fn configure(config: &mut web::ServiceConfig) {
         let others = move |request: HttpRequest| std::future::ready(other_method(&request, &allow));
         config.service(resource.default_service(web::to(others)));
     }
-    console::configure(config);
     config.default_service(web::to(no_such_path));
 }
 

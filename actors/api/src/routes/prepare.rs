@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_config::public_key_alone;
-use minidlt_import::exact;
+use minidlt_parse::exact;
 use minidlt_protocol::{
     codec,
     contract::{ContractChange, Invoke},

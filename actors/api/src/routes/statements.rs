@@ -8,7 +8,7 @@ use actix_web::{
     web::{self, Bytes},
 };
 use futures_util::stream;
-use minidlt_import::names;
+use minidlt_parse::names;
 use minidlt_protocol::{
     contract::SharedReader,
     private::{PrivateContent, PrivateRecord},

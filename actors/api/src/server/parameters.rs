@@ -13,7 +13,7 @@ use std::{
 };
 
 use actix_web::{FromRequest, HttpRequest, dev::Payload, web};
-use minidlt_import::text::as_utf_8;
+use minidlt_parse::unicode::as_utf_8;
 use minidlt_protocol::crypto::may_be_secret;
 use minidlt_wire::limits::SMALL_BODY_BYTES;
 use serde::{

@@ -42,6 +42,7 @@ pub fn serve(state: web::Data<State>, sign_in: Arc<SignIn>, listener: TcpListene
             .app_data(web::Data::from(sign_in.clone()))
             .wrap(from_fn(guard))
             .configure(routes::configure)
+            .configure(|config| state.console.configure(config))
     });
     let server = tuned!(server, limits)
         .workers(1)

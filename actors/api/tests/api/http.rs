@@ -149,8 +149,7 @@ async fn members_get_the_console_and_who_they_are() {
     let policy = page.header("content-security-policy");
     assert!(policy.contains("default-src 'none'") && !policy.contains("unsafe-inline"), "{policy}");
     for file in ["/console/app.js", "/console/app.css"] {
-        assert!(page.text.contains(file), "{file}");
-        assert_eq!(fetch(file).await.status, StatusCode::OK, "{file}");
+        assert_eq!(fetch(file).await.text, file);
     }
     let me = node.get(TRADER, "/v1/me").await.json();
     assert_eq!((&me["identity"]["name"], &me["roles"][0]), (&"trader".into(), &"submitter".into()));

@@ -14,8 +14,8 @@ use awc::{
     http::{Method, StatusCode},
 };
 use minidlt_api::{
-    Api, BadBlock, Ledger, Limits, MempoolRecipients, NameLinks, ProposalLinks, Server, Verification, health::Health,
-    readiness::Readiness, start,
+    Api, BadBlock, ConsoleFiles, Ledger, Limits, MempoolRecipients, NameLinks, ProposalLinks, Server, Verification,
+    health::Health, readiness::Readiness, start,
 };
 use minidlt_config::{Administrators, PrivateReading, Readers};
 use minidlt_protocol::{
@@ -371,6 +371,15 @@ impl Node {
         std::mem::forget(index.clone());
         let following = follower.start().unwrap();
         let api = Api {
+            console: ConsoleFiles {
+                page: b"<!doctype html>",
+                styles: b"/console/app.css",
+                script: b"/console/app.js",
+                licences: b"MIT",
+                verifier: b"\0asm verifier",
+                reader: b"\0asm reader",
+                auditors_page: "{verifier}",
+            },
             ledger,
             vault: vault.clone(),
             administrators: Administrators::Own,

@@ -163,7 +163,7 @@ mod tests {
     fn query_compares_times_as_instants_and_amounts_as_numbers() {
         let formats =
             Formats::of(&json!({"properties": {"at": {"format": "date-time"}, "amount": {"format": "decimal"}}}));
-        let cases = include_str!("../../../../node/clients/condition-cases.json");
+        let cases = include_str!("../../condition-cases.json");
         let mut cases: Vec<(&str, Value, &str, Value)> = serde_json::from_str(cases).unwrap();
         cases.push(("at", json!("2026-03-02T10:00:00Z"), "eq ge le", json!("2026-03-02 11:00:00+01:00")));
         for (field, found, expected, wanted) in cases {

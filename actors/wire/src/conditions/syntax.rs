@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use minidlt_import::exact::{self, ExactError};
+use minidlt_parse::exact::{self, ExactError};
 use minidlt_protocol::{registry::MAX_FIELD_BYTES, values::Amount};
 use serde_json::Value;
 use thiserror::Error;

@@ -9,7 +9,7 @@ use minidlt_contract::{
 };
 use settlement::FUNCTIONS;
 
-const TRADES: &str = include_str!("../../../data/trades.csv");
+const TRADES: &str = include_str!("../../../../node/samples/trades.csv");
 
 #[test]
 fn scenario_has_the_expected_results() {

@@ -125,7 +125,7 @@ class Proxies(unittest.TestCase):
         self.assertEqual(self.proxy.asked, [])
 
     def test_which_nodes_are_exempt(self):
-        for case in json.loads((Path(__file__).parents[2] / "proxy-cases.json").read_text()):
+        for case in json.loads((Path(__file__).parents[4] / "config/proxy/proxy-cases.json").read_text()):
             for no_proxy, name in product(case["no_proxy"], ["no_proxy", "NO_PROXY"]):
                 with self.subTest(no_proxy), environment(HTTPS_PROXY=self.address, **{name: no_proxy}):
                     hosts = case["direct"] + case["proxied"]

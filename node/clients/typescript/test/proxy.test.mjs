@@ -86,7 +86,7 @@ describe("the variables", () => {
   });
 
   test("except this machine, and what NO_PROXY says", () => {
-    const cases = JSON.parse(readFileSync(new URL("../../proxy-cases.json", import.meta.url)));
+    const cases = JSON.parse(readFileSync(new URL("../../../../config/proxy/proxy-cases.json", import.meta.url)));
     for (const { no_proxy, direct, proxied } of cases) {
       for (const NO_PROXY of no_proxy) {
         const isDirect = (host) => !Tunnel.to(`https://${host}:3401`, { HTTPS_PROXY, NO_PROXY });

@@ -14,10 +14,10 @@ add() { npm install --silent --no-audit --no-fund "$@"; }
 # try oldest|newest
 try() (
     local copy="$work/$1/node/clients/typescript" node tools
-    mkdir -p "$copy" "$work/$1/protocol/tests" "$work/$1/runtime"
+    mkdir -p "$copy" "$work/$1/protocol/tests" "$work/$1/config/proxy" "$work/$1/runtime"
     cp -r "$client"/{dist,scripts,test,package.json} "$copy"
     cp "$client/../../../protocol/tests"/{vectors,statements}.json "$work/$1/protocol/tests"
-    cp "$client/../proxy-cases.json" "$copy/.."
+    cp "$client/../../../config/proxy/proxy-cases.json" "$work/$1/config/proxy"
     cd "$copy"
     npm pkg delete devDependencies scripts.prepare
     if [ "$1" = oldest ]; then

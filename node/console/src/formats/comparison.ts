@@ -1,4 +1,4 @@
-/** Compares values as a node does. The cases in `node/clients/condition-cases.json` keep both alike. */
+/** Compares values as a node does. The cases in `actors/wire/condition-cases.json` keep both alike. */
 
 import type { Condition } from "minidlt/browser";
 

@@ -2,7 +2,7 @@
 
 use std::{error::Error as _, time::Duration};
 
-use minidlt_client::follower::Task;
+use minidlt_client_base::follower::Task;
 use tokio::time::timeout;
 use tokio_postgres::{Client, Error, SimpleQueryMessage, error::SqlState};
 

@@ -1,7 +1,7 @@
 //! The tables of a mirror, and how far they reach. They are stored data: a released step is never changed, only followed
 //! by another one.
 
-use minidlt_client::follower::Position;
+use minidlt_client_base::follower::Position;
 use minidlt_protocol::{genesis::Lineage, types::Height};
 
 use crate::{

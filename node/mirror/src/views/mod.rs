@@ -6,7 +6,7 @@ mod names;
 
 use std::{collections::BTreeSet, time::Duration};
 
-use minidlt_client::Notices;
+use minidlt_client_base::Notices;
 use minidlt_import::Fields;
 use minidlt_protocol::{
     types::Name,

@@ -7,7 +7,7 @@
 
 use std::{fmt::Display, path::Path};
 
-use minidlt_client::{
+use minidlt_client_base::{
     ClientError, Notices,
     api::simulation::CallSimulation,
     files::{read_module, read_text},

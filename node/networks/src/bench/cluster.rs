@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use minidlt_client::{ClientError, Notices};
+use minidlt_client_base::{ClientError, Notices};
 use minidlt_config::network::{Local, Network, NetworkNode, PORT_STRIDE};
 
 use super::{delay::relay, error::BenchError, plan::Plan};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use minidlt_client::{
+use minidlt_client_base::{
     NodeClient,
     changes::{decide, result_of},
     time::now,

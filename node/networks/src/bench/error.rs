@@ -2,7 +2,7 @@
 
 use std::{io, path::PathBuf};
 
-use minidlt_client::ClientError;
+use minidlt_client_base::ClientError;
 use minidlt_protocol::{transaction::Refusal, types::Name};
 use thiserror::Error;
 

@@ -10,7 +10,7 @@ use std::{
 };
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_client::{NodeClient, Notices, time::now};
+use minidlt_client_base::{NodeClient, Notices, time::now};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     keyed::Edit,

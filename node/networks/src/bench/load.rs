@@ -13,7 +13,7 @@ use actix_rt::{
     task::spawn_blocking,
     time::{sleep_until, timeout},
 };
-use minidlt_client::{
+use minidlt_client_base::{
     ClientError, NodeClient,
     api::events::{Events, View},
 };

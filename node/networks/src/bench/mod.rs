@@ -45,7 +45,7 @@ mod workload;
 use std::thread;
 
 use futures_util::future::join_all;
-use minidlt_client::{ClientError, NodeClient, Notices, Session};
+use minidlt_client_base::{ClientError, NodeClient, Notices, Session};
 use minidlt_config::user;
 
 pub use self::{

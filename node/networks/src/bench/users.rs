@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use minidlt_client::{ClientError, Notices, Session, signer::Signer};
+use minidlt_client_base::{ClientError, Notices, Session, signer::Signer};
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     crypto::SecretKey,

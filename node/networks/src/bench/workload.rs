@@ -12,7 +12,7 @@ use std::{
 };
 
 use actix_rt::task::spawn_blocking;
-use minidlt_client::{Notices, time};
+use minidlt_client_base::{Notices, time};
 use minidlt_protocol::{
     transaction::{Content, Operation, TransactionBytes},
     types::{Hash, Timestamp},

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use minidlt_client::time::now;
+use minidlt_client_base::time::now;
 use minidlt_config::{Founder, authority::Authority, network::Network};
 use minidlt_protocol::{
     crypto::PublicKey,

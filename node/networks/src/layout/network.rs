@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use minidlt_client::time::now;
+use minidlt_client_base::time::now;
 use minidlt_config::{certificates::Authority, network::Network};
 use minidlt_protocol::{crypto::PublicKey, genesis::Genesis, registry::Organisation, types::Name};
 

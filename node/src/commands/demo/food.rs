@@ -25,7 +25,7 @@ use crate::{failure::Failure, flags::input::look, say};
 
 macro_rules! built_in {
     ($($name:literal),+) => {
-        [$(($name, include_str!(concat!("../../../../integration/data/food/", $name)))),+]
+        [$(($name, include_str!(concat!("../../../samples/food/", $name)))),+]
     };
 }
 

@@ -5,7 +5,7 @@ use std::io::Cursor;
 use minidlt_import::{Format, Options, RecordError, Records, look};
 
 /// 560 trades. The README beside the file says where they are from.
-const TRADES: &str = include_str!("../../../../integration/data/trades.csv");
+const TRADES: &str = include_str!("../../../samples/trades.csv");
 
 /// Their name in errors.
 pub const NAME: &str = "the sample trades";

@@ -6,7 +6,7 @@
 //! time.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_import::exact;
+use minidlt_parse::exact;
 use minidlt_protocol::{
     contract::{
         Answer, ContractQuery, ContractRefused, DEFAULT_FUEL, Invocation, Invoke, MAX_ARGUMENTS_BYTES, MAX_CALLS,

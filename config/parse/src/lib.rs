@@ -1,0 +1,6 @@
+//! Parsers that settings, the API and the importer share. The crate does no I/O, and builds for WebAssembly.
+
+pub mod exact;
+pub mod names;
+pub mod schema;
+pub mod unicode;

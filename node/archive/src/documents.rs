@@ -1,0 +1,166 @@
+//! The documents in an archive: each a plain file that has its SHA-256 as its name.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::Read as _,
+    path::{Path, PathBuf},
+};
+
+use minidlt_client_base::{
+    ClientError, NodeClient, Progress, Session,
+    api::{attachments::CHUNK, documents::from_any},
+    follower::CheckedBlock,
+};
+use minidlt_protocol::{
+    private::{Attachment, PrivateContent},
+    transaction::{DOCUMENTS_SINCE, id_of, open},
+    types::Hash,
+};
+use minidlt_wire::ProblemKind;
+use openssl::sha::Sha256;
+
+use super::{
+    Archive, ArchiveError,
+    file::{self, NewFile},
+    part::Entry,
+};
+
+const DOCUMENTS: &str = "documents";
+const LIST: &str = ".json";
+const LOST: &str = "lost";
+
+fn path_of(archive: &Path, document: &Attachment) -> PathBuf {
+    archive.join(DOCUMENTS).join(document.sha256.to_string())
+}
+
+impl Archive {
+    /// Whether a run has met a document.
+    pub fn has_documents(&self) -> bool {
+        self.directory.join(DOCUMENTS).is_dir()
+    }
+
+    /// For each block, the transactions that took effect and have documents, with what a vault keeps for them.
+    pub fn documents(&self) -> impl Iterator<Item = Result<Vec<(Hash, PrivateContent)>, ArchiveError>> {
+        let of_transaction = |bytes: &[u8]| {
+            let (signed, body) = open(bytes).ok()?;
+            let id = || id_of(&body.network, &signed.body);
+            body.documents(id).map(|content| (id(), content))
+        };
+        let of_block = move |(certified, results): Entry| {
+            let block = &certified.block;
+            let done = block.transactions.iter().zip(&results);
+            let done = done.filter(|(_, result)| block.header.rules >= DOCUMENTS_SINCE && result.is_ok());
+            done.filter_map(|(bytes, _)| of_transaction(bytes.as_slice())).collect()
+        };
+        self.blocks(Default::default()).map(move |entry| entry.map(of_block))
+    }
+
+    /// Gives a document to `take`, in pieces, and then checks it. Returns whether the archive has it: a run may have left it
+    /// out as lost.
+    pub fn document<E: From<ArchiveError>>(
+        &self,
+        document: &Attachment,
+        mut take: impl FnMut(&[u8]) -> Result<(), E>,
+    ) -> Result<bool, E> {
+        let path = path_of(&self.directory, document);
+        if !path.exists() {
+            let is_lost = path.with_extension(LOST).exists();
+            return if is_lost { Ok(false) } else { Err(ArchiveError::MissingDocument(path).into()) };
+        }
+        let mut file = File::open(&path).map_err(ArchiveError::io(&path))?.take(document.bytes);
+        let (mut chunk, mut hasher) = (vec![0; CHUNK], Sha256::new());
+        while let read @ 1.. = file.read(&mut chunk).map_err(ArchiveError::io(&path))? {
+            hasher.update(&chunk[..read]);
+            take(&chunk[..read])?;
+        }
+        let is_at_end = file.into_inner().read(&mut chunk).map_err(ArchiveError::io(&path))? == 0;
+        match is_at_end && hasher.finish() == *document.sha256.as_bytes() {
+            true => Ok(true),
+            false => Err(ArchiveError::damaged(&path, "it is not the document that was signed").into()),
+        }
+    }
+}
+
+/// Saves the documents that an archive lacks.
+pub(super) struct DocumentWriter {
+    archive: PathBuf,
+    session: Session,
+    /// By digest, each with a transaction that names it.
+    wanted: BTreeMap<Hash, (Hash, Attachment)>,
+    /// Whether to leave out those that all nodes lack.
+    pub without_lost: bool,
+}
+
+impl DocumentWriter {
+    /// Finds what earlier runs have not fetched, or what was removed since.
+    pub fn open(archive: &Path, session: Session) -> Result<Self, ArchiveError> {
+        let folder = archive.join(DOCUMENTS);
+        file::tidy(&folder, |_| false);
+        let mut writer = Self { archive: archive.into(), session, wanted: BTreeMap::new(), without_lost: false };
+        for name in file::names(&folder)? {
+            let Some(id) = name.strip_suffix(LIST).and_then(|id| id.parse().ok()) else { continue };
+            let path = folder.join(name);
+            let list = serde_json::from_slice(&file::read(&path)?);
+            writer.want(id, list.map_err(|error| ArchiveError::damaged(&path, error))?);
+        }
+        Ok(writer)
+    }
+
+    fn want(&mut self, id: Hash, documents: Vec<Attachment>) {
+        for document in documents {
+            let path = path_of(&self.archive, &document);
+            if !path.exists() && !path.with_extension(LOST).exists() {
+                self.wanted.insert(document.sha256, (id, document));
+            }
+        }
+    }
+
+    /// Lists the documents of a block. This comes before the block is written, so no run has to search the blocks.
+    pub fn list(&mut self, block: &CheckedBlock) -> Result<(), ArchiveError> {
+        for ((id, body), result) in block.transactions.iter().zip(&block.results) {
+            let documents = body.operation.documents();
+            if result.is_ok() && !documents.is_empty() {
+                let path = self.archive.join(DOCUMENTS).join(format!("{id}{LIST}"));
+                file::write_once(&path, serde_json::json!(documents).to_string().as_bytes())?;
+                // One that was lost is there again.
+                for lost in documents.iter().map(|document| path_of(&self.archive, document).with_extension(LOST)) {
+                    if lost.exists() {
+                        fs::remove_file(&lost).map_err(ArchiveError::io(&lost))?;
+                    }
+                }
+                self.want(*id, documents);
+            }
+        }
+        Ok(())
+    }
+
+    /// Fetches what is wanted. One that all nodes lack does not hold up the others.
+    pub async fn save(&mut self, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
+        let (wanted, mut saved) = (Vec::from_iter(self.wanted.values().cloned()), Ok(()));
+        for ((id, document), done) in wanted.iter().zip(1..) {
+            let path = path_of(&self.archive, document);
+            let download = async |node: &NodeClient| {
+                let failed = |reason| ClientError::File { path: path.clone(), action: "be written", reason };
+                let mut file = NewFile::create(&path).map_err(failed)?;
+                node.within(NodeClient::TRANSFER, node.write_attachment(id, document, &mut file)).await?;
+                file.finish().map_err(failed)
+            };
+            match from_any(&self.session.nodes, download).await {
+                Ok(()) => {}
+                Err(error) if !error.is(ProblemKind::NotReady) => return Err(error.into()),
+                Err(_) if self.without_lost => {
+                    file::write_once(&path.with_extension(LOST), &[])?;
+                    self.session.notices.warn(format_args!("document {:?} of {id} is left out", document.name));
+                }
+                Err(_) => {
+                    saved = Err(ArchiveError::NoDocument { name: document.name.clone(), transaction: *id });
+                    continue;
+                }
+            }
+            self.wanted.remove(&document.sha256);
+            progress.update(done, wanted.len() as u64, "documents saved");
+        }
+        saved
+    }
+}

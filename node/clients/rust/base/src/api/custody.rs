@@ -1,0 +1,39 @@
+//! What a copy of an organisation's private records asks of a node.
+
+use std::time::Duration;
+
+use minidlt_protocol::{
+    private::{PrivateContent, check_root},
+    types::{Hash, Height},
+};
+
+use crate::{error::ClientError, transport::node::NodeClient};
+
+/// Limit: the time for a node to give one content, or its status.
+#[doc(hidden)]
+pub const ANSWER_TIME: Duration = Duration::from_secs(60);
+
+impl NodeClient {
+    /// Whether it is a node of the user's organisation.
+    pub async fn is_own(&self) -> Result<bool, ClientError> {
+        let is_own = async { self.status().await.map(drop).and(self.stranger().await).map(|it| it.is_none()) };
+        self.within(ANSWER_TIME, is_own).await
+    }
+
+    /// The node's height, which must be at least this one. Otherwise its "not found" would be taken for a purge.
+    pub async fn height_from(&self, height: Height) -> Result<Height, ClientError> {
+        match self.within(ANSWER_TIME, self.status()).await?.height {
+            has if has < height => Err(self.unreachable(format_args!("it does not have block {height} yet"))),
+            has => Ok(has),
+        }
+    }
+
+    /// The content of a private record, which must have the root that the ledger has.
+    pub async fn checked_private(&self, record: &Hash, root: &Hash) -> Result<PrivateContent, ClientError> {
+        let content = self.within(ANSWER_TIME, self.private(record)).await?.content;
+        match check_root(root, &content) {
+            Ok(()) => Ok(content),
+            Err(_) => Err(self.unexpected(&format!("a content that is not that of private record {record}"))),
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Documents: files that belong to public records. Any node gives them, and none is trusted.
+
+use std::{
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
+use minidlt_protocol::{private::Attachment, receipt::Receipt, transaction::Operation, types::Hash};
+use minidlt_wire::ProblemKind;
+use tokio::time::sleep;
+
+use super::attachments::AttachmentFile;
+use crate::{error::ClientError, proofs::receipts, session::Session, transport::node::NodeClient};
+
+/// Limit: how long nodes are asked for a document, or for its receipt, while they are still getting it.
+const PATIENCE: Duration = Duration::from_secs(15);
+const PAUSE: Duration = Duration::from_millis(300);
+
+/// Names these files as the documents of an operation's records, or of its only edit.
+pub fn attach(operation: &mut Operation, files: &[AttachmentFile]) -> Result<(), ClientError> {
+    let documents = match operation {
+        _ if files.is_empty() => return Ok(()),
+        Operation::Record { documents, .. } => documents,
+        Operation::Revise(edits) if edits.len() == 1 => &mut edits[0].documents,
+        _ => return Err(ClientError::Usage("documents belong to records, or to a single record with a key".into())),
+    };
+    *documents = AttachmentFile::named(files);
+    Ok(())
+}
+
+impl Session {
+    /// The documents of a committed transaction as its author signed them, by its receipt.
+    pub async fn documents(&self, id: &Hash) -> Result<Vec<Attachment>, ClientError> {
+        let (node, genesis) = (self.clone().into_node().await?, &self.user.genesis);
+        let text = receipts::fetch(&node, id, genesis, receipts::Expectation::Nothing, PATIENCE).await;
+        let text = text.map_err(|error| receipts::not_found(error, id))?;
+        let bad = |reason| ClientError::BadReceipt { url: node.url().to_string(), id: *id, reason: Box::new(reason) };
+        let receipt = Receipt::from_text(&text).map_err(bad)?;
+        if !receipt.result.is_ok() {
+            return Err(ClientError::Usage(format!("transaction {id} failed, so no node keeps documents of it")));
+        }
+        Ok(receipt.verify(genesis).map_err(bad)?.documents().map(|content| content.attachments).unwrap_or_default())
+    }
+
+    /// Writes a document to a new file in this directory, if it has this size and digest. Returns the file's path.
+    pub async fn save_document(
+        &self,
+        id: &Hash,
+        document: &Attachment,
+        directory: &Path,
+    ) -> Result<PathBuf, ClientError> {
+        from_any(&self.nodes, async |node: &NodeClient| node.fetch_attachment(id, document, directory).await).await
+    }
+}
+
+/// Asks one node after another for a document. The error is `not-ready` only if each says that it lacks it.
+#[doc(hidden)]
+pub async fn from_any<T>(
+    nodes: &[NodeClient],
+    request: impl AsyncFn(&NodeClient) -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
+    let began = Instant::now();
+    loop {
+        let (mut lacking, mut failure, mut may_come) = (None, None, false);
+        for node in nodes {
+            match request(node).await {
+                Ok(given) => return Ok(given),
+                Err(error @ (ClientError::File { .. } | ClientError::Usage(_))) => return Err(error),
+                Err(error) if error.is(ProblemKind::NotReady) => (may_come, lacking) = (true, Some(error)),
+                // A node may not have the block yet.
+                Err(error) => (may_come, failure) = (may_come || error.is(ProblemKind::NotFound), Some(error)),
+            }
+        }
+        if !may_come || began.elapsed() >= PATIENCE {
+            return Err(failure.or(lacking).unwrap_or_else(ClientError::no_node));
+        }
+        sleep(PAUSE).await;
+    }
+}

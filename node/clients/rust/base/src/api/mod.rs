@@ -1,0 +1,24 @@
+//! The requests to one node, a file for each resource. Most are methods of [`crate::NodeClient`], and return types of
+//! [`minidlt_wire`]. What commands pass on is read as [`serde_json::Value`], so that it keeps what a newer node adds.
+
+pub mod attachments;
+pub mod blocks;
+mod contracts;
+#[doc(hidden)]
+pub mod custody;
+mod display_names;
+pub mod documents;
+pub mod entries;
+pub mod events;
+#[doc(hidden)]
+pub mod ownership;
+pub mod proposals;
+pub mod record_types;
+mod records;
+mod retry;
+mod sign_in;
+pub mod simulation;
+pub mod status;
+pub mod transactions;
+
+pub use self::{ownership::proven, retry::patiently};

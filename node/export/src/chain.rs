@@ -1,0 +1,283 @@
+//! Exports a chain, or some of its blocks, to a file: as JSON lines, CSV or a workbook.
+//!
+//! Blocks come in pages from one node. Each must be the next one, and must hold the hash of the one before, so none can
+//! be left out. Each has all its transactions and their records. The node makes the next page while one is
+//! written, so two are in memory.
+
+use std::{path::Path, time::Duration};
+
+use minidlt_client_base::{
+    ClientError, NodeClient, Progress,
+    api::{
+        blocks::{BlockPage, RawBlock},
+        ownership::Stranger,
+        record_types::fields,
+    },
+};
+use minidlt_protocol::{
+    record_type::RecordType,
+    types::{Hash, Height, Name, Timestamp},
+};
+use minidlt_wire::{Blocks, ProblemKind};
+use serde_json::Value;
+
+use super::{
+    error::ExportError,
+    file::{Part, Selection, Start, State},
+    records::{Place, Record, Transaction},
+    rows::{Format, What, transactions, whole},
+    table::{Table, put_heading, put_rows},
+    workbook,
+};
+
+/// Blocks requested at once. A page has at most about 8 MiB of JSON and one more block.
+const PAGE: usize = 50;
+/// How often a request to a busy node is repeated, and the pause before, if the node does not name one.
+const TRIES: u32 = 10;
+const TRY_AFTER: Duration = Duration::from_secs(1);
+
+type Block = RawBlock<Transaction>;
+
+/// What to export.
+pub struct Export<'a> {
+    pub node: NodeClient,
+    pub network: Hash,
+    /// The organisation of the user.
+    pub own: Name,
+    pub head: Height,
+    pub what: What,
+    pub format: Format,
+    pub fields: Vec<String>,
+    /// The only type of records to export. It gives the columns, unless there are `fields`.
+    pub record_type: Option<(Name, RecordType)>,
+    pub from: Height,
+    /// The last block to export; the head if `None`.
+    pub to: Option<Height>,
+    /// The time up to which blocks were asked for.
+    pub until: Option<Timestamp>,
+    /// Whether to go on without private records that the node cannot show.
+    pub without_lost: bool,
+    pub out: &'a Path,
+}
+
+impl Export<'_> {
+    /// `begun` is the last block of an export that is continued. A node had it, so the range is not checked again.
+    fn asked(&self, begun: Option<Height>) -> Result<Selection, ExportError> {
+        // The same time may mean a later block now.
+        let same = begun.filter(|_| self.until.is_some());
+        let to = same.or(self.to).or(begun).unwrap_or(self.head);
+        if begun.is_none() {
+            self.check_range(to)?;
+        }
+        let (what, format, fields) = (self.what, self.format, self.fields.clone());
+        let record_type = self.record_type.as_ref().map(|(name, found)| (name.clone(), found.revision));
+        Ok(Selection {
+            network: self.network,
+            what,
+            format,
+            fields,
+            from: self.from,
+            to,
+            until: self.until,
+            record_type,
+        })
+    }
+
+    /// Writes the file, or continues with it. Also returns the fields that no record has. The future may be dropped at
+    /// any time, and the export run again.
+    pub async fn run(&self, progress: &mut dyn Progress) -> Result<(State, Vec<String>), ExportError> {
+        let mut part = match Part::open(self.out, |begun| self.asked(begun))? {
+            Start::Part(part) => part,
+            Start::Whole(state) => return Ok((state, Vec::new())),
+        };
+        let (from, to) = (part.state.asked.from, part.state.asked.to);
+        let total = to.get() - from.get() + 1;
+        let (table, mut waited, mut ahead) = (self.table(), false, None);
+        while part.state.next <= to {
+            let page = match ahead {
+                Some(page) => page?,
+                None => self.page(part.state.next, to).await?,
+            };
+            let after = Height::new(part.state.next.get().saturating_add(page.blocks));
+            // Its failure counts only when this page is written.
+            let asking = async { Ok(if after <= to { Some(self.page(after, to).await) } else { None }) };
+            let writing = async {
+                // Writing holds this thread, so the request must leave first.
+                tokio::task::yield_now().await;
+                let blocks = self.read(&page, &mut waited).await?;
+                self.write(&mut part, &table, &page, blocks)?;
+                progress.update(part.state.next.get() - from.get(), total, &format!("{} rows", part.state.rows));
+                Ok::<_, ExportError>(())
+            };
+            (ahead, ()) = tokio::try_join!(asking, writing)?;
+        }
+        part.finish(&table.sheet_columns())
+    }
+
+    fn table(&self) -> Table {
+        let schema = self.record_type.as_ref().map(|(_, found)| fields(found));
+        Table::new(self.what, self.format, self.fields.clone(), schema.as_ref())
+    }
+
+    fn check_range(&self, to: Height) -> Result<(), ExportError> {
+        let (from, head) = (self.from, self.head);
+        match (to > head, from > to) {
+            (true, _) => Err(ExportError::NotYet { to, head }),
+            (_, true) => Err(ExportError::Nothing { from, to }),
+            _ => Ok(()),
+        }
+    }
+
+    async fn page(&self, next: Height, to: Height) -> Result<BlockPage, ExportError> {
+        match patiently(async |_| self.node.blocks_with_results(next, PAGE).await).await? {
+            page if page.blocks == 0 => Err(ExportError::Behind { url: self.node.url().to_string(), next, to }),
+            page => Ok(page),
+        }
+    }
+
+    /// The blocks of a page, with the user's private records. Lost ones are waited for in vain only once.
+    async fn read(&self, page: &BlockPage, waited: &mut bool) -> Result<Vec<Block>, ExportError> {
+        let Blocks::<Block> { mut blocks, .. } = self.node.json(&page.text)?;
+        if let Some(stranger) = page.stranger.clone() {
+            self.check_shown(&blocks, stranger)?;
+            for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
+                (transaction.content, transaction.attachments) = (None, None);
+            }
+        }
+        let patience = if *waited { 1 } else { TRIES };
+        let completing = patiently(async |tries| {
+            let gives_up = self.without_lost && tries >= patience;
+            self.add_private(&mut blocks, gives_up).await.map(|()| gives_up)
+        });
+        *waited |= completing.await?;
+        Ok(blocks)
+    }
+
+    /// Only nodes of the user's organisation show its private records. At others, these would be missing without a word.
+    fn check_shown(&self, blocks: &[Block], stranger: Stranger) -> Result<(), ExportError> {
+        match first_private_of(&self.own, blocks) {
+            None => Ok(()),
+            Some(height) => {
+                Err(ExportError::Hidden { height, own: self.own.clone(), url: stranger.url, other: stranger.owner })
+            }
+        }
+    }
+
+    /// Gets the private records that the node left out: there were too many, or it is still getting them.
+    async fn add_private(&self, blocks: &mut [Block], gives_up: bool) -> Result<(), ClientError> {
+        let all = blocks.iter_mut().flat_map(|block| &mut block.content);
+        for transaction in all.filter(|transaction| transaction.content == Some(Value::Null)) {
+            let id: Hash = transaction.id.parse().map_err(|_| self.node.unexpected("a transaction without its id"))?;
+            match self.node.private(&id).await {
+                Ok(found) => {
+                    if !found.content.attachments.is_empty() {
+                        transaction.attachments = Some(serde_json::json!(found.content.attachments));
+                    }
+                    transaction.content = Some(found.content.record.to_json().unwrap_or_default());
+                }
+                // It was destroyed meanwhile.
+                Err(error) if error.is(ProblemKind::NotFound) => {}
+                Err(error) if gives_up && error.is(ProblemKind::NotReady) => {
+                    self.node.notices.warn(format_args!("the private record of transaction {id} is left out: {error}"));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    fn write(&self, part: &mut Part, table: &Table, page: &BlockPage, blocks: Vec<Block>) -> Result<(), ExportError> {
+        let (mut text, mut rows, mut private) = (Vec::with_capacity(page.text.len()), 0, 0);
+        let (mut next, mut last, to) = (part.state.next, part.state.last, part.state.asked.to);
+        if part.state.bytes == 0 {
+            put_heading(&mut text, table)?;
+        }
+        let mut wholes = match self.what {
+            What::Records => Vec::new().into_iter(),
+            _ => self.node.json::<Blocks<RawBlock>>(&page.text)?.blocks.into_iter(),
+        };
+        for block in blocks.into_iter().take_while(|block| block.height <= to) {
+            check(&block, next, last)?;
+            (next, last) = (block.height.next(), Some(block.hash));
+            let (more, more_private) = match wholes.next() {
+                None => self.put_records(&mut text, table, &block)?,
+                Some(whole) => self.put_whole(&mut text, table, block, whole)?,
+            };
+            (rows, private) = (rows + more as u64, private + more_private as u64);
+        }
+        if self.format == Format::Xlsx {
+            workbook::check_rows(part.state.rows + rows)?;
+        }
+        match last {
+            Some(last) if next > part.state.next => {
+                part.state.private += private;
+                part.add(&text, rows, next, last)
+            }
+            _ => Err(ExportError::NotNext(Height::GENESIS, next)),
+        }
+    }
+
+    /// Returns the number of rows, and of the private ones among them.
+    fn put_records(&self, text: &mut Vec<u8>, table: &Table, block: &Block) -> Result<(usize, usize), ExportError> {
+        let place = |position| Place { height: block.height, position, created: block.created };
+        let all = block.content.iter().enumerate().flat_map(|(position, one)| one.records(place(position)));
+        let is_wanted =
+            |record: &Record<'_>| self.record_type.as_ref().is_none_or(|(name, _)| *record.r#type == name.as_str());
+        let records: Vec<_> = all.filter(is_wanted).collect();
+        put_rows(text, table, &records)?;
+        Ok((records.len(), records.iter().filter(|record| record.holders.is_some()).count()))
+    }
+
+    /// The same for a block or its transactions. `raw` has all that the node says, and `block` the private records.
+    fn put_whole(
+        &self,
+        text: &mut Vec<u8>,
+        table: &Table,
+        block: Block,
+        mut raw: RawBlock,
+    ) -> Result<(usize, usize), ExportError> {
+        block.content.into_iter().zip(&mut raw.content).for_each(|(one, whole)| one.put_private(whole));
+        let private = raw.content.iter().filter(|one| one["content"].is_object()).count();
+        let (rows, private) = match self.what {
+            // Tables of blocks have only the number of transactions.
+            What::Blocks => (vec![whole(raw)], usize::from(private > 0 && self.format == Format::Jsonl)),
+            _ => (transactions(raw), private),
+        };
+        put_rows(text, table, &rows)?;
+        Ok((rows.len(), private))
+    }
+}
+
+/// Asks a busy node again. `ask` is told how often it has failed.
+async fn patiently<T>(mut ask: impl AsyncFnMut(u32) -> Result<T, ClientError>) -> Result<T, ClientError> {
+    let mut tries = 0;
+    loop {
+        match ask(tries).await {
+            Err(error) if error.is_transient() && tries < TRIES => {
+                tries += 1;
+                tokio::time::sleep(error.retry_after().unwrap_or(TRY_AFTER)).await;
+            }
+            answer => return answer,
+        }
+    }
+}
+
+fn first_private_of(own: &Name, blocks: &[Block]) -> Option<Height> {
+    blocks.iter().find(|block| block.content.iter().any(|one| one.is_held_by(own))).map(|block| block.height)
+}
+
+fn check(block: &Block, next: Height, last: Option<Hash>) -> Result<(), ExportError> {
+    if block.height != next {
+        return Err(ExportError::NotNext(block.height, next));
+    }
+    if last.is_some_and(|last| last != block.previous) {
+        return Err(ExportError::NotLinked(next));
+    }
+    match block.content.iter().all(|transaction| transaction.result.is_object()) {
+        true => Ok(()),
+        false => Err(ExportError::NoResult(next)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,181 @@
+//! The records of a transaction, as rows. Only the records themselves become a `Value`: to make one of each transaction
+//! and each row would take most of the time.
+
+use minidlt_protocol::types::{Height, Identity, Name, Timestamp};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+/// What an export must know of a transaction.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Transaction {
+    pub id: String,
+    author: Option<Identity>,
+    operation: Operation,
+    /// Of a private record that the user may see. Null if it must be asked for by itself.
+    #[serde(deserialize_with = "present")]
+    pub content: Option<Value>,
+    pub attachments: Option<Value>,
+    pub result: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Operation {
+    record: Contents,
+    revise: Vec<Edit>,
+    private: Value,
+    custody: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Contents {
+    r#type: Value,
+    contents: Vec<Value>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Edit {
+    r#type: Value,
+    #[serde(deserialize_with = "present")]
+    content: Option<Value>,
+}
+
+/// Tells a null from a member that is left out.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
+}
+
+/// Where a transaction is in the chain.
+#[derive(Clone, Copy)]
+pub struct Place {
+    pub height: Height,
+    pub position: usize,
+    pub created: Timestamp,
+}
+
+/// A row. Its members are in the order of the alphabet, as in all other lines of JSON.
+#[derive(Serialize)]
+pub struct Record<'a> {
+    author: &'a Option<Identity>,
+    pub content: &'a Value,
+    created: Timestamp,
+    height: Height,
+    /// Of a private record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub holders: Option<&'a Vec<Value>>,
+    id: &'a str,
+    pub index: usize,
+    position: usize,
+    result: &'a Value,
+    pub r#type: &'a Value,
+}
+
+impl Record<'_> {
+    /// Its cells in the columns [`minidlt_import::PLACE`].
+    pub fn place(&self) -> [Value; 8] {
+        [
+            self.height.get().into(),
+            self.position.into(),
+            self.index.into(),
+            serde_json::json!(self.created),
+            self.id.into(),
+            self.author.as_ref().map(Identity::to_string).into(),
+            self.r#type.clone(),
+            self.result["status"].clone(),
+        ]
+    }
+}
+
+impl Transaction {
+    /// A private record is there if the node shows it to this user. Of records with a key, each new content is one; a
+    /// cancellation has none, and edits that failed have left none.
+    pub fn records(&self, Place { height, position, created }: Place) -> impl Iterator<Item = Record<'_>> {
+        let Self { id, author, operation: Operation { record, revise, private, .. }, content, result, .. } = self;
+        let plain = record.contents.iter().map(|content| (&record.r#type, Some(content)));
+        let edits = revise.iter().filter(|_| result["status"] != "failed");
+        let edits = edits.map(|edit| (&edit.r#type, edit.content.as_ref()));
+        let shown =
+            content.iter().filter(|content| !content.is_null()).map(|content| (&private["type"], Some(content)));
+        let holders = private["holders"].as_array();
+        // An operation is of one kind, so at most one of the three has any.
+        plain.chain(edits).chain(shown).enumerate().filter_map(move |(index, (r#type, content))| {
+            Some(Record { author, content: content?, created, height, holders, id, index, position, result, r#type })
+        })
+    }
+
+    /// Whether it has a private record that this organisation holds, or gives it an earlier one.
+    pub fn is_held_by(&self, own: &Name) -> bool {
+        let Operation { private, custody, .. } = &self.operation;
+        let mut holders = private["holders"].as_array().into_iter().flatten().chain([&custody["share"]["with"]]);
+        holders.any(|holder| *holder == own.as_str())
+    }
+
+    /// Gives the whole transaction the private record that this one has, or none.
+    pub fn put_private(self, whole: &mut Value) {
+        let Some(members) = whole.as_object_mut() else { return };
+        for (name, value) in [("content", self.content), ("attachments", self.attachments)] {
+            match value {
+                Some(value) => members.insert(name.into(), value),
+                None => members.remove(name),
+            };
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        rows::{Format, What},
+        table::{Table, put_rows},
+    };
+
+    /// The records of a transaction with this operation, and with these members besides.
+    fn written(format: Format, fields: &[&str], operation: Value, more: Value) -> String {
+        let author = json!({"name": "x", "organisation": "O"});
+        let mut told = json!({"id": "aa", "author": author, "operation": operation, "result": {"status": "ok"}});
+        told.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap());
+        let transaction: Transaction = serde_json::from_value(told).unwrap();
+        let place = Place { height: Height::new(7), position: 3, created: Timestamp::from_millis(5) };
+        let table = Table::new(What::Records, format, fields.iter().map(|field| (*field).into()).collect(), None);
+        let mut text = Vec::new();
+        put_rows(&mut text, &table, &transaction.records(place).collect::<Vec<_>>()).unwrap();
+        String::from_utf8(text).unwrap()
+    }
+
+    #[test]
+    fn exported_records_have_the_requested_fields() {
+        let contents = json!([{"ISIN": "A,1", "price": 1.5, "by": {"name": "n"}}, {"ISIN": null, "price": [1]}]);
+        let csv = |fields| {
+            written(Format::Csv, fields, json!({"record": {"type": "trade", "contents": contents}}), json!({}))
+        };
+        let rows = "7,3,0,5,aa,x@O,trade,ok,\"A,1\",1.5,n\n7,3,1,5,aa,x@O,trade,ok,,[1],\n";
+        assert_eq!(csv(&["ISIN", "price", "by.name"]), rows);
+        assert!(csv(&[]).ends_with("ok,\"{\"\"ISIN\"\":null,\"\"price\"\":[1]}\"\n"), "{}", csv(&[]));
+        assert_eq!(written(Format::Csv, &[], json!({"change": {}}), json!({})), "", "a change is no record");
+    }
+
+    #[test]
+    fn exported_private_record_is_there_if_the_node_shows_it() {
+        let line = |more| written(Format::Jsonl, &[], json!({"private": {"type": "secret", "holders": ["O"]}}), more);
+        let expected = json!({
+            "height": 7, "position": 3, "index": 0, "created": 5, "id": "aa", "author": {"name": "x", "organisation": "O"},
+            "type": "secret", "holders": ["O"], "result": {"status": "ok"}, "content": {"ISIN": "B"},
+        });
+        assert_eq!(line(json!({"content": {"ISIN": "B"}})), format!("{expected}\n"));
+        assert_eq!([line(json!({})), line(json!({"content": null}))], ["", ""]);
+    }
+
+    #[test]
+    fn exported_records_with_a_key_are_the_new_contents() {
+        let edits = json!([{"type": "lot", "before": {"kg": 1}}, {"type": "box", "before": {}, "content": {"kg": 2}}]);
+        let csv =
+            |status| written(Format::Csv, &["kg"], json!({"revise": edits}), json!({"result": {"status": status}}));
+        assert_eq!([csv("ok"), csv("failed")], ["7,3,1,5,aa,x@O,box,ok,2\n", ""]);
+    }
+}

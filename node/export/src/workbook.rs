@@ -1,0 +1,338 @@
+//! A workbook (.xlsx) with one sheet. Text stays text, whatever it looks like, so no spreadsheet runs it, and none takes
+//! zeros from an identifier.
+//!
+//! Until an export is complete, its rows are kept as JSON, a line each: a workbook cannot be continued. Office Open XML is
+//! ISO/IEC 29500.
+
+use std::{
+    fs::File,
+    io::{self, BufRead, BufWriter, Seek, Write},
+};
+
+use minidlt_client_base::time::parse_time;
+use minidlt_import::{Day, FLOAT_FORMAT, exact};
+use serde_json::Value;
+use thiserror::Error;
+use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
+
+use super::formulas::defuse;
+
+/// Most rows of a sheet, the heading included.
+const MAX_ROWS: u64 = 1 << 20;
+/// The longest text of a cell, in units of UTF-16.
+const MAX_TEXT: usize = 32_767;
+/// Integers with more digits would be rounded, so they become text. They are often identifiers.
+const MAX_DIGITS: usize = 15;
+/// The longest list of a drop-down, in units of UTF-16.
+const MAX_CHOICES_TEXT: usize = 255;
+/// The columns of a sheet.
+const MAX_COLUMNS: usize = 1 << 14;
+/// Midnight of 1970-01-01, in days of a spreadsheet.
+const EPOCH_DAYS: f64 = 25_569.0;
+const DAY_MILLIS: f64 = 86_400_000.0;
+
+const HEAD: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;
+const MAIN: &str = "http://schemas.openxmlformats.org/spreadsheetml/2006/main";
+const RELATIONS: &str = "http://schemas.openxmlformats.org/package/2006/relationships";
+const OFFICE: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+
+/// Why a workbook cannot hold an export.
+#[derive(Debug, Error)]
+pub enum TooLarge {
+    #[error(
+        "a sheet of a workbook has at most {MAX_ROWS} rows; export fewer blocks with --from and --to, or --format csv"
+    )]
+    Rows,
+    #[error("a cell of a workbook has at most {MAX_TEXT} characters, and there is a longer text; give --format csv")]
+    Text,
+}
+
+/// The number format of a cell, by its place in [`styles`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Style {
+    General,
+    /// For milliseconds since 1970.
+    Time,
+    /// What people type stays text, too.
+    Text,
+    /// For texts such as `2024-01-31`.
+    Date,
+    /// For numbers such as `27.0`.
+    Float,
+}
+
+pub struct Column {
+    pub style: Style,
+    /// What a drop-down offers.
+    pub choices: Vec<String>,
+    /// Whether each text that is a date or a time, as SQL writes them, becomes one.
+    pub finds_times: bool,
+}
+
+pub fn check_rows(rows: u64) -> Result<(), TooLarge> {
+    if rows < MAX_ROWS { Ok(()) } else { Err(TooLarge::Rows) }
+}
+
+/// Adds a row in the form from which [`write`] reads it.
+pub fn put_row(text: &mut Vec<u8>, row: Vec<Value>) -> Result<(), TooLarge> {
+    let row: Vec<Value> = row.into_iter().map(plain).collect();
+    let is_long = |value: &Value| value.as_str().is_some_and(|text| text.encode_utf16().count() > MAX_TEXT);
+    if row.iter().any(is_long) {
+        return Err(TooLarge::Text);
+    }
+    text.extend_from_slice(Value::from(row).to_string().as_bytes());
+    text.push(b'\n');
+    Ok(())
+}
+
+/// The value as a cell can hold it.
+fn plain(value: Value) -> Value {
+    match value {
+        // A spreadsheet keeps other numbers as the ledger does, and only shows fewer digits.
+        Value::Number(number) if !number.is_f64() && !is_exact(&number.to_string()) => number.to_string().into(),
+        Value::Array(_) | Value::Object(_) => value.to_string().into(),
+        value => value,
+    }
+}
+
+fn is_exact(number: &str) -> bool {
+    number.trim_start_matches('-').trim_end_matches('0').len() <= MAX_DIGITS
+}
+
+/// Writes the workbook. The first row is the heading.
+pub fn write(mut rows: impl BufRead + Seek, to: File, columns: &[Column]) -> io::Result<()> {
+    // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known before it is written.
+    let mut size = Size(0);
+    write_sheet(&mut rows, &mut size, columns)?;
+    rows.rewind()?;
+    let mut zip = ZipWriter::new(to);
+    let options = SimpleFileOptions::default();
+    for (name, content) in [
+        ("[Content_Types].xml", content_types()),
+        ("_rels/.rels", relations(&[("officeDocument", "xl/workbook.xml")])),
+        ("xl/workbook.xml", workbook()),
+        ("xl/_rels/workbook.xml.rels", relations(&[("worksheet", "worksheets/sheet1.xml"), ("styles", "styles.xml")])),
+        ("xl/styles.xml", styles()),
+    ] {
+        zip.start_file(name, options)?;
+        write!(zip, "{HEAD}{content}")?;
+    }
+    zip.start_file("xl/worksheets/sheet1.xml", options.large_file(size.0 >= ZIP64_BYTES_THR))?;
+    write_sheet(rows, BufWriter::new(&mut zip), columns)?;
+    zip.finish()?.sync_all()
+}
+
+/// Counts the bytes that are written to it.
+struct Size(u64);
+
+impl Write for Size {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len() as u64;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) -> io::Result<()> {
+    // The heading stays in view, and columns are wide enough for a time.
+    write!(
+        sheet,
+        r#"{HEAD}<worksheet xmlns="{MAIN}"><sheetViews><sheetView workbookViewId="0"><pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews><cols>"#
+    )?;
+    for (number, column) in (1..=MAX_COLUMNS).zip(columns) {
+        let style = column.style as u8;
+        write!(sheet, r#"<col min="{number}" max="{number}" width="19" customWidth="1" style="{style}"/>"#)?;
+    }
+    sheet.write_all(b"</cols><sheetData>")?;
+    for (at, line) in rows.lines().enumerate() {
+        let row: Vec<Value> = serde_json::from_str(&line?)?;
+        sheet.write_all(b"<row>")?;
+        for (value, column) in row.iter().zip(columns) {
+            let text = value.as_str().filter(|_| column.finds_times).unwrap_or_default();
+            let time = (text.len() > 10).then(|| parse_time(&format!("{text}Z")).ok()).flatten();
+            match time {
+                _ if at == 0 => write_cell(&mut sheet, value, Style::General)?,
+                Some(time) => write_cell(&mut sheet, &time.millis().into(), Style::Time)?,
+                None if Day::serial(text).is_some() => write_cell(&mut sheet, value, Style::Date)?,
+                None => write_cell(&mut sheet, value, column.style)?,
+            }
+        }
+        sheet.write_all(b"</row>")?;
+    }
+    write!(sheet, "</sheetData>{}</worksheet>", drop_downs(columns))?;
+    sheet.flush()
+}
+
+/// The lists of columns that have choices, if a workbook can hold them.
+fn drop_downs(columns: &[Column]) -> String {
+    let drop_down = |(at, Column { choices, .. }): (usize, &Column)| {
+        let (list, name) = (choices.join(","), column_name(at));
+        let fits = (1..=MAX_CHOICES_TEXT).contains(&list.encode_utf16().count())
+            // A choice is entered as if it were typed, also as a formula.
+            && choices.iter().all(|one| !one.contains([',', '"']) && defuse(one) == *one);
+        fits.then(|| {
+            format!(
+                r#"<dataValidation type="list" allowBlank="1" showErrorMessage="1" sqref="{name}2:{name}{MAX_ROWS}"><formula1>"{}"</formula1></dataValidation>"#,
+                escaped(&list)
+            )
+        })
+    };
+    let lists: String = columns.iter().enumerate().filter_map(drop_down).collect();
+    if lists.is_empty() { lists } else { format!("<dataValidations>{lists}</dataValidations>") }
+}
+
+/// `A` for 0, `AA` for 26.
+fn column_name(at: usize) -> String {
+    let before = (at / 26).checked_sub(1).map(column_name).unwrap_or_default();
+    before.chars().chain(('A'..='Z').nth(at % 26)).collect()
+}
+
+fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result<()> {
+    let is_whole_float = value.is_f64() && value.as_f64().and_then(exact::whole).is_some();
+    let s = if is_whole_float { Style::Float } else { style } as u8;
+    if let Some(days) = value.as_str().filter(|_| style == Style::Date).and_then(Day::serial) {
+        return write!(sheet, r#"<c s="{s}"><v>{days}</v></c>"#);
+    }
+    match value {
+        Value::Number(millis) if style == Style::Time => {
+            let days = EPOCH_DAYS + millis.as_f64().unwrap_or_default() / DAY_MILLIS;
+            write!(sheet, r#"<c s="{s}"><v>{days}</v></c>"#)
+        }
+        Value::Number(number) => write!(sheet, r#"<c s="{s}"><v>{number}</v></c>"#),
+        Value::Bool(is) => write!(sheet, r#"<c t="b"><v>{}</v></c>"#, u8::from(*is)),
+        Value::String(text) => {
+            write!(sheet, r#"<c s="{s}" t="inlineStr"><is><t xml:space="preserve">{}</t></is></c>"#, escaped(text))
+        }
+        _ => write!(sheet, r#"<c s="{s}"/>"#),
+    }
+}
+
+/// Escapes what XML gives a meaning to, and what it cannot hold: a workbook has `_x0007_` for the character 7.
+fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for (at, letter) in text.char_indices() {
+        match letter {
+            '&' => escaped.push_str("&amp;"),
+            '<' => escaped.push_str("&lt;"),
+            '>' => escaped.push_str("&gt;"),
+            '\r' => escaped.push_str("&#13;"),
+            '\t' | '\n' => escaped.push(letter),
+            '\0'..' ' | '\u{fffe}' | '\u{ffff}' => escaped.push_str(&format!("_x{:04X}_", u32::from(letter))),
+            '_' if is_escape(&text.as_bytes()[at..]) => escaped.push_str("_x005F_"),
+            _ => escaped.push(letter),
+        }
+    }
+    escaped
+}
+
+/// Whether a text begins like an escaped character.
+fn is_escape(text: &[u8]) -> bool {
+    matches!(text, [b'_', b'x', a, b, c, d, b'_', ..] if [a, b, c, d].into_iter().all(u8::is_ascii_hexdigit))
+}
+
+fn content_types() -> String {
+    const TYPES: &str = "application/vnd.openxmlformats-";
+    let part = |name: &str, kind: &str| {
+        format!(r#"<Override PartName="/xl/{name}.xml" ContentType="{TYPES}officedocument.spreadsheetml.{kind}+xml"/>"#)
+    };
+    format!(
+        r#"<Types xmlns="http://schemas.openxmlformats.org/package/2006/content-types"><Default Extension="rels" ContentType="{TYPES}package.relationships+xml"/>{}{}{}</Types>"#,
+        part("workbook", "sheet.main"),
+        part("worksheets/sheet1", "worksheet"),
+        part("styles", "styles"),
+    )
+}
+
+fn relations(parts: &[(&str, &str)]) -> String {
+    let parts = (1..).zip(parts).map(|(id, (kind, target))| {
+        format!(r#"<Relationship Id="rId{id}" Type="{OFFICE}/{kind}" Target="{target}"/>"#)
+    });
+    format!(r#"<Relationships xmlns="{RELATIONS}">{}</Relationships>"#, parts.collect::<String>())
+}
+
+fn workbook() -> String {
+    format!(
+        r#"<workbook xmlns="{MAIN}" xmlns:r="{OFFICE}"><sheets><sheet name="export" sheetId="1" r:id="rId1"/></sheets></workbook>"#
+    )
+}
+
+/// One for each [`Style`].
+fn styles() -> String {
+    format!(
+        r#"<styleSheet xmlns="{MAIN}"><numFmts count="3"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/></numFmts><fonts count="1"><font><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="5"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Cursor;
+
+    use minidlt_import::{Book, Format, Options, look};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_long_integers_become_text() {
+        for (number, is_text) in [
+            (json!(3.3000000000000003), false),
+            (json!(0.1), false),
+            (json!(1e300), false),
+            (json!(-123_456_789_012_345_i64), false),
+            (json!(1_000_000_000_000_000_000_u64), false),
+            (json!(1_234_567_890_123_456_u64), true),
+        ] {
+            assert_eq!(plain(number.clone()).is_string(), is_text, "{number}");
+        }
+    }
+
+    #[test]
+    fn workbook_keeps_each_value() {
+        let row = json!([
+            1797847662186_u64,
+            "00123",
+            "=1+1",
+            27.18,
+            "4006381333931000001",
+            4006381333931000001_u64,
+            true,
+            "a\u{7}<&>_x0007_\r b",
+            null,
+            [1]
+        ]);
+        let names = json!(["created", "sku", "f", "price", "ean", "long", "open", "odd", "none", "list"]);
+        let mut rows = Vec::new();
+        for row in [names, row] {
+            put_row(&mut rows, row.as_array().unwrap().clone()).unwrap();
+        }
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("t.xlsx");
+        let column = |at| Column {
+            style: if at == 0 { Style::Time } else { Style::General },
+            choices: Vec::new(),
+            finds_times: false,
+        };
+        write(Cursor::new(&rows), File::create(&path).unwrap(), &(0..10).map(column).collect::<Vec<_>>()).unwrap();
+        let bytes = std::fs::read(&path).unwrap();
+        let mut zip = zip::ZipArchive::new(Cursor::new(&bytes)).unwrap();
+        for index in 0..zip.len() {
+            let header = usize::try_from(zip.by_index(index).unwrap().header_start()).unwrap();
+            assert_ne!(bytes[header + 18..][..4], [0xff; 4], "the size of a part says Zip64");
+        }
+        let (looked, _) =
+            look(&mut Cursor::new(&bytes), "t", Format::Workbook(Book::Xlsx), &Options::default()).unwrap();
+        let records: Vec<Value> = looked.records(Cursor::new(bytes)).map(|record| record.unwrap().value).collect();
+        let expected = json!({
+            "created": "2026-12-21T10:07:42.186", "sku": "00123", "f": "=1+1", "price": 27.18,
+            "ean": "4006381333931000001", "long": "4006381333931000001", "open": true, "odd": "a\u{7}<&>_x0007_\r b",
+            "none": "", "list": "[1]",
+        });
+        assert_eq!(records, [expected]);
+        assert!(put_row(&mut rows, vec!["x".repeat(MAX_TEXT + 1).into()]).is_err());
+        assert_eq!([0, 25, 26, 702].map(column_name), ["A", "Z", "AA", "AAA"]);
+        assert!(check_rows(MAX_ROWS - 1).is_ok() && check_rows(MAX_ROWS).is_err());
+    }
+}

@@ -1,0 +1,254 @@
+//! The events of the ledger for one receiver, in order.
+
+use std::{
+    cell::Cell,
+    collections::BTreeMap,
+    convert::Infallible,
+    mem::{replace, take},
+    slice,
+    time::Duration,
+};
+
+use minidlt_client_base::{
+    ClientError, Session,
+    follower::{CheckedBlock, FollowError, Follower, Step},
+    proofs::{receipts, state},
+};
+use minidlt_protocol::{
+    genesis::Lineage,
+    registry::{EntryKey, KeyRules, RecordType},
+    transaction::{Body, Operation},
+    types::{Hash, Height, Name, Timestamp},
+    values::Formats,
+};
+use minidlt_wire::RecordEvent;
+use serde_json::{Value, json};
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    event::{Event, Fact},
+    positions::{Cursor, Positions},
+    receiver::Receiver,
+    status::{Setback, Work},
+};
+
+/// Limit: how long an event waits for others to fill its batch.
+const LINGER: Duration = Duration::from_millis(50);
+/// Limit: most bytes of the events of a batch. A larger event goes alone.
+const BATCH_BYTES: usize = 1 << 20;
+/// Limit: the time for a node to give a receipt. Then the next one is asked.
+const RECEIPT_TIME: Duration = Duration::from_secs(20);
+/// Limit: a larger receipt is only in the first event of its transaction, which may have thousands.
+const REPEATED_RECEIPT_BYTES: usize = 64 << 10;
+
+pub struct Feed<'a> {
+    receiver: &'a Receiver,
+    session: &'a Session,
+    positions: &'a Positions,
+    /// The events that are not sent yet, their bytes, and when they must leave.
+    batch: Vec<Event>,
+    bytes: usize,
+    due: Instant,
+    /// How far the receiver has come when it has the batch, as a place and as a time.
+    cursor: Cursor,
+    reached: Timestamp,
+    /// Today's rules and formats. Of the rules, only `key` and `common` are used, which never change.
+    types: BTreeMap<Name, (KeyRules, Formats)>,
+    /// The last block before each recovery.
+    recoveries: Vec<Height>,
+    /// The node that gave the last receipt.
+    prover: Cell<usize>,
+}
+
+impl<'a> Feed<'a> {
+    pub fn new(receiver: &'a Receiver, session: &'a Session, positions: &'a Positions) -> Self {
+        let (cursor, reached) = (positions.of(&receiver.name).cursor, receiver.reporter.status.borrow().reached);
+        let (batch, types, prover) = Default::default();
+        let recoveries = Lineage::of(&session.user.genesis).recoveries().iter().map(|one| one.height).collect();
+        Self {
+            receiver,
+            session,
+            positions,
+            batch,
+            bytes: 0,
+            due: Instant::now(),
+            cursor,
+            reached,
+            types,
+            recoveries,
+            prover,
+        }
+    }
+
+    pub async fn run(mut self) -> Result<Infallible, FollowError> {
+        let (mut follower, reporter) =
+            (Follower::new(self.session.clone(), self.cursor.after)?, &self.receiver.reporter);
+        loop {
+            if self.batch.is_empty() || Instant::now() >= self.due {
+                self.flush().await;
+            }
+            let next = match self.batch.is_empty() {
+                true => Ok(follower.next().await),
+                false => timeout_at(self.due, follower.next()).await,
+            };
+            match next {
+                Err(_due) => {}
+                Ok(Err(error)) if error.may_pass() => reporter.fail(Work::Blocks, format!("{error}; trying again")),
+                Ok(step) => {
+                    let step = step?;
+                    reporter.mend(Work::Blocks);
+                    reporter.status.send_modify(|status| status.head = follower.head());
+                    self.take(step).await;
+                }
+            }
+        }
+    }
+
+    async fn take(&mut self, step: Step) {
+        match step {
+            Step::Block(block) => {
+                self.reached = block.certified.block.header.created;
+                if self.batch.is_empty() {
+                    self.flush().await;
+                }
+                if block.position.height >= self.receiver.settings.from {
+                    self.read(&block).await;
+                }
+                self.cursor = Cursor { after: Some(block.position), event: None };
+            }
+            Step::Current(time) => {
+                self.reached = time;
+                self.flush().await;
+                let reporter = &self.receiver.reporter;
+                if reporter.status.send_if_modified(|status| !replace(&mut status.has_caught_up, true)) {
+                    reporter.note(format_args!("it has all events up to block {}", reporter.status.borrow().height));
+                }
+            }
+            Step::Recovery(_) => {}
+        }
+    }
+
+    async fn read(&mut self, block: &CheckedBlock) {
+        let (receiver, session, done) = (self.receiver, self.session, self.cursor.event);
+        let (height, hash, created) =
+            (block.position.height, block.position.hash, block.certified.block.header.created);
+        if done.is_some_and(|(of, ..)| of != hash) {
+            receiver.reporter.warn(format!("it got events of a block {height} that a recovery has left out"));
+        }
+        let done = done.filter(|(of, ..)| *of == hash);
+        // A recovery may use heights again.
+        let era = self.recoveries.iter().filter(|last| **last < height).count();
+        for (((transaction, body), result), position) in block.transactions.iter().zip(&block.results).zip(0..) {
+            if let Operation::Change(_) = body.operation {
+                self.types.clear();
+            }
+            let mut receipt = None;
+            for (fact, index) in Fact::all(body, result, &session.user.identity.organisation).into_iter().zip(0..) {
+                let place = Some((hash, position, index));
+                if place <= done || !self.is_wanted(fact).await {
+                    continue;
+                }
+                let id = format!("{transaction}_{index}");
+                if receiver.skips(&id) {
+                    continue;
+                }
+                if receiver.settings.receipt && receipt.is_none() {
+                    receipt = Some(self.receipt(transaction).await);
+                }
+                let origin = json!({ "transaction": transaction, "height": height, "position": position, "author": body.author });
+                let proof = receipt
+                    .as_ref()
+                    .filter(|text| !text.is_empty())
+                    .map(|text| json!({ "receipt": text }))
+                    .unwrap_or_default();
+                receipt.iter_mut().filter(|text| text.len() > REPEATED_RECEIPT_BYTES).for_each(String::clear);
+                let data =
+                    merged([fact.data(), self.revision(fact, (*transaction, position, body)).await, origin, proof]);
+                let sequence = format!("{era:03}-{:020}-{position:05}-{index:05}", height.get());
+                self.add(Event::new(receiver.ledger, id, fact.kind(), created, Some(sequence), data), place).await;
+            }
+        }
+    }
+
+    async fn add(&mut self, event: Event, place: Option<(Hash, u64, u64)>) {
+        if self.bytes + event.text.len() > BATCH_BYTES {
+            self.flush().await;
+        }
+        if self.batch.is_empty() {
+            self.due = Instant::now() + LINGER;
+        }
+        self.bytes += event.text.len();
+        self.batch.push(event);
+        self.cursor.event = place;
+        if self.batch.len() >= self.receiver.settings.batch.unwrap_or(1) {
+            self.flush().await;
+        }
+    }
+
+    /// Sends the batch, if there is one, and only then notes how far the receiver has come.
+    async fn flush(&mut self) {
+        self.receiver.send(&take(&mut self.batch)).await;
+        self.bytes = 0;
+        self.positions.change(&self.receiver.name, |bookmark| bookmark.cursor = self.cursor);
+        let height = self.cursor.after.map(|after| after.height).unwrap_or_default();
+        self.receiver.reporter.status.send_modify(|status| (status.height, status.reached) = (height, self.reached));
+    }
+
+    /// The revision that an edit made; null for other facts.
+    async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
+        let Fact::Edit(edit) = fact else { return Value::Null };
+        json!(RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin))
+    }
+
+    async fn is_wanted(&mut self, fact: Fact<'_>) -> bool {
+        let (receiver, none) = (self.receiver, Formats::default());
+        for subscription in &receiver.settings.events {
+            let formats = match subscription.compared_type(fact) {
+                Some(name) => &self.record_type(name).await.1,
+                None => &none,
+            };
+            if subscription.wants(fact, formats) {
+                return true;
+            }
+        }
+        false
+    }
+
+    async fn record_type(&mut self, name: &Name) -> &(KeyRules, Formats) {
+        if !self.types.contains_key(name) {
+            let key = EntryKey::RecordType(name.clone());
+            let prove = async || Ok(state::entry_from_any::<RecordType>(self.session, &key).await?);
+            let found = self.receiver.reporter.insist(Work::Blocks, prove).await;
+            let formats = Formats::of_type(&found);
+            self.types.insert(name.clone(), (found.keyed.unwrap_or_default(), formats));
+        }
+        &self.types[name]
+    }
+
+    async fn receipt(&self, id: &Hash) -> String {
+        let Session { nodes, user, .. } = self.session;
+        let fetch = async || {
+            let mut failure = ClientError::no_node();
+            for (at, node) in nodes.iter().enumerate().cycle().skip(self.prover.get()).take(nodes.len()) {
+                let asked = receipts::fetch_from_any(slice::from_ref(node), id, &user.genesis, RECEIPT_TIME / 2);
+                match node.within(RECEIPT_TIME, asked).await {
+                    Ok(receipt) => {
+                        self.prover.set(at);
+                        return Ok(receipt);
+                    }
+                    Err(error) => failure = error,
+                }
+            }
+            Err(Setback::of(format_args!("no node gives the receipt of {id}: {failure}")))
+        };
+        self.receiver.reporter.insist(Work::Blocks, fetch).await
+    }
+}
+
+/// One object with the members of all that are objects.
+fn merged(parts: [Value; 4]) -> Value {
+    parts
+        .into_iter()
+        .flat_map(|part| if let Value::Object(members) = part { members } else { Default::default() })
+        .collect()
+}

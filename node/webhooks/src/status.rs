@@ -1,0 +1,112 @@
+//! How a receiver is doing, and the pauses after failures.
+
+use std::{cell::RefCell, collections::BTreeMap, fmt::Display, time::Duration};
+
+use minidlt_client_base::{ClientError, Notices, time::now};
+use minidlt_protocol::types::{Height, Name, Timestamp};
+use tokio::{sync::watch, time::sleep};
+
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+/// Limit: the longest pause between two tries, unless the receiver asks for more.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, Default)]
+pub struct Status {
+    /// The receiver has all its events up to this block.
+    pub height: Height,
+    /// It has all that happened before this time.
+    pub reached: Timestamp,
+    pub(super) head: Height,
+    pub(super) has_caught_up: bool,
+    troubles: BTreeMap<Work, String>,
+}
+
+impl Status {
+    /// Why it gets no events now.
+    pub fn trouble(&self) -> Option<&str> {
+        self.troubles.values().next().map(String::as_str)
+    }
+}
+
+/// What can fail while the rest goes on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Work {
+    Sending,
+    Blocks,
+    Proposals,
+}
+
+/// A failure that may pass.
+pub struct Setback {
+    pub why: String,
+    /// The least pause.
+    pub wait: Duration,
+}
+
+impl Setback {
+    pub fn of(why: impl Display) -> Self {
+        Self { why: why.to_string(), wait: Duration::ZERO }
+    }
+}
+
+impl From<ClientError> for Setback {
+    fn from(error: ClientError) -> Self {
+        Self::of(error)
+    }
+}
+
+/// Keeps the status of a receiver, and says when it changes.
+pub struct Reporter {
+    pub status: watch::Sender<Status>,
+    name: Name,
+    notices: Notices,
+    last_warning: RefCell<String>,
+}
+
+impl Reporter {
+    pub fn new(name: Name, notices: Notices) -> Self {
+        let status = watch::Sender::new(Status { reached: now(), ..Status::default() });
+        Self { status, name, notices, last_warning: RefCell::default() }
+    }
+
+    /// Tries until it succeeds, with growing pauses.
+    pub async fn insist<T>(&self, work: Work, attempt: impl AsyncFn() -> Result<T, Setback>) -> T {
+        let mut pause = FIRST_PAUSE;
+        loop {
+            match attempt().await {
+                Ok(done) => {
+                    self.mend(work);
+                    return done;
+                }
+                Err(Setback { why, wait }) => {
+                    self.fail(work, why);
+                    sleep(pause.max(wait)).await;
+                    pause = (pause * 2).min(LONGEST_PAUSE);
+                }
+            }
+        }
+    }
+
+    pub fn fail(&self, work: Work, why: String) {
+        self.status.send_modify(|status| drop(status.troubles.insert(work, why.clone())));
+        self.warn(why);
+    }
+
+    pub fn mend(&self, work: Work) {
+        if self.status.send_if_modified(|status| status.troubles.remove(&work).is_some()) {
+            self.last_warning.take();
+            self.note("it goes on");
+        }
+    }
+
+    /// The same is not said twice in a row.
+    pub fn warn(&self, text: String) {
+        if self.last_warning.replace(text.clone()) != text {
+            self.notices.warn(format_args!("receiver {}: {text}", self.name));
+        }
+    }
+
+    pub fn note(&self, text: impl Display) {
+        self.notices.note(format_args!("receiver {}: {text}", self.name));
+    }
+}

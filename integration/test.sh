@@ -84,7 +84,7 @@ test_tools() {
     command -v tinyproxy >/dev/null || tools+=(tinyproxy-bin)
     [ -z "$(LD_PRELOAD=libnss_wrapper.so env true 2>&1)" ] || tools+=(libnss-wrapper)
     # For the page on which auditors check proofs.
-    command -v chromium >/dev/null || tools+=(chromium)
+    command -v "${TEST_CHROMIUM:-chromium-headless-shell}" >/dev/null || tools+=(chromium-headless-shell)
     # For the mirror. Tests start servers of their own.
     compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || tools+=(postgresql)
     [ "${#tools[@]}" -eq 0 ] || install_packages "${tools[@]}"
@@ -240,6 +240,12 @@ quick() {
 
 # What could not be looked up does not stop the other parts. The script has said NOT RUN then.
 long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
+
+# Adds large data, deadlines, the manual's pictures, and accessibility scans of every state of every screen.
+long_console() {
+    TEST_LONG=1 client_for_typescript
+    TEST_LONG=1 tests --test everyday console:: -- --include-ignored
+}
 
 long_costs() { tests --test costs -- --nocapture; }
 

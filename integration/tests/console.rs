@@ -6,12 +6,13 @@ use minidlt_integration::{Cluster, Mode, binary, commands::done, free_base_port,
 
 use crate::clients::node;
 
-/// Runs some of the console's test files as a user, one after the other.
+/// Runs some of the console's test files as a user, one after the other. One process loads Playwright only once.
 pub fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
     let mut command = node(cluster);
-    command.args(["--test", "--test-concurrency=1"]);
-    command.args(names.iter().map(|name| root().join(format!("node/console/test/{name}.test.mjs"))));
-    command.env("TEST_USER", cluster.user(user));
+    for name in names {
+        command.arg("--import").arg(root().join(format!("node/console/test/{name}.test.mjs")));
+    }
+    command.args(["--eval", "0"]).env("TEST_USER", cluster.user(user));
     command
 }
 
@@ -26,18 +27,13 @@ fn network() -> Cluster {
 }
 
 #[test]
-fn console_submits_a_spreadsheet_that_was_mended() {
-    run(&mut tests(&network(), &["submit", "signing"], "trader"));
+fn console_signs_and_submits_sheets_and_documents() {
+    run(&mut tests(&network(), &["submit", "signing", "documents"], "trader"));
 }
 
 #[test]
-fn console_finds_shows_and_proves_transactions() {
-    run(&mut tests(&network(), &["ledger", "keyed"], "trader"));
-}
-
-#[test]
-fn console_filters_adds_up_and_exports_the_records_of_a_type() {
-    run(&mut tests(&network(), &["tables"], "trader"));
+fn console_finds_totals_exports_and_proves_records() {
+    run(&mut tests(&network(), &["ledger", "keyed", "statements", "tables"], "trader"));
 }
 
 #[test]
@@ -54,28 +50,8 @@ fn console_has_a_home_a_search_and_a_page_for_each_record() {
 }
 
 #[test]
-fn console_attaches_files_for_all_members() {
-    run(&mut tests(&network(), &["documents"], "trader"));
-}
-
-#[test]
-fn console_has_forms_and_makes_types_from_sample_sheets() {
-    run(&mut tests(&network(), &["forms", "sample"], "trader"));
-}
-
-#[test]
-fn console_makes_statements_that_the_page_for_auditors_shows() {
-    run(&mut tests(&network(), &["statements"], "trader"));
-}
-
-#[test]
-fn console_lets_admins_agree_by_the_inbox_alone() {
-    run(&mut tests(&network(), &["members", "rules"], "trader"));
-}
-
-#[test]
-fn console_makes_signs_declines_and_corrects_proposals() {
-    run(&mut tests(&network(), &["inbox"], "trader"));
+fn console_handles_proposals_forms_and_sample_sheets() {
+    run(&mut tests(&network(), &["inbox", "forms", "sample"], "trader"));
 }
 
 /// A test that sets so many nodes up itself.
@@ -102,21 +78,17 @@ fn console_lets_people_in_by_their_provider() {
 }
 
 #[test]
-fn console_names_a_node_that_was_killed() {
+fn console_administers_and_monitors_a_network() {
     let cluster = network();
     let victim = cluster.pid(3).to_string();
     // Alone, three seconds are enough. Other tests may take most of the processor.
-    run(tests(&cluster, &["operation", "frame", "overview"], "admin")
+    run(tests(&cluster, &["members", "rules", "accessible", "maintenance", "frame", "overview"], "trader")
         .envs([("TEST_VICTIM", victim.as_str()), ("TEST_WITHIN_MS", "20000")]));
 }
 
 #[test]
+#[ignore = "integration/test.sh long console"]
 fn console_has_the_screens_that_the_manual_shows() {
     let pictures = tempfile::tempdir().expect("a directory");
     run(with_own_nodes("pictures", 4).env("TEST_PICTURES", pictures.path()));
-}
-
-#[test]
-fn console_is_accessible() {
-    run(&mut tests(&network(), &["accessible"], "admin"));
 }

@@ -31,6 +31,11 @@ export async function files() {
   return new Map([...Object.entries(others), ...bundled]);
 }
 
+/** Returns those of these files that differ from what the program embeds. */
+export function outdated(files) {
+  return [...files].filter(([name, content]) => !content.equals(readFileSync(new URL(name, target))));
+}
+
 /** Returns the licences of the packages from which these files are. */
 function licences(inputs) {
   const packages = Object.keys(inputs).map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);

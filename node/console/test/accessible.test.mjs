@@ -1,5 +1,4 @@
-// Looks for what keeps people from using the console, on every screen, in light and dark: contrast, names, roles, order.
-// Uses a running network as the user whose directory TEST_USER names, best an admin: network/users/admin.
+// Checks every screen by the rules of WCAG, and that it fits the window.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -7,8 +6,8 @@ import { after, before, describe, test } from "node:test";
 import { Ledger } from "minidlt";
 
 import { violations } from "./axe.mjs";
-import { faultsOf, launch, shut, open, skip } from "./browser.mjs";
-import { directory } from "./people.mjs";
+import { launch, open, skip, unlessLong } from "./browser.mjs";
+import { beside, pagesOf, rendered } from "./people.mjs";
 
 const SCREENS = [
   "home",
@@ -34,14 +33,16 @@ const SCREENS = [
   "operation",
 ];
 const NOBODYS = "0".repeat(64);
-const WIDTHS = { large: 1280, small: 390 };
+const WIDTHS = [1280, 390];
+const VARIANTS = ["light", "dark"].flatMap((colorScheme) => WIDTHS.map((width) => ({ colorScheme, width })));
 
 describe("every screen is accessible", { skip }, () => {
-  let browser;
+  let browser, people;
   const names = {};
   before(async () => {
     browser = await launch();
-    const ledger = await Ledger.open(directory);
+    people = pagesOf(browser);
+    const ledger = await Ledger.open(beside("admin"));
     const { name, organisation } = ledger.user.identity;
     const { node } = await ledger.status();
     const { value: found } = await ledger.transactions({ newest: true }).next();
@@ -53,39 +54,28 @@ describe("every screen is accessible", { skip }, () => {
     names.NOBODYS = NOBODYS;
     await ledger.close();
   });
-  after(() => browser?.close());
+  after(() => people.leave().finally(() => browser.close()));
 
-  for (const colorScheme of ["light", "dark"]) {
-    for (const [size, width] of Object.entries(WIDTHS)) {
-      test(`${colorScheme}, ${size}`, async (context) => {
-        const options = { colorScheme, viewport: { width, height: 850 }, reducedMotion: "reduce" };
-        const page = await open(browser, directory, "", options);
-        for (const screen of SCREENS) {
-          await context.test(screen, async () => {
-            const address = screen.replace(/[A-Z]+$/, (name) => names[name]);
-            await go(page, address);
-            assert.deepEqual(await violations(page), []);
-            assert.deepEqual(faultsOf(page), []);
-            const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-            assert.ok(over <= 0, `it is ${over} px wider than the window`);
-          });
+  for (const [at, screen] of SCREENS.entries()) {
+    test(screen, async () => {
+      const page = await people.show(
+        "admin",
+        screen.replace(/[A-Z]+$/, (name) => names[name]),
+      );
+      await page.locator("main h1").first().waitFor();
+      await page.waitForFunction(() => !document.querySelector(".loading"));
+      for (const width of WIDTHS) {
+        await page.setViewportSize({ width, height: 850 });
+        await rendered(page);
+        const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+        assert.ok(over <= 0, `it is ${over} px wider than ${width} px`);
+        // The screens share their styles, so outside the long run they take turns with the variants.
+        const variants = unlessLong ? [VARIANTS[at % VARIANTS.length]] : VARIANTS;
+        for (const { colorScheme } of variants.filter((variant) => variant.width === width)) {
+          await page.emulateMedia({ colorScheme });
+          assert.deepEqual(await violations(page), [], `${colorScheme}, ${width} px`);
         }
-        await shut(page);
-      });
-    }
+      }
+    });
   }
 });
-
-/** Shows the screen of this address, with all that it fetches. */
-async function go(page, address) {
-  await page.evaluate(async (address) => {
-    const drawn = new Promise((resolve) => {
-      // The next frame shows the new screen.
-      addEventListener("hashchange", () => requestAnimationFrame(() => requestAnimationFrame(resolve)), { once: true });
-    });
-    location.hash = `#/${address}`;
-    await drawn;
-  }, address);
-  await page.locator("main h1").first().waitFor();
-  await page.waitForFunction(() => !document.querySelector(".loading"));
-}

@@ -1,5 +1,5 @@
-// Opens the console in Chromium as a user of a running network. The page's files are those of the source, whatever the
-// node's program holds.
+// Opens the console in Chromium as a user of a running network. Files that differ from the generated ones are served
+// from the source, so that a change needs no new program.
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -7,14 +7,17 @@ import { join } from "node:path";
 import { readUser } from "minidlt";
 import { chromium } from "playwright-core";
 
-import { executablePath } from "../../clients/typescript/test/chromium.mjs";
-import { files } from "../build.mjs";
+import { launchOptions } from "../../clients/typescript/test/chromium.mjs";
+import { files, outdated } from "../build.mjs";
 import { linkFor } from "./requests.mjs";
 
 export { skip } from "../../clients/typescript/test/chromium.mjs";
 
+/** For `skip` in tests of volume and time, which `integration/test.sh long console` runs. */
+export const unlessLong = !process.env.TEST_LONG && "TEST_LONG is not set";
+
 export function launch() {
-  return chromium.launch({ executablePath });
+  return chromium.launch(launchOptions);
 }
 
 /** A text that is still fading in has too little contrast. */
@@ -23,7 +26,7 @@ let bundle;
 
 /** Starts a browser of its own, which keeps in this directory what outlives a restart. Returns its context. */
 export function launchProfile(directory) {
-  return chromium.launchPersistentContext(directory, { executablePath, ...CALM });
+  return chromium.launchPersistentContext(directory, { ...launchOptions, ...CALM });
 }
 
 /**
@@ -67,11 +70,13 @@ export async function show(page, address) {
   page.errors = [];
   page.on("pageerror", (error) => page.errors.push(error));
   page.on("console", (message) => message.type() === "error" && page.errors.push(new Error(message.text())));
-  for (const [name, body] of await (bundle ??= files())) {
+  for (const [name, body] of await (bundle ??= files().then(outdated))) {
     // The node sends the page itself where there is no certificate: else Chromium takes it for one from the internet.
     if (name === "index.html" && !page.context().hasCertificate) continue;
     const path = name === "index.html" ? "/" : `/console/${name}`;
-    await page.route(`${origin}${path}`, async (route) => route.fulfill({ response: await route.fetch(), body }));
+    await page
+      .context()
+      .route(`${origin}${path}`, async (route) => route.fulfill({ response: await route.fetch(), body }));
   }
   await page.goto(address);
   return page;
@@ -80,6 +85,7 @@ export async function show(page, address) {
 /** Closes a page. Answers that a test still changes for it are dropped. */
 export async function shut(page) {
   await page.unrouteAll({ behavior: "ignoreErrors" });
+  await page.context().unrouteAll({ behavior: "ignoreErrors" });
   await page.context().close();
 }
 

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 
-import { minidlt, place, port, program } from "./lone-node.mjs";
+import { minidlt, place, port, program } from "./single-node.mjs";
 
 const chain = join(place, "chain");
 let demo;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join as joinPath } from "node:path";
 
 import { faultsOf, launchProfile, openAt, show, shut } from "./browser.mjs";
-import { asAdmin, place } from "./lone-node.mjs";
+import { asAdmin, place } from "./single-node.mjs";
 
 const opened = [];
 
@@ -46,7 +46,7 @@ export async function device(browser, address, options) {
 }
 
 /** The same in a browser that can be restarted. It has no PRF, whose secrets Chromium gives to no other process. */
-export async function lastingDevice(address) {
+export async function persistentDevice(address) {
   const profile = await launchProfile(joinPath(place, "profile"));
   const page = await addAuthenticator(await show(await profile.newPage(), address), { hasPrf: false });
   opened.push(page);
@@ -57,21 +57,21 @@ export async function lastingDevice(address) {
 export async function restartBrowser(first) {
   const { credentials } = await first.authenticator("getCredentials");
   await shut(opened.splice(opened.indexOf(first), 1)[0]);
-  assertFaultless(first);
-  const page = await lastingDevice(new URL(first.url()).origin);
+  assertNoErrors(first);
+  const page = await persistentDevice(new URL(first.url()).origin);
   await page.authenticator("addCredential", { credential: credentials[0] });
   return page;
 }
 
 /** Closes all devices, and fails if one of them reported an error. */
-export async function putAway() {
+export async function closeDevices() {
   const pages = opened.splice(0);
   await Promise.all(pages.map(shut));
-  pages.forEach(assertFaultless);
+  pages.forEach(assertNoErrors);
 }
 
 /** Browsers also log a stream that the node refuses, as it does when a session has ended. */
-export function assertFaultless(page) {
+export function assertNoErrors(page) {
   assert.deepEqual(
     faultsOf(page)
       .map(String)

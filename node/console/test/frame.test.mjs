@@ -1,14 +1,21 @@
-// Finds its way through the console as the admin whose directory TEST_USER names, such as network/users/admin, and as the
-// trader beside it.
+// The menu and the rest of the frame around the screens.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 
+import { Ledger } from "minidlt";
+
 import { violations } from "./axe.mjs";
-import { faultsOf, launch, shut, open, skip } from "./browser.mjs";
-import { beside, directory } from "./people.mjs";
+import { faultsOf, launch, open, shut, skip } from "./browser.mjs";
+import { beside, fresh, setRecordType } from "./people.mjs";
 
 const focused = (page) => page.evaluate(() => document.activeElement.getAttribute("aria-label"));
+
+async function commitRecord() {
+  const ledger = await Ledger.open(beside("trader"));
+  await (await (await ledger.submit({ later: true })).committed()).receipt();
+  await ledger.close();
+}
 
 describe("the frame", { skip }, () => {
   let browser;
@@ -16,7 +23,7 @@ describe("the frame", { skip }, () => {
   after(() => browser?.close());
 
   test("leads everywhere on a phone, and says where one is", async () => {
-    const page = await open(browser, directory, "overview", { viewport: { width: 390, height: 800 } });
+    const page = await open(browser, beside("admin"), "overview", { viewport: { width: 390, height: 800 } });
     const menu = page.getByRole("button", { name: "Menu, current page:" });
     assert.match(await menu.innerText(), /Overview/);
     assert.equal(await page.getByRole("link", { name: "Contracts" }).isVisible(), false);
@@ -35,7 +42,7 @@ describe("the frame", { skip }, () => {
   });
 
   test("moves the focus and the title along, and has a way past the menu", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await open(browser, beside("admin"), "overview");
     await page.getByRole("heading", { name: "Overview" }).waitFor();
     await page.keyboard.press("Tab");
     await page.keyboard.press("Enter");
@@ -56,7 +63,7 @@ describe("the frame", { skip }, () => {
   });
 
   test("reads without the genesis, which can be large", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await open(browser, beside("admin"), "overview");
     let goOn;
     const held = new Promise((resolve) => (goOn = resolve));
     await page.route("**/v1/genesis", async (route) => {
@@ -73,7 +80,7 @@ describe("the frame", { skip }, () => {
   });
 
   test("leaves the node's connections to other windows while nobody sees it", async () => {
-    const page = await open(browser, directory, "policies");
+    const page = await open(browser, beside("admin"), "policies");
     const isProposals = (request) => new URL(request.url()).pathname === "/v1/proposals";
     const show = (isSeen) =>
       page.evaluate((isSeen) => {
@@ -98,8 +105,23 @@ describe("the frame", { skip }, () => {
     await shut(page);
   });
 
+  test("misses no change while it waits for the node's height", async () => {
+    const page = await open(browser, beside("admin"), "home");
+    await page.getByRole("heading", { name: "Home" }).waitFor();
+    const name = fresh("late");
+    let changes;
+    await page.route("**/v1/status", async (route) => {
+      // The record moves the change out of the blocks that the feed replays.
+      await (changes ??= setRecordType({ name, schema: {} }).then(commitRecord));
+      await route.continue();
+    });
+    await page.reload();
+    await page.getByRole("navigation").getByRole("link", { name }).waitFor();
+    await shut(page);
+  });
+
   test("stays when a screen fails", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await open(browser, beside("admin"), "overview");
     await page.route("**/v1/activity", (route) => route.fulfill({ json: { every_s: 30, samples: [null] } }));
     await page.reload();
     await page.getByText("This page cannot be shown").waitFor();

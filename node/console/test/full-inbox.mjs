@@ -50,7 +50,7 @@ function watch() {
 const browser = await launch();
 const page = await open(browser, beside("admin"), "inbox");
 // From here on the page is the one that the node holds, and the browser keeps it as it would.
-await page.unrouteAll({ behavior: "wait" });
+await page.context().unrouteAll({ behavior: "wait" });
 await page.addInitScript(watch);
 const address = page.url();
 const shownMs = await median(async () => {

@@ -9,8 +9,8 @@ import { join as joinPath } from "node:path";
 import { test } from "node:test";
 
 import { launch, openByLink, skip } from "./browser.mjs";
-import { button, confirm, deliver, device, heading, invite, putAway } from "./devices.mjs";
-import { ADMIN, DOOR, dissolve, found, place, port, until } from "./lone-node.mjs";
+import { button, confirm, deliver, device, heading, invite, closeDevices } from "./devices.mjs";
+import { ADMIN, SIGN_IN, removeNetwork, createNetwork, place, port, until } from "./single-node.mjs";
 import { ask } from "./requests.mjs";
 
 const issuer = `http://127.0.0.1:${port(5)}/realms/company`;
@@ -29,7 +29,7 @@ const realm = {
     {
       clientId: "console",
       secret,
-      redirectUris: [`${DOOR}/v1/sign-in/callback`],
+      redirectUris: [`${SIGN_IN}/v1/sign-in/callback`],
       attributes: { "pkce.code.challenge.method": "S256" },
     },
     { clientId: "robot", secret, serviceAccountsEnabled: true, protocolMappers: [forLedger] },
@@ -62,9 +62,9 @@ async function startKeycloak() {
 
 test("a person comes in by Keycloak, and a program by its token", { skip }, async (t) => {
   const [stop, browser] = await Promise.all([startKeycloak(), launch()]);
-  t.after(() => Promise.all([stop(), browser.close()]).finally(dissolve));
+  t.after(() => Promise.all([stop(), browser.close()]).finally(removeNetwork));
   await until("Keycloak answers", async () => (await ask(issuer)).status === 200, 300);
-  await found({ issuer, client: "console", secret, audience: "ledger", users: { [robot]: "trader" } });
+  await createNetwork({ issuer, client: "console", secret, audience: "ledger", users: { [robot]: "trader" } });
 
   const admin = await openByLink(browser, ADMIN);
   const page = await device(browser, await invite(admin, "clerk"));
@@ -82,13 +82,13 @@ test("a person comes in by Keycloak, and a program by its token", { skip }, asyn
   // Keycloak's session ends, too, so it asks for the password again.
   await button(page, "Sign out").click();
   await heading(page, "You are logged out").waitFor();
-  await page.goto(DOOR);
+  await page.goto(SIGN_IN);
   await signIn();
   await deliver(page, "clerk");
-  await putAway();
+  await closeDevices();
 
   const body = new URLSearchParams({ grant_type: "client_credentials", client_id: "robot", client_secret: secret });
   const given = await (await fetch(`${issuer}/protocol/openid-connect/token`, { method: "POST", body })).json();
-  const { json } = await ask(`${DOOR}/v1/me`, { headers: { authorization: `Bearer ${given.access_token}` } });
+  const { json } = await ask(`${SIGN_IN}/v1/me`, { headers: { authorization: `Bearer ${given.access_token}` } });
   assert.deepEqual(json.identity, { name: "trader", organisation: "Org01" });
 });

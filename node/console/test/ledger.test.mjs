@@ -11,31 +11,28 @@ import { pathToFileURL } from "node:url";
 import { Ledger, hide, readUser, verify } from "minidlt";
 
 import { violations } from "./axe.mjs";
-import { faultsOf, keyOf, launch, shut, open, skip } from "./browser.mjs";
-import { beside, directory } from "./people.mjs";
+import { faultsOf, keyOf, launch, open, skip } from "./browser.mjs";
+import { beside, directory, fresh, pagesOf, setRecordType, sign } from "./people.mjs";
 
 /** Tells the records of this run from those of others. */
 const run = crypto.randomUUID();
 
 describe("the console", { skip }, () => {
-  let browser, ledger;
+  let browser, people, ledger;
   /** The search for what this run submits. Other records may be too many to look through without an index. */
   let own;
   before(async () => {
     [browser, ledger] = await Promise.all([launch(), Ledger.open(directory)]);
+    people = pagesOf(browser);
     own = `ledger/from/${(await ledger.status()).height}/where/run/eq/${run}`;
   });
-  after(() => Promise.all([browser.close(), ledger.close()]));
+  after(() => people.leave().finally(() => Promise.all([browser.close(), ledger.close()])));
 
   /** Shows a screen, runs the test, and checks that the page had no errors. */
-  async function on(screen, use, { user = directory } = {}) {
-    const page = await open(browser, user, screen);
-    try {
-      await use(page);
-      assert.deepEqual(faultsOf(page), []);
-    } finally {
-      await shut(page);
-    }
+  async function on(screen, use, { user = "trader" } = {}) {
+    const page = await people.reset(user, screen);
+    await use(page);
+    assert.deepEqual(faultsOf(page), []);
   }
 
   const submit = async (record, options) => (await ledger.submit({ run, ...record }, options)).committed();
@@ -45,7 +42,7 @@ describe("the console", { skip }, () => {
   };
   /** Waits until the node of another user has a block. */
   async function reached(height, user) {
-    const other = await Ledger.open(user);
+    const other = await Ledger.open(beside(user));
     await blockAt(height, other);
     await other.close();
   }
@@ -170,7 +167,7 @@ describe("the console", { skip }, () => {
 
     test("goes on past an empty page", async () => {
       await submit({ paged: 1 });
-      await on("overview", async (page) => {
+      await on("search", async (page) => {
         let asked = 0;
         await page.route(/\/v1\/transactions\?.*paged/, async (route) => {
           const url = new URL(route.request().url());
@@ -196,7 +193,7 @@ describe("the console", { skip }, () => {
         fields: ["colour"],
       };
       const refuse = (route) => route.fulfill({ status: 409, json: problem });
-      await on("overview", async (page) => {
+      await on("search", async (page) => {
         await page.route(/\/v1\/transactions\?.*colour/, refuse);
         await page.evaluate(() => (location.hash = "#/ledger/where/colour/eq/red"));
         await page.getByText("without an index").waitFor();
@@ -274,7 +271,7 @@ describe("the console", { skip }, () => {
     test("waits for its receipt, and does not believe a damaged one", async () => {
       const { id } = await submit({ awaited: 1 });
       const problem = { type: "urn:minidlt:problem:receipt-not-ready", title: "Not yet", status: 409 };
-      await on("overview", async (page) => {
+      await on("search", async (page) => {
         let isReady = false;
         await page.route(`**/v1/transactions/${id}/receipt`, async (route) => {
           if (!isReady) return route.fulfill({ status: 409, json: problem });
@@ -291,14 +288,16 @@ describe("the console", { skip }, () => {
 
     test("follows a transaction into its block, also if blocks are faster than answers", async () => {
       const { id } = await submit({ pending: 1 });
-      await on("overview", async (page) => {
+      await on("search", async (page) => {
         let isPending = true;
         await page.route(`**/v1/transactions/${id}`, async (route) => {
           const response = await route.fetch();
           const { transaction } = await response.json();
           if (isPending) return route.fulfill({ response, json: { id, status: "pending", transaction } });
-          // Long enough for the page to see the block.
-          await Promise.all([submit({ faster: 1 }), page.waitForTimeout(1000)]);
+          // The menu shows that the page has seen more blocks.
+          const name = fresh("faster");
+          await setRecordType({ name, schema: {} });
+          await page.getByRole("navigation").getByRole("link", { name }).waitFor();
           return route.fulfill({ response });
         });
         await page.evaluate((id) => (location.hash = `#/transaction/${id}`), id);
@@ -311,7 +310,7 @@ describe("the console", { skip }, () => {
 
     test("says why it failed", async () => {
       const { id } = await submit({ failed: 1 });
-      await on("overview", async (page) => {
+      await on("search", async (page) => {
         await page.route(`**/v1/transactions/${id}`, async (route) => {
           const response = await route.fetch();
           const found = await response.json();
@@ -339,10 +338,9 @@ describe("the console", { skip }, () => {
   });
 
   describe("private record", async () => {
-    let id, holder;
-    before(async (context) => {
-      if ((await ledger.status()).rules.version < 2) return context.skip?.("the network has no private records yet");
-      holder = beside("admin-Org03");
+    const holder = "admin-Org03";
+    let id;
+    before(async () => {
       const attachments = [new File(["Invoice 17"], "invoice.txt")];
       ({ id } = await submit({ price: 27.18, buyer: "Northwind Bank" }, { privateTo: ["Org03"], attachments }));
     });
@@ -364,7 +362,7 @@ describe("the console", { skip }, () => {
     });
 
     test("is exported, also if the node left it out of what it found", async () => {
-      await on("overview", async (page) => {
+      await on("search", async (page) => {
         await page.route(/\/v1\/transactions\?/, async (route) => {
           const response = await route.fetch();
           const answer = await response.json();
@@ -381,7 +379,7 @@ describe("the console", { skip }, () => {
     });
 
     test("is not shown to others until it is shared", async () => {
-      const user = beside("admin-Org04");
+      const user = "admin-Org04";
       const others = async (page) => {
         await page.getByText("Org04 does not hold the private record").waitFor();
         assert.equal(await page.getByText("Northwind Bank").count(), 0);
@@ -390,8 +388,7 @@ describe("the console", { skip }, () => {
       await on(`transaction/${id}`, async (page) => {
         await page.getByLabel("Organisation").selectOption("Org04");
         await page.getByRole("button", { name: "Share" }).click();
-        await page.locator('dialog input[type="file"]').setInputFiles(await keyOf(directory));
-        await page.getByRole("button", { name: "Sign", exact: true }).click();
+        await sign(page, "trader");
         const told = await page.getByText(/^Share private record .* committed in block/).textContent();
         const shared = Number(/committed in block (\d+)/.exec(told)[1]);
         // The node of the others may be behind, and their page does not ask again.
@@ -417,21 +414,20 @@ describe("the console", { skip }, () => {
         await page.getByText("Forbidden.").waitFor();
         await page.getByRole("button", { name: "Destroy" }).waitFor();
       };
-      await on("overview", hidden, { user: beside("admin") });
+      await on("search", hidden, { user: "admin" });
     });
 
     test("is destroyed when an admin of each holder agrees", async () => {
       await on(`transaction/${id}`, async (page) => {
         await page.getByRole("button", { name: "Destroy" }).click();
-        await page.locator('dialog input[type="file"]').setInputFiles(await keyOf(directory));
-        await page.getByRole("button", { name: "Sign", exact: true }).click();
+        await sign(page, "trader");
         await page.getByText("as soon as everybody has signed").waitFor();
         const [, proposal] = /#\/inbox\/(.*)/.exec(await page.getByText("See who is missing").getAttribute("href"));
         const endorsers = await Promise.all(["admin", "admin-Org03"].map((name) => readUser(beside(name))));
         const signLate = async (inbox) => {
           await inbox.locator(`[data-id="${proposal}"]`).getByRole("button", { name: "Read and sign" }).click();
           const dialog = inbox.getByRole("dialog");
-          await dialog.locator('input[type="file"]').setInputFiles(await keyOf(holder));
+          await dialog.locator('input[type="file"]').setInputFiles(await keyOf(beside(holder)));
           const { height } = await (await ledger.send(await ledger.proposal(proposal), { endorsers })).committed();
           await reached(height, holder);
           await dialog.getByRole("button", { name: "Sign", exact: true }).click();

@@ -9,7 +9,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, afterEach, before, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
 
 import { Ledger } from "minidlt";
@@ -34,9 +34,8 @@ describe("members", { skip }, () => {
     people = pagesOf(browser);
     folder = await mkdtemp(join(tmpdir(), "minidlt-console-"));
   });
-  afterEach(() => people.leave());
   after(async () => {
-    await browser?.close();
+    await people.leave().finally(() => browser.close());
     await rm(folder, { recursive: true });
   });
 
@@ -256,9 +255,7 @@ describe("members", { skip }, () => {
     await there.getByText("withdrawn", { exact: true }).waitFor();
   });
 
-  test("the screens are accessible", async () => {
-    const screens = ["inbox", "users", "users/trader@Org01", "nodes", "nodes/node0@Org01", "organisations"];
-    for (const screen of screens) await people.assertAccessible("admin", screen);
+  test("the form for a new organisation is accessible", async () => {
     const page = await people.show("admin", "organisations");
     await page.getByRole("button", { name: "Add an organisation" }).click();
     await people.assertAccessible("admin", "organisations");

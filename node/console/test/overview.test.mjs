@@ -1,12 +1,11 @@
-// Looks at the overview as the user whose directory TEST_USER names, such as network/users/admin. If TEST_VICTIM is the
-// process id of another node of this network, that node is killed.
+// The overview. If TEST_VICTIM is the process id of another node of this network, that node is killed.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 
 import { violations } from "./axe.mjs";
-import { faultsOf, launch, shut, open, skip } from "./browser.mjs";
-import { directory } from "./people.mjs";
+import { faultsOf, launch, open, shut, skip } from "./browser.mjs";
+import { beside, pagesOf, rendered } from "./people.mjs";
 
 const { TEST_VICTIM: victim, TEST_WITHIN_MS: within = 3000 } = process.env;
 
@@ -14,16 +13,16 @@ const HOUR = 3_600_000;
 const WHY = "it cannot be reached: Connection refused (os error 111)";
 const lost = (peer) => Object.assign(peer, { state: "disconnected", height: null, last_error: WHY });
 
-/** Shows the overview of a node whose status is changed like this. */
+/** Changes the node's status like this, and waits until the page has received it. */
 async function showWith(page, change) {
   await page.route("**/v1/status", async (route) => {
-    const response = await route.fetch();
-    const status = await response.json();
+    const status = await (await route.fetch()).json();
     change(status);
-    await route.fulfill({ response, json: status });
+    await route.fulfill({ headers: { "x-changed": "yes" }, json: status });
   });
-  await page.reload();
+  await (await page.waitForResponse((response) => "x-changed" in response.headers())).finished();
   await page.getByText("this node, version").waitFor();
+  await rendered(page);
 }
 
 /** What the overview must say if the node's status is changed like this. */
@@ -88,69 +87,67 @@ const CASES = {
 };
 
 describe("the overview", { skip }, () => {
-  let browser;
-  before(async () => (browser = await launch()));
-  after(() => browser?.close());
+  let browser, people;
+  before(async () => {
+    browser = await launch();
+    people = pagesOf(browser);
+  });
+  after(() => people.leave().finally(() => browser.close()));
 
   for (const [name, { change, says, later }] of Object.entries(CASES)) {
-    test(`tells of ${name}`, async () => {
-      const page = await open(browser, directory, "overview");
-      if (later) await page.clock.install();
+    test(`reports ${name}`, async () => {
+      // A page cannot get its real clock back.
+      const page = await (later ? open(browser, beside("admin"), "overview") : people.reset("admin", "overview"));
       await showWith(page, change);
-      if (later) await page.clock.runFor(later);
+      if (later) await page.clock.setSystemTime(Date.now() + later);
       for (const text of says) await page.locator("main").getByText(text).first().waitFor();
       assert.deepEqual(await violations(page), []);
       assert.deepEqual(faultsOf(page), []);
-      await shut(page);
+      if (later) await shut(page);
     });
   }
 
   test("keeps its form on a phone when nodes are gone", async () => {
-    const page = await open(browser, directory, "overview", { viewport: { width: 390, height: 800 } });
+    const page = await people.reset("admin", "overview");
     await showWith(page, ({ peers }) => peers.slice(1).forEach(lost));
     await page.getByText("Show as a table").click();
     for (const width of [390, 1280]) {
       await page.setViewportSize({ width, height: 800 });
+      await rendered(page);
       const { height } = await page.getByRole("link", { name: "node3@Org04" }).boundingBox();
       assert.ok(height < 30, `at ${width} pixels, the name is ${height} high`);
       assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
     }
     assert.doesNotMatch(await page.locator("dl").innerText(), /·/);
-    await shut(page);
   });
 
   test("moves nothing while it loads", async () => {
-    const page = await open(browser, directory, "overview");
-    await page.addInitScript(() => {
-      globalThis.shifted = 0;
-      const add = (list) => list.getEntries().forEach(({ value }) => (globalThis.shifted += value));
-      new PerformanceObserver(add).observe({ type: "layout-shift", buffered: true });
-    });
-    await page.reload();
+    const page = await open(browser, beside("admin"), "overview");
     await page.getByText("this node, version").waitFor();
     await page.getByRole("img", { name: /^Transactions per second/ }).waitFor();
-    const shifted = await page.evaluate(
-      () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(() => resolve(globalThis.shifted), 100))),
-    );
+    await rendered(page);
+    const shifted = await page.evaluate(() => {
+      const observer = new PerformanceObserver(() => undefined);
+      observer.observe({ type: "layout-shift", buffered: true });
+      return observer.takeRecords().reduce((sum, { value }) => sum + value, 0);
+    });
     // Up to 0.1 is good, as browsers' makers count it. Charts without a place of their own moved 0.14.
     assert.ok(shifted < 0.1, `the layout shift is ${shifted}`);
     await shut(page);
   });
 
   test("has an admin sign the consent to newer rules", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await people.reset("admin", "overview");
     await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, known: 7, left_behind: [node] }));
     await page.getByRole("button", { name: "Propose version 7" }).click();
     const dialog = page.getByRole("dialog", { name: "Agree on version 7 of the rules" });
     await dialog.getByText("It would leave behind node0@Org01.").waitFor();
     await dialog.getByText("rules.7").first().waitFor();
-    await shut(page);
   });
 
   test("does not call old numbers current if the node refuses to tell new ones", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await open(browser, beside("admin"), "overview");
     await page.getByText(/^The network is running/).waitFor();
-    await page.clock.install();
     const json = {
       type: "urn:minidlt:problem:forbidden",
       title: "Forbidden",
@@ -159,16 +156,16 @@ describe("the overview", { skip }, () => {
     };
     const refused = page.waitForResponse((response) => response.status() === 403);
     await page.route("**/v1/status", (route) => route.fulfill({ status: 403, json }));
-    await page.clock.runFor(2_000);
     // The time without an answer begins with it.
-    await refused;
-    await page.clock.runFor(20_000);
+    await (await refused).finished();
+    await rendered(page);
+    await page.clock.setSystemTime(Date.now() + 20_000);
     await page.getByText(/^This node has not responded since .* Reason: you are suspended\.$/).first().waitFor(); // prettier-ignore
     await shut(page);
   });
 
   test("keeps what is being read when something else is to be signed", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await open(browser, beside("admin"), "overview");
     await showWith(page, ({ rules }) => Object.assign(rules, { version: 1, known: 7 }));
     let goOn;
     const held = new Promise((resolve) => (goOn = resolve));
@@ -187,25 +184,23 @@ describe("the overview", { skip }, () => {
     await dialog.waitFor();
     const answered = page.waitForResponse("**/v1/policies");
     goOn();
-    await answered;
-    // Long enough to draw another window.
-    await page.waitForTimeout(500);
+    await (await answered).finished();
+    await rendered(page);
     assert.equal(await dialog.count(), 1);
     await shut(page);
   });
 
   test("has the numbers of its charts as text", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await people.reset("admin", "overview");
     await page.getByRole("img", { name: /^Transactions per second since/ }).waitFor();
     await page.getByRole("img", { name: /^Time from the proposal of a block to its commit/ }).waitFor();
     await page.getByText("Show as a table").click();
     await page.getByRole("columnheader", { name: "99th percentile" }).waitFor();
     assert.match(await page.getByRole("region", { name: "Performance table" }).innerText(), /\d+ s/);
-    await shut(page);
   });
 
   test("says what to do when its own node is gone, and when it is back", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await people.reset("admin", "overview");
     await page.getByText(/^The network is running, and all/).waitFor();
     await page.route("**/v1/status", (route) => route.abort());
     await page.getByText(/^This node has not responded since .* The other nodes may still be running/).waitFor();
@@ -230,19 +225,17 @@ describe("the overview", { skip }, () => {
     await told;
     await page.getByRole("link", { name: "Overview" }).click();
     await page.getByText(/^The network is running/).waitFor();
-    await shut(page);
   });
 
   test("names another node of the organisation when its own one is gone", async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await people.reset("admin", "overview");
     await showWith(page, ({ peers }) => Object.assign(peers[2], { name: "node4", organisation: "Org01" }));
     await page.route("**/v1/status", (route) => route.abort());
     await page.getByText("Open the address of another node of your organisation: node4@Org01.").waitFor();
-    await shut(page);
   });
 
   test("names a node that is killed within three seconds", { skip: !victim && "TEST_VICTIM is not set" }, async () => {
-    const page = await open(browser, directory, "overview");
+    const page = await people.reset("admin", "overview");
     await page.getByText(/^The network is running, and all/).waitFor();
     process.kill(Number(victim), "SIGKILL");
     const summary = page.getByText(/has not been connected since/);
@@ -250,6 +243,5 @@ describe("the overview", { skip }, () => {
     const { peers } = await page.evaluate(async () => (await fetch("/v1/status")).json());
     const [{ name, organisation }] = peers.filter(({ state }) => state !== "connected");
     assert.ok((await summary.innerText()).includes(`${name}@${organisation}`));
-    await shut(page);
   });
 });

@@ -14,8 +14,9 @@ if (!directory) throw new Error("TEST_USER must name the directory of a user, su
 /** The directory of another user of this network, such as `admin`. */
 export const beside = (name) => join(directory, "..", name);
 
+let serial = Date.now();
 /** A name that the network has not seen. */
-export const fresh = (name) => `${name}-${Date.now().toString(36)}`;
+export const fresh = (name) => `${name}-${(serial++).toString(36)}`;
 
 /** Has the admins set a record type. When this returns, nodes show it. */
 export async function setRecordType(set) {
@@ -78,6 +79,10 @@ function goTo(hash) {
   });
 }
 
+/** Waits until the page has drawn all that it has received. */
+export const rendered = (page) =>
+  page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
+
 /** The pages of people, one for each. */
 export function pagesOf(browser) {
   const pages = new Map();
@@ -88,6 +93,16 @@ export function pagesOf(browser) {
     const page = pages.get(name);
     await page.evaluate(goTo, `#/${screen}`);
     return page;
+  }
+
+  /** The same, without the mocks, the window size or the input that an earlier test left. */
+  async function reset(name, screen) {
+    if (pages.has(name)) {
+      await pages.get(name).unrouteAll({ behavior: "ignoreErrors" });
+      await pages.get(name).setViewportSize({ width: 1280, height: 720 });
+      await show(name, "search");
+    }
+    return show(name, screen);
   }
 
   /** Opens the proposal that waits for somebody under this title, and returns it. */
@@ -127,5 +142,5 @@ export function pagesOf(browser) {
     for (const [name, page] of left) assert.deepEqual(faultsOf(page), [], name);
   }
 
-  return { show, read, signInInbox, assertAccessible, leave };
+  return { show, reset, read, signInInbox, assertAccessible, leave };
 }

@@ -10,14 +10,14 @@ import { Ledger } from "minidlt";
 
 import { launch, openByLink, shut, skip } from "./browser.mjs";
 import { drop, sheetOf, startDemo, stopDemo, userOf } from "./demo.mjs";
-import { assertFaultless, button } from "./devices.mjs";
+import { assertNoErrors, button } from "./devices.mjs";
 import { part } from "./people.mjs";
 
 const output = process.env.TEST_PICTURES;
 const manual = new URL("../../docs/", import.meta.url);
 
 /** Adds to the demo's records a correction, a receipt, and what waits for the mill. */
-async function furnish() {
+async function seed() {
   const [farm, mill, bakery] = await Promise.all(
     ["farmer", "miller", "baker"].map((name) => Ledger.open(userOf(name))),
   );
@@ -37,7 +37,7 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
   let browser;
   before(async () => {
     [browser] = await Promise.all([launch(), startDemo()]);
-    await furnish();
+    await seed();
   });
   after(() => Promise.all([browser?.close(), stopDemo()]));
 
@@ -48,7 +48,7 @@ describe("the pictures of the manual", { skip: skip || (!output && "TEST_PICTURE
       await page.waitForFunction(() => !document.querySelector(".loading"));
       await page.mouse.move(0, 0);
       await page.screenshot({ path: join(output, `${name}.png`) });
-      assertFaultless(page);
+      assertNoErrors(page);
       await shut(page);
     });
 

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 
 import Provider from "oidc-provider";
 
-import { DOOR, port } from "./lone-node.mjs";
+import { SIGN_IN, port } from "./single-node.mjs";
 import { ask } from "./requests.mjs";
 
 export const SETTINGS = {
@@ -60,7 +60,7 @@ export class Company {
     const api = { scope: "", audience, accessTokenFormat: "jwt" };
     this.#provider = new Provider(issuer, {
       clients: [
-        { client_id: client, client_secret: secret, redirect_uris: [`${DOOR}/v1/sign-in/callback`] },
+        { client_id: client, client_secret: secret, redirect_uris: [`${SIGN_IN}/v1/sign-in/callback`] },
         { client_id: "robot", client_secret: secret, grant_types: ["client_credentials"], response_types: [] },
       ],
       jwks: { keys: [{ ...this.key.privateKey.export({ format: "jwk" }), kid: this.key.kid }] },
@@ -98,7 +98,7 @@ export class Company {
     const answer = await fetch(`${SETTINGS.issuer}/token`, {
       method: "POST",
       headers: { authorization: `Basic ${btoa(`robot:${SETTINGS.secret}`)}` },
-      body: new URLSearchParams({ grant_type: "client_credentials", resource: DOOR }),
+      body: new URLSearchParams({ grant_type: "client_credentials", resource: SIGN_IN }),
     });
     return (await answer.json()).access_token;
   }
@@ -120,8 +120,8 @@ export class Company {
 export async function wayBack(account) {
   const cookies = new Map();
   const cookie = () => [...cookies].map((pair) => pair.join("=")).join("; ");
-  let url = `${DOOR}/v1/sign-in/provider`;
-  while (!url.startsWith(`${DOOR}/v1/sign-in/callback`)) {
+  let url = `${SIGN_IN}/v1/sign-in/provider`;
+  while (!url.startsWith(`${SIGN_IN}/v1/sign-in/callback`)) {
     const query = url.includes("/interaction/") ? `?account=${account}` : "";
     const { headers, text } = await ask(url + query, { headers: { cookie: cookie() } });
     if (!headers.location) throw new Error(`${url} leads nowhere: ${text}`);

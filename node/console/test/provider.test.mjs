@@ -8,7 +8,7 @@ import { Draft, Ledger, parseKey, readUser } from "minidlt";
 
 import { launch, openByLink, skip } from "./browser.mjs";
 import {
-  assertFaultless,
+  assertNoErrors,
   button,
   confirm,
   deliver,
@@ -17,12 +17,24 @@ import {
   heading,
   invite,
   isIn,
-  putAway,
+  closeDevices,
   signDialog,
   storedKeys,
   wipe,
 } from "./devices.mjs";
-import { ADMIN, API, DOOR, TRADER, change, dissolve, found, log, restart, setStanding, until } from "./lone-node.mjs";
+import {
+  ADMIN,
+  API,
+  SIGN_IN,
+  TRADER,
+  change,
+  removeNetwork,
+  createNetwork,
+  log,
+  restart,
+  setUserStatus,
+  until,
+} from "./single-node.mjs";
 import { look } from "./people.mjs";
 import { Company, PUBLISHED_ISSUER, SETTINGS, newKey, tokenOf, wayBack } from "./provider.mjs";
 import { ask } from "./requests.mjs";
@@ -31,14 +43,14 @@ const HEADER = "minidlt-confirmation";
 const BY_PROVIDER = "Use your company’s account";
 
 const bearing = (token, more) => ({ authorization: `Bearer ${token}`, ...more });
-const me = (token) => ask(`${DOOR}/v1/me`, { headers: bearing(token) });
+const me = (token) => ask(`${SIGN_IN}/v1/me`, { headers: bearing(token) });
 const signingKey = () => parseKey(generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" }));
 const now = () => Math.floor(Date.now() / 1000);
 const claimsOf = (sub) => ({ iss: SETTINGS.issuer, aud: SETTINGS.audience, sub, iat: now(), exp: now() + 600 });
 
 /** The header by which a key confirms a request of the admin. */
 async function confirmation(key, request) {
-  const { network, challenge } = (await ask(`${DOOR}/v1/sign-in`)).json;
+  const { network, challenge } = (await ask(`${SIGN_IN}/v1/sign-in`)).json;
   const text = `admin@Org01\n${challenge}\n${request}`;
   const between = Buffer.from(network + text.length.toString(16).padStart(16, "0"), "hex");
   const signature = await key.sign(Buffer.concat([Buffer.from("minidlt/request/v1\0"), between, Buffer.from(text)]));
@@ -53,7 +65,7 @@ async function cookieBy({ url, cookie }) {
 
 /** The same, and returns who has signed in by that. */
 async function comeBack(way) {
-  return (await ask(`${DOOR}/v1/sign-in`, { headers: { cookie: await cookieBy(way) } })).json.session?.user.name;
+  return (await ask(`${SIGN_IN}/v1/sign-in`, { headers: { cookie: await cookieBy(way) } })).json.session?.user.name;
 }
 
 describe("the company's provider", { skip }, () => {
@@ -61,17 +73,17 @@ describe("the company's provider", { skip }, () => {
   let browser, admin;
   before(async () => {
     await company.start();
-    [browser] = await Promise.all([launch(), found(SETTINGS)]);
+    [browser] = await Promise.all([launch(), createNetwork(SETTINGS)]);
     admin = await openByLink(browser, ADMIN, "users");
   });
   afterEach(async () => {
     company.forge = company.intercept = undefined;
-    await putAway();
+    await closeDevices();
   });
   after(async () => {
     company.stop();
-    await Promise.all([browser.close(), dissolve()]);
-    assertFaultless(admin);
+    await Promise.all([browser.close(), removeNetwork()]);
+    assertNoErrors(admin);
   });
 
   async function signIn(page, account) {
@@ -84,7 +96,7 @@ describe("the company's provider", { skip }, () => {
   async function leaveProvider(page) {
     await button(page, "Leave").click();
     await heading(page, "Goodbye").waitFor();
-    await page.goto(DOOR);
+    await page.goto(SIGN_IN);
   }
 
   /** Makers of tokens that are wrong in one way each. */
@@ -112,9 +124,9 @@ describe("the company's provider", { skip }, () => {
     assert.deepEqual(await storedKeys(page), []);
 
     await wipe(page);
-    await page.goto(`${DOOR}/#/policies`);
+    await page.goto(`${SIGN_IN}/#/policies`);
     await button(page, BY_PROVIDER).waitFor();
-    await look(page, "door-provider");
+    await look(page, "sign-in-provider");
     page.touches = 0;
     await signIn(page, "4711");
     await heading(page, "Policies").waitFor();
@@ -127,7 +139,7 @@ describe("the company's provider", { skip }, () => {
     const headers = { cookie: await cookieBy(await wayBack("boss")), ...(await confirmation(key, "POST /v1/logins")) };
     const { public_key } = (await ask(`${API}/v1/me`, { as: ADMIN })).json.user;
     const body = { public_key, sealed_key: "any", sealed_by: passkey, device: "any" };
-    assert.match((await ask(`${DOOR}/v1/logins`, { body, headers })).json.detail, /^sealed_by: name one/);
+    assert.match((await ask(`${SIGN_IN}/v1/logins`, { body, headers })).json.detail, /^sealed_by: name one/);
   });
 
   test("without a passkey the key is kept unreadable, and signing out can leave neither key nor session", async () => {
@@ -162,7 +174,7 @@ describe("the company's provider", { skip }, () => {
   });
 
   test("whom the node does not know, or has suspended, is told so", async () => {
-    const page = await device(browser, DOOR);
+    const page = await device(browser, SIGN_IN);
     await signIn(page, "nobody");
     await page
       .getByRole("status")
@@ -180,13 +192,13 @@ describe("the company's provider", { skip }, () => {
     await isIn(page, "trader");
     const token = await company.accessToken();
     assert.equal((await me(token)).json.identity.name, "trader");
-    await setStanding("trader", "suspended");
+    await setUserStatus("trader", "suspended");
     assert.equal((await me(token)).status, 403);
     await page
       .getByRole("status")
       .getByText(/suspended/)
       .waitFor();
-    await setStanding("trader", "active");
+    await setUserStatus("trader", "active");
   });
 
   test("whoever captures it reads, and changes nothing", async () => {
@@ -207,19 +219,19 @@ describe("the company's provider", { skip }, () => {
       ["POST", `/v1/proposals/${id}/withdraw`],
     ]) {
       for (const more of [{}, await confirmation(key, `${method} ${path}`)]) {
-        const { kind } = await ask(DOOR + path, { method, body, headers: { ...byCookie, ...more } });
+        const { kind } = await ask(SIGN_IN + path, { method, body, headers: { ...byCookie, ...more } });
         assert.equal(kind, "confirmation-required", path);
       }
     }
     const owner = await readUser(ADMIN);
     const headers = bearing(token, await confirmation(owner.key, "POST /v1/sign-in-links"));
-    assert.equal((await ask(`${DOOR}/v1/sign-in-links`, { body: {}, headers })).status, 200);
+    assert.equal((await ask(`${SIGN_IN}/v1/sign-in-links`, { body: {}, headers })).status, 200);
     const change_user = { user: "admin@Org01", revision: 0, public_key: key.publicKey };
     const draft = await Draft.sign({ ...owner, key }, { change: { change_user } });
     const { body, signature } = JSON.parse(draft.text);
-    const forged = await ask(`${DOOR}/v1/transactions`, { body: { body, signature }, headers: bearing(token) });
+    const forged = await ask(`${SIGN_IN}/v1/transactions`, { body: { body, signature }, headers: bearing(token) });
     assert.equal(forged.kind, "bad-signature");
-    assert.equal((await ask(`${DOOR}/v1/admin/stop`, { method: "POST", headers: bearing(token) })).status, 403);
+    assert.equal((await ask(`${SIGN_IN}/v1/admin/stop`, { method: "POST", headers: bearing(token) })).status, 403);
 
     // With the key, the console can.
     await goTo(admin, `inbox/${id}`);
@@ -234,7 +246,8 @@ describe("the company's provider", { skip }, () => {
     const add = async (...keys) => {
       const all = await Promise.all(keys.map((key) => confirmation(key, "POST /v1/logins")));
       const headers = { cookie, [HEADER]: all.map((one) => one[HEADER]).join() };
-      return (await ask(`${DOOR}/v1/logins`, { body: { public_key: next.publicKey, device: "any" }, headers })).status;
+      return (await ask(`${SIGN_IN}/v1/logins`, { body: { public_key: next.publicKey, device: "any" }, headers }))
+        .status;
     };
     assert.deepEqual(
       [await add(own), await add(own, own), await add(next, next), await add(own, next)],
@@ -252,7 +265,7 @@ describe("the company's provider", { skip }, () => {
       assert.equal(await comeBack(await wayBack("robot")), undefined, fault);
     }
     company.forge = (claims) => tokenOf({ ...claims, nonce: "of another sign-in" }, company.key);
-    const page = await device(browser, DOOR);
+    const page = await device(browser, SIGN_IN);
     await signIn(page, "robot");
     await page.getByText(/again/).first().waitFor();
     await look(page, "refused-token");
@@ -277,7 +290,9 @@ describe("the company's provider", { skip }, () => {
   test("the ID token in the address for signing out is bounded, and is no bearer token", async () => {
     const hintWith = async (more) => {
       company.forge = (claims) => tokenOf({ ...claims, ...more }, company.key);
-      const { json } = await ask(`${DOOR}/v1/sign-in`, { headers: { cookie: await cookieBy(await wayBack("robot")) } });
+      const { json } = await ask(`${SIGN_IN}/v1/sign-in`, {
+        headers: { cookie: await cookieBy(await wayBack("robot")) },
+      });
       return new URL(json.sign_out_url).searchParams.get("id_token_hint");
     };
     const { status, json } = await me(
@@ -327,14 +342,14 @@ describe("the company's provider", { skip }, () => {
     let isOver = false;
     const waiting = comeBack(way).finally(() => (isOver = true));
     await asked;
-    const [{ status }] = await Promise.all([ask(`${DOOR}/v1/sign-in`), works()]);
+    const [{ status }] = await Promise.all([ask(`${SIGN_IN}/v1/sign-in`), works()]);
     assert.deepEqual([status, isOver], [200, false]);
     assert.equal(await waiting, undefined);
 
     company.intercept = (request) => request.destroy();
     await restart();
     await works();
-    const page = await device(browser, DOOR);
+    const page = await device(browser, SIGN_IN);
     await button(page, BY_PROVIDER).click();
     await page
       .getByText(/provider/)

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 
 import { Ledger, edits, verifyRecord } from "minidlt";
 
-import { launch, skip } from "./browser.mjs";
+import { launch, skip, unlessLong } from "./browser.mjs";
 import { beside, fresh, look, pagesOf, part, sign, spread } from "./people.mjs";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -44,8 +44,8 @@ describe("the pages of records", { skip }, () => {
   });
 
   async function search(name, text) {
-    const page = await people.show(name, "policies");
-    await heading(page, "Policies");
+    const page = await people.show(name, "search");
+    await heading(page, "Search");
     await page.keyboard.press("/");
     await page.keyboard.insertText(text);
     await page.keyboard.press("Enter");
@@ -197,12 +197,12 @@ describe("the pages of records", { skip }, () => {
     assert.match(await part(page, "Links").innerText(), /Private records are not followed/);
   });
 
-  test("300 linked records stand in groups, also on a phone, and the words name all", async () => {
-    const root = fresh("G");
-    const numbers = Array.from({ length: 150 }, (_, at) => `${root}.${at}`);
+  test("many linked records are grouped, also on a phone, and the words name all", async () => {
+    const [root, last] = [fresh("G"), unlessLong ? 14 : 149];
+    const numbers = Array.from({ length: last + 1 }, (_, at) => `${root}.${at}`);
     const made = numbers.map((number) => edits.create("lot", lot(number, { made_from: [root] })));
     await mill.revise([edits.create("lot", lot(root)), ...made]);
-    const to = (at) => (at === 149 ? "Shop" : "Farm");
+    const to = (at) => (at === last ? "Shop" : "Farm");
     await mill.records("shipment").load(numbers.map((number, at) => shipment(number, "Mill", to(at), [number])));
     const page = await people.show("miller", `record/lot/${root}`);
     await part(page, "Where it went").getByRole("definition").last().getByRole("link").first().waitFor();
@@ -211,19 +211,19 @@ describe("the pages of records", { skip }, () => {
       "Mill",
       "Shop",
     ]);
-    await page.getByRole("button", { name: "Shipment, 149 records, To: Farm" }).press("Enter");
-    await part(page, "Records in the group").getByText("1 to 10 of 149").waitFor();
+    await page.getByRole("button", { name: `Shipment, ${last} records, To: Farm` }).press("Enter");
+    await part(page, "Records in the group").getByText(`1 to 10 of ${last}`).waitFor();
     await look(page, "record-many");
     const size = page.viewportSize();
     await page.setViewportSize({ width: 390, height: 800 });
     await page.getByText("Rows with more than 3 are").waitFor();
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
-    await page.getByRole("link", { name: `Shipment, ${root}.149, To: Shop` }).click();
-    await heading(page, `Shipment ${root}.149`);
+    await page.getByRole("link", { name: `Shipment, ${root}.${last}, To: Shop` }).click();
+    await heading(page, `Shipment ${root}.${last}`);
     await page.setViewportSize(size);
   });
 
-  test("the search finds beginnings of keys, values, names and ids, and looks further on request", async () => {
+  test("the search finds beginnings of keys, values, names and ids", async () => {
     const page = await search("miller", "L-004");
     await part(page, "By key").getByRole("link", { name: "Lot L-0049" }).waitFor();
     await search("miller", "rye FLOUR");
@@ -253,7 +253,10 @@ describe("the pages of records", { skip }, () => {
       await page.waitForURL(new RegExp(`#/${place}$`));
     }
     await mill.withdraw(id);
+  });
 
+  test("the search reads further on request", { skip: unlessLong }, async () => {
+    const page = await people.show("miller", "search");
     // The last of 1,001 is beyond what the page reads at first.
     const [start, product, kg] = [fresh("Z"), fresh("spelt"), Date.now()];
     const filler = Array.from({ length: 1000 }, (_, at) => lot(`${start}.${at}`));

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { after, afterEach, before, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { Ledger } from "minidlt";
@@ -21,8 +21,7 @@ describe("rules", { skip }, () => {
     browser = await launch();
     people = pagesOf(browser);
   });
-  afterEach(() => people.leave());
-  after(() => browser?.close());
+  after(() => people.leave().finally(() => browser.close()));
 
   test("a policy is built part by part, and signed by others", async () => {
     const name = fresh("deliveries");
@@ -237,10 +236,7 @@ describe("rules", { skip }, () => {
     await page.getByRole("region", { name: "Contract", exact: true }).getByText("active").waitFor();
   });
 
-  test("the screens are accessible", async () => {
-    for (const screen of ["policies", "policies/orderers", "record-types", "contracts"]) {
-      await people.assertAccessible("admin", screen);
-    }
+  test("the policy builder is accessible", async () => {
     const page = await people.show("admin", "policies/orderers");
     await page.getByRole("button", { name: "Change" }).click();
     await page.getByLabel("Required signers").selectOption("All of these");

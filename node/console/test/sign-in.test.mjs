@@ -9,7 +9,7 @@ import { after, afterEach, before, describe, test } from "node:test";
 import { faultsOf, launch, open, openBeside, openByLink, shut, skip } from "./browser.mjs";
 import {
   assertDelivered,
-  assertFaultless,
+  assertNoErrors,
   button,
   confirm,
   deliver,
@@ -19,10 +19,10 @@ import {
   invite,
   isIn,
   join,
-  lastingDevice,
+  persistentDevice,
   linkOn,
   prepareDelivery,
-  putAway,
+  closeDevices,
   restartBrowser,
   signDialog,
   storedKeys,
@@ -31,16 +31,16 @@ import {
 import {
   ADMIN,
   API,
-  DOOR,
+  SIGN_IN,
   TRADER,
   configure,
-  dissolve,
-  found,
+  removeNetwork,
+  createNetwork,
   minidlt,
   port,
   restart,
-  setStanding,
-} from "./lone-node.mjs";
+  setUserStatus,
+} from "./single-node.mjs";
 
 import { look } from "./people.mjs";
 import { ask, linkFor } from "./requests.mjs";
@@ -55,13 +55,13 @@ const cookieOf = async (page) =>
 describe("signing in", { skip }, () => {
   let browser, admin;
   before(async () => {
-    [browser] = await Promise.all([launch(), found()]);
+    [browser] = await Promise.all([launch(), createNetwork()]);
     admin = await openByLink(browser, ADMIN, "users");
   });
-  afterEach(putAway);
+  afterEach(closeDevices);
   after(async () => {
-    await Promise.all([browser.close(), dissolve()]);
-    assertFaultless(admin);
+    await Promise.all([browser.close(), removeNetwork()]);
+    assertNoErrors(admin);
   });
 
   async function newcomer(name, options) {
@@ -82,7 +82,7 @@ describe("signing in", { skip }, () => {
     const began = Date.now();
     const page = await device(browser, link);
     await page.getByText(`admin@Org01 invites you to work on the ledger as clerk@Org01 (${MARKUP})`).waitFor();
-    assert.equal(page.url(), `${DOOR}/#/`);
+    assert.equal(page.url(), `${SIGN_IN}/#/`);
     await page.evaluate(() => {
       globalThis.clicks = 0;
       addEventListener("pointerdown", () => globalThis.clicks++, true);
@@ -129,7 +129,7 @@ describe("signing in", { skip }, () => {
         return { prf: { results: { first: [...new Uint8Array(first)] } } };
       };
     });
-    await look(page, "door");
+    await look(page, "sign-in");
     page.touches = 0;
     await button(page, BY_PASSKEY).click();
     await deliver(page, "clerk");
@@ -138,13 +138,13 @@ describe("signing in", { skip }, () => {
     await page.goto(link);
     await button(page, "Continue as clerk@Org01").waitFor();
     assert.equal(
-      (await ask(`${DOOR}/v1/sign-in/invitation`, { body: { token: link.split("/").at(-1) } })).kind,
+      (await ask(`${SIGN_IN}/v1/sign-in/invitation`, { body: { token: link.split("/").at(-1) } })).kind,
       "sign-in-refused",
     );
   });
 
   test("without PRF the key stays unreadable, signs after a restart, and is replaced for a second device", async () => {
-    const first = await lastingDevice(await invite(admin, "packer"));
+    const first = await persistentDevice(await invite(admin, "packer"));
     await join(admin, first, "packer");
     assert.deepEqual(await storedKeys(first), ["unreadable"]);
     const page = await restartBrowser(first);
@@ -168,7 +168,7 @@ describe("signing in", { skip }, () => {
     const link = await linkOn(page);
     const second = await device(browser, link);
     await button(second, "Create a passkey").waitFor();
-    assert.deepEqual([second.url(), await storedKeys(second)], [`${DOOR}/#/`, ["unreadable"]]);
+    assert.deepEqual([second.url(), await storedKeys(second)], [`${SIGN_IN}/#/`, ["unreadable"]]);
     await look(second, "offer");
     await button(second, "Create a passkey").click();
     await second.getByText("This device now has a passkey.").waitFor();
@@ -212,10 +212,10 @@ describe("signing in", { skip }, () => {
     const page = await device(browser, link);
     await join(admin, page, "buyer");
     await deliver(page, "buyer");
-    const refused = lost.waitForResponse(`${DOOR}/v1/sign-in/passkey`);
+    const refused = lost.waitForResponse(`${SIGN_IN}/v1/sign-in/passkey`);
     await button(lost, BY_PASSKEY).click();
     await refused;
-    assert.notEqual((await ask(`${DOOR}/v1/me`, { headers: { cookie: await cookieOf(lost) } })).status, 200);
+    assert.notEqual((await ask(`${SIGN_IN}/v1/me`, { headers: { cookie: await cookieOf(lost) } })).status, 200);
   });
 
   test("neither somebody's link nor an invitation takes anything from who is in", async () => {
@@ -259,7 +259,7 @@ describe("signing in", { skip }, () => {
     const page = await device(browser, await invite(admin, "stranger"));
     await button(page, "Accept the invitation").click();
     await heading(page, "Almost there").waitFor();
-    assert.equal((await ask(`${DOOR}/v1/status`, { headers: { cookie: await cookieOf(page) } })).status, 401);
+    assert.equal((await ask(`${SIGN_IN}/v1/status`, { headers: { cookie: await cookieOf(page) } })).status, 401);
     await button(admin, "Withdraw the invitation of stranger").click();
     await page.getByText("Your invitation was withdrawn").waitFor();
     await button(page, BY_PASSKEY).click();
@@ -297,8 +297,8 @@ describe("signing in", { skip }, () => {
     const stream = await opening;
     const closing = stream.waitForEvent("close");
     // A stream that broke may ask for this before it goes on.
-    await page.route(`${DOOR}/v1/status`, (route) => stream.isClosed() && route.continue());
-    await setStanding("temp", "suspended");
+    await page.route(`${SIGN_IN}/v1/status`, (route) => stream.isClosed() && route.continue());
+    await setUserStatus("temp", "suspended");
     const began = Date.now();
     await Promise.all([
       closing,
@@ -308,11 +308,11 @@ describe("signing in", { skip }, () => {
         .waitFor(),
       heading(page, "Sign in").waitFor(),
     ]);
-    t.diagnostic(`at the door after ${Date.now() - began} ms`);
-    assert.equal((await ask(`${DOOR}/v1/me`, { headers: { cookie: await cookieOf(page) } })).status, 403);
+    t.diagnostic(`signed out after ${Date.now() - began} ms`);
+    assert.equal((await ask(`${SIGN_IN}/v1/me`, { headers: { cookie: await cookieOf(page) } })).status, 403);
     await look(page, "suspended");
-    await setStanding("temp", "active");
-    assert.equal((await ask(`${DOOR}/v1/me`, { headers: { cookie: await cookieOf(page) } })).status, 401);
+    await setUserStatus("temp", "active");
+    assert.equal((await ask(`${SIGN_IN}/v1/me`, { headers: { cookie: await cookieOf(page) } })).status, 401);
     await button(page, BY_PASSKEY).click();
     await heading(page, "Policies").waitFor();
   });
@@ -344,18 +344,18 @@ describe("signing in", { skip }, () => {
     await goTo(admin, "operation");
     await admin.getByText("Administering a node requires a client certificate.").waitFor();
     assert.equal(await admin.getByRole("link", { name: "Maintenance" }).count(), 0);
-    const headers = { cookie: await cookieOf(admin), origin: DOOR };
+    const headers = { cookie: await cookieOf(admin), origin: SIGN_IN };
     for (const [method, path] of [
       ["GET", "log-level"],
       ["POST", "verify"],
       ["POST", "stop"],
     ]) {
-      const { status, text } = await ask(`${DOOR}/v1/admin/${path}`, { method, headers });
+      const { status, text } = await ask(`${SIGN_IN}/v1/admin/${path}`, { method, headers });
       assert.deepEqual([status, /certificate/.test(text)], [403, true], path);
     }
     assert.equal((await ask(`${API}/v1/admin/log-level`, { as: ADMIN })).status, 200);
     const certified = await open(browser, ADMIN, "users");
-    assert.ok((await invite(certified, "porter")).startsWith(`${DOOR}/#/invitation/`));
+    assert.ok((await invite(certified, "porter")).startsWith(`${SIGN_IN}/#/invitation/`));
     assert.deepEqual([await button(certified, "Sign out").count(), faultsOf(certified)], [0, []]);
     await shut(certified);
   });
@@ -374,8 +374,8 @@ describe("signing in", { skip }, () => {
       ["sign-in/passkey", /sign-in-refused/],
       ["sign-in-links", /confirmation-required/],
     ]) {
-      const request = sent.find((request) => request.url() === `${DOOR}/v1/${path}`);
-      const headers = { ...request.headers(), cookie: await cookieOf(page), origin: DOOR };
+      const request = sent.find((request) => request.url() === `${SIGN_IN}/v1/${path}`);
+      const headers = { ...request.headers(), cookie: await cookieOf(page), origin: SIGN_IN };
       const again = await ask(request.url(), { headers, body: request.postDataJSON() });
       assert.match(again.kind ?? again.text, kinds, path);
       assert.equal(again.headers["set-cookie"], undefined, path);
@@ -391,22 +391,24 @@ describe("signing in", { skip }, () => {
     t.after(() => foreign.close());
     const page = await admin.context().newPage();
     await page.goto(`http://localhost:${port(6)}`);
-    const got = await page.evaluate(async (door) => {
-      const read = await fetch(`${door}/v1/me`, { credentials: "include" }).then(
+    const got = await page.evaluate(async (origin) => {
+      const read = await fetch(`${origin}/v1/me`, { credentials: "include" }).then(
         () => "read",
         () => "refused",
       );
-      await fetch(`${door}/v1/sign-in/end`, { method: "POST", credentials: "include", mode: "no-cors" }).catch(() => 0);
-      const socket = new WebSocket(`${door.replace("http", "ws")}/v1/events`);
+      await fetch(`${origin}/v1/sign-in/end`, { method: "POST", credentials: "include", mode: "no-cors" }).catch(
+        () => 0,
+      );
+      const socket = new WebSocket(`${origin.replace("http", "ws")}/v1/events`);
       const stream = await new Promise((resolve) => (socket.onopen = socket.onerror = ({ type }) => resolve(type)));
       return [read, stream];
-    }, DOOR);
+    }, SIGN_IN);
     await page.close();
     assert.deepEqual(got, ["refused", "error"]);
     const cookie = await cookieOf(admin);
-    assert.equal((await ask(`${DOOR}/v1/me`, { headers: { cookie } })).status, 200);
+    assert.equal((await ask(`${SIGN_IN}/v1/me`, { headers: { cookie } })).status, 200);
     for (const path of ["/", "/v1/me", "/v1/sign-in"]) {
-      const { status } = await ask(`${DOOR}${path}`, { headers: { cookie, host: `rebound.example:${port(3)}` } });
+      const { status } = await ask(`${SIGN_IN}${path}`, { headers: { cookie, host: `rebound.example:${port(3)}` } });
       assert.ok(status >= 400 && status < 500, `${path}: ${status}`);
     }
   });
@@ -417,7 +419,7 @@ describe("signing in", { skip }, () => {
     await page.getByText("Your session has ended.").waitFor();
     for (const fault of ["isBadUV", "isBogusSignature"]) {
       await page.authenticator("setResponseOverrideBits", { [fault]: true });
-      const answer = page.waitForResponse(`${DOOR}/v1/sign-in/passkey`);
+      const answer = page.waitForResponse(`${SIGN_IN}/v1/sign-in/passkey`);
       await button(page, BY_PASSKEY).click();
       assert.match(await (await answer).text(), /sign-in-refused/, fault);
     }

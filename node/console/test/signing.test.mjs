@@ -8,7 +8,7 @@ import { readFile } from "node:fs/promises";
 
 import { Draft, Ledger, parseKey, readUser } from "minidlt";
 
-import { faultsOf, keyOf, launch, shut, open, skip } from "./browser.mjs";
+import { faultsOf, keyOf, launch, open, shut, skip, unlessLong } from "./browser.mjs";
 import { beside, directory, part, setRecordType, unfold } from "./people.mjs";
 
 /** Has a user's key replace itself by another one. */
@@ -22,11 +22,10 @@ async function replaceKey(user, publicKey) {
 }
 
 describe("signing", { skip }, () => {
-  let browser, ledger, hasNewRules;
+  let browser, ledger;
   before(async () => {
     browser = await launch();
     ledger = await Ledger.open(directory);
-    hasNewRules = (await ledger.status()).rules.version > 1;
   });
   after(async () => {
     await browser?.close();
@@ -99,7 +98,7 @@ describe("signing", { skip }, () => {
     await shut(page);
   });
 
-  test("an inbox shows records as tables, and tells what cannot be signed any more", async () => {
+  test("an inbox shows records as tables, and tells what cannot be signed any more", { skip: unlessLong }, async () => {
     const user = beside("admin-Org02");
     const type = (await ledger.entries("record-types")).find(({ name }) => name.startsWith("deal-")).name;
     const contents = Array.from({ length: 300 }, (_, lot) => ({ lot }));
@@ -119,8 +118,7 @@ describe("signing", { skip }, () => {
     await page.locator("article").getByText("not signed in time").waitFor({ timeout: 60_000 });
     await dialog.getByRole("button", { name: "Sign", exact: true }).click();
     await dialog.getByText("The signing deadline has passed").waitFor();
-    if (hasNewRules) await dialog.getByRole("link", { name: "Your key" }).click();
-    else await page.keyboard.press("Escape");
+    await dialog.getByRole("link", { name: "Your key" }).click();
     await dialog.waitFor({ state: "detached" });
     await page.getByRole("link", { name: "Inbox" }).click();
     await page.getByRole("link", { name: "Ended" }).click();
@@ -169,8 +167,7 @@ describe("signing", { skip }, () => {
     await shut(page);
   });
 
-  test("a key that is made in the browser takes the place of the old one, without an admin", async (context) => {
-    if (!hasNewRules) return context.skip("the network has version 1 of the rules");
+  test("a key that is made in the browser takes the place of the old one, without an admin", async () => {
     const page = await open(browser, directory, "key");
     const [download] = await Promise.all([
       page.waitForEvent("download"),
@@ -220,12 +217,8 @@ describe("signing", { skip }, () => {
     await replaceKey({ ...(await readUser(directory)), key: made }, publicKey);
   });
 
-  test("an open page takes the key that was put in the place of the old one elsewhere", async (context) => {
-    if (!hasNewRules) return context.skip("the network has version 1 of the rules");
-    const page = await open(browser, directory, "ledger");
-    // From then on, the page hears of changes.
-    await page.getByRole("region", { name: "Newest blocks" }).getByRole("link").first().waitFor();
-    await page.getByRole("link", { name: "Your key" }).click();
+  test("an open page takes the key that was put in the place of the old one elsewhere", async () => {
+    const page = await open(browser, directory, "key");
     const input = page.getByLabel("Your signing key");
     const file = await keyOf(directory);
     await input.setInputFiles(file);
@@ -247,33 +240,7 @@ describe("signing", { skip }, () => {
     await shut(page);
   });
 
-  test("a private record goes to its holders, with a file", async (context) => {
-    if (!hasNewRules) return context.skip("the network has version 1 of the rules");
-    const page = await open(browser, directory, "submit");
-    await unfold(page, "Readers");
-    await page.getByLabel("Who gets the records").selectOption("Only some organisations");
-    await page.getByLabel("Org03").check();
-    const invoice = { name: "invoice.txt", mimeType: "text/plain", buffer: Buffer.from("Invoice 17: 27.18") };
-    await page.getByLabel("Attachments").setInputFiles(invoice);
-    await page.getByLabel("Destroyed after").fill("30");
-    await page
-      .locator(".drop input")
-      .setInputFiles({ name: "a.json", mimeType: "", buffer: Buffer.from('{"lot": 8}') });
-    await page.getByRole("button", { name: "Sign and submit" }).click();
-    const dialog = page.getByRole("dialog");
-    await dialog.getByText("Only Org01, Org03 can read the record. They destroy it after 30 days.").waitFor();
-    await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
-    await dialog.getByRole("button", { name: "Sign and submit" }).click();
-    await page.getByText("All of them are on the ledger.").waitFor();
-    const id = await page.locator("td a").first().getAttribute("title");
-    assert.deepEqual(Buffer.from(await ledger.attachment(id, "invoice.txt")), invoice.buffer);
-    assert.deepEqual((await ledger.private(id)).holders, ["Org01", "Org03"]);
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
-  });
-
-  test("a private record that a closed page held up comes to its holders, with its file", async (context) => {
-    if (!hasNewRules) return context.skip("the network has version 1 of the rules");
+  test("a private record that a closed page held up comes to its holders, with its file", async () => {
     const page = await open(browser, directory, "submit");
     page.on("dialog", (dialog) => dialog.accept());
     const held = new Promise((resolve) => {
@@ -286,11 +253,13 @@ describe("signing", { skip }, () => {
     await page.getByLabel("Org03").check();
     const invoice = { name: "invoice.txt", mimeType: "text/plain", buffer: Buffer.from("Invoice 18: 27.19") };
     await page.getByLabel("Attachments").setInputFiles(invoice);
+    await page.getByLabel("Destroyed after").fill("30");
     await page
       .locator(".drop input")
       .setInputFiles({ name: "a.json", mimeType: "", buffer: Buffer.from('{"lot": 9}') });
     await page.getByRole("button", { name: "Sign and submit" }).click();
     const dialog = page.getByRole("dialog");
+    await dialog.getByText("Only Org01, Org03 can read the record. They destroy it after 30 days.").waitFor();
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
     await held;

@@ -11,7 +11,7 @@ import { Ledger, verifyStatement } from "minidlt";
 
 import { wholePage } from "../../clients/typescript/page/build.mjs";
 import { launch, skip } from "./browser.mjs";
-import { beside, directory, fresh, look, pagesOf, part, setRecordType, sign } from "./people.mjs";
+import { beside, directory, fresh, look, pagesOf, part, setRecordType, sign, spread } from "./people.mjs";
 
 const [TRADE, LOT] = [fresh("trade"), fresh("lot")];
 const schema = { type: "object", properties: { price: { type: "number" } } };
@@ -171,7 +171,8 @@ describe("statements", { skip }, () => {
     const partner = await Ledger.open(beside("admin-Org03"));
     const theirs = partner.records(LOT, { privateTo: ["Org01"] });
     await theirs.load([{ number: "P-1", price: 3, note: "secret" }]);
-    const { id } = await theirs.set("P-1", { note: "more secret" }).finally(() => partner.close());
+    const { id } = await theirs.set("P-1", { note: "more secret" });
+    await spread(partner, "trader").finally(() => partner.close());
     await ledger.records(LOT, { privateTo: ["Org03"] }).load([{ number: "P-1", price: 4, _owner: "Org01" }]);
     await (await openProofs(id, "P-1")).getByLabel("price").check();
     assert.deepEqual(await contentsOf(await fetchFrom(dialog)), Array(2).fill({ number: "P-1", price: 3 }));

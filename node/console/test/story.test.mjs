@@ -12,8 +12,8 @@ import {
   invite,
   isIn,
   join,
-  lastingDevice,
-  putAway,
+  persistentDevice,
+  closeDevices,
   restartBrowser,
   signDialog,
 } from "./devices.mjs";
@@ -38,7 +38,7 @@ async function search(page, text) {
 
 test("people work on the food chain without a certificate or a terminal", { skip }, async (t) => {
   const browser = await launch();
-  t.after(() => putAway().finally(() => Promise.all([browser.close(), stopDemo()])));
+  t.after(() => closeDevices().finally(() => Promise.all([browser.close(), stopDemo()])));
   const farmer = await device(browser, await startDemo());
   const [miller, baker, grocer] = await Promise.all(
     ["miller", "baker", "grocer"].map(async (name) => device(browser, await linkOf(name))),
@@ -47,7 +47,7 @@ test("people work on the food chain without a certificate or a terminal", { skip
   // The farm's admin invites a clerk, who enters a lot.
   await part(farmer, "Recent changes").getByRole("listitem").first().waitFor();
   await look(farmer, "story-home");
-  let clerk = await lastingDevice(await invite(farmer, "clerk"));
+  let clerk = await persistentDevice(await invite(farmer, "clerk"));
   await join(farmer, clerk, "clerk");
   await choose(clerk, "Lot");
   await total(clerk, "26");

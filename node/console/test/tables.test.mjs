@@ -7,7 +7,7 @@ import { inflateRawSync } from "node:zlib";
 
 import { Ledger } from "minidlt";
 
-import { faultsOf, launch, open, shut, skip } from "./browser.mjs";
+import { faultsOf, launch, open, shut, skip, unlessLong } from "./browser.mjs";
 import { beside, directory, fresh, look, pagesOf, part, setRecordType } from "./people.mjs";
 
 const [CRATE, ODD, WEIGHING] = [fresh("crate"), fresh("odd"), fresh("weighing")];
@@ -118,6 +118,11 @@ describe("the table of a record type", { skip }, () => {
   });
 
   const show = (...path) => people.show("trader", ["records", ...path].join("/"));
+
+  async function weigh(length) {
+    const contents = Array.from({ length }, (_, at) => ({ scale: "north", grams: at % 2 }));
+    await (await ledger.send({ record: { type: WEIGHING, contents } })).committed();
+  }
 
   async function drop(type, file) {
     const page = await people.show("trader", "submit");
@@ -306,19 +311,14 @@ describe("the table of a record type", { skip }, () => {
     }
   });
 
-  test("without a key has the newest first, private ones for their holders, and asks before a long sum", async () => {
-    const thousand = Array.from({ length: 1000 }, (_, at) => ({ scale: "north", grams: at % 2 }));
-    const sent = Array.from({ length: 22 }, () => ledger.send({ record: { type: WEIGHING, contents: thousand } }));
-    await Promise.all(sent.map(async (one) => (await one).committed()));
+  test("without a key has the newest first, and private ones for their holders", async () => {
+    await weigh(60);
     const secret = await ledger.submit({ scale: "south", grams: 7 }, { recordType: WEIGHING, privateTo: ["Org03"] });
     await secret.committed();
     const page = await show(WEIGHING);
-    await page.getByText(/^At least 20,001 records/).waitFor();
-    assert.equal(await part(page, "Totals").locator("dd").count(), 0);
+    await totalsAre(page, "61", "37");
     assert.deepEqual((await cellsOf(rowsOf(page).first())).slice(1), ["7", "south", "Org01"]);
     assert.equal(await rowsOf(page).first().getByRole("link").getAttribute("href"), `#/transaction/${secret.id}`);
-    await page.getByRole("button", { name: "Calculate totals" }).click();
-    await totalsAre(page, "22,001", "11,007");
 
     // So answers a node that has too many transactions to look through.
     const json = { type: "urn:minidlt:problem:not-indexed", title: "Not indexed", status: 409 };
@@ -329,6 +329,15 @@ describe("the table of a record type", { skip }, () => {
 
     const other = await people.show("admin-Org02", `records/${WEIGHING}/where/scale/eq/south`);
     await other.getByText("No records match these filters.").waitFor();
+  });
+
+  test("asks before it adds up many records", { skip: unlessLong }, async () => {
+    await Promise.all(Array.from({ length: 22 }, () => weigh(1000)));
+    const page = await people.reset("trader", `records/${WEIGHING}`);
+    await page.getByText(/^At least 2\d,000 records/).waitFor();
+    assert.equal(await part(page, "Totals").locator("dd").count(), 0);
+    await page.getByRole("button", { name: "Calculate totals" }).click();
+    await totalsAre(page, "22,061", "11,037");
   });
 
   test("says what its totals leave out, and does not deny a type that it could not fetch", async () => {
@@ -354,9 +363,9 @@ describe("the table of a record type", { skip }, () => {
     await shut(page);
   });
 
-  test("is found in a menu of 200 types, which leaves the other entries in sight", async () => {
+  test("is found in a menu of many types, which leaves the other entries in sight", async () => {
     const page = await open(browser, beside("admin"), "records/none");
-    const names = Array.from({ length: 200 }, (_, at) => `type-${at}`);
+    const names = Array.from({ length: unlessLong ? 30 : 200 }, (_, at) => `type-${120 + at}`);
     await page.route("**/v1/record-types", (route) =>
       route.fulfill({ json: { record_types: names.map((name) => ({ name, revision: 0 })) } }),
     );

@@ -9,14 +9,14 @@ import { build } from "esbuild";
 import { readUser } from "minidlt";
 import { chromium } from "playwright-core";
 
-import { executablePath } from "./chromium.mjs";
+import { launchOptions } from "./chromium.mjs";
 
 export { skip } from "./chromium.mjs";
 
 const path = (name) => fileURLToPath(new URL(name, import.meta.url));
 
 export function launch() {
-  return chromium.launch({ executablePath });
+  return chromium.launch(launchOptions);
 }
 
 /** Returns the files of a web application, whose script is bundled. */

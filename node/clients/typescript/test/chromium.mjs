@@ -1,9 +1,9 @@
-// Where the tests of the client and of the console find Chromium.
+// How the tests of the client and of the console start Chromium.
 
 import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 
-const program = (process.env.TEST_CHROMIUM ??= "/usr/bin/chromium");
+// The headless shell has the same engine, but does not build a browser's user interface for every window.
+const executablePath = process.env.TEST_CHROMIUM ?? "/usr/bin/chromium-headless-shell";
 
-export const skip = !existsSync(program) && `there is no ${program}: set TEST_CHROMIUM to the path of Chromium`;
-export const executablePath = fileURLToPath(new URL("chromium.sh", import.meta.url));
+export const skip = !existsSync(executablePath) && `${executablePath} is missing: set TEST_CHROMIUM to Chromium's path`;
+export const launchOptions = { executablePath, args: ["--disable-gpu", "--disable-software-rasterizer"] };

@@ -34,18 +34,15 @@ describe("the page", { skip }, () => {
     folder = await mkdtemp(join(tmpdir(), "minidlt-"));
     for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
     browser = await launch();
+    page = await browser.newPage({ offline: true });
+    page.on("dialog", (dialog) => assert.fail(`a dialog: ${dialog.message()}`));
+    devices = await page.context().newCDPSession(page);
   });
   after(async () => {
     await browser?.close();
     await rm(folder, { recursive: true });
   });
-  beforeEach(async () => {
-    const context = await browser.newContext({ offline: true });
-    page = await context.newPage();
-    page.on("dialog", (dialog) => assert.fail(`a dialog: ${dialog.message()}`));
-    await page.goto(new URL("../page/dist/verify.html", import.meta.url).href);
-    devices = await context.newCDPSession(page);
-  });
+  beforeEach(() => page.goto(new URL("../page/dist/verify.html", import.meta.url).href));
 
   /** Drops files as the mouse does, and waits until they are checked. */
   async function drop(...names) {
@@ -131,7 +128,7 @@ describe("the page", { skip }, () => {
       names.push(`false ${names.length}`);
     }
     await drop("books.yaml", ...names);
-    assert.equal(await text("#status"), "0 of 100 proofs are valid.");
+    assert.equal(await text("#status"), `0 of ${forged.length / 10} proofs are valid.`);
     assert.equal(await page.locator("table").count(), 0);
   });
 

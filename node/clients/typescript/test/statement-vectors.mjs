@@ -9,4 +9,6 @@ const fileOf = (parts) => Buffer.concat(parts.split(" ").map((at) => Buffer.from
 
 export const { genesis } = vectors;
 export const sound = vectors.sound.map((one) => ({ ...one, file: fileOf(one.parts) }));
-export const forged = vectors.false.map((line) => ({ line, file: fileOf(line.split(": ")[1]) }));
+// The Rust tests give all of them to the same verifier.
+const sample = vectors.false.filter((_, at) => process.env.TEST_LONG || at % 10 === 0);
+export const forged = sample.map((line) => ({ line, file: fileOf(line.split(": ")[1]) }));

@@ -19,7 +19,7 @@ if (!program || !TEST_BASE_PORT) throw new Error("TEST_PROGRAM must name minidlt
 
 export const port = (offset) => Number(TEST_BASE_PORT) + offset;
 /** Where people sign in, and where certificates count. */
-export const [DOOR, API] = [`http://localhost:${port(3)}`, `https://127.0.0.1:${port(0)}`];
+export const [SIGN_IN, API] = [`http://localhost:${port(3)}`, `https://127.0.0.1:${port(0)}`];
 
 export const place = mkdtempSync(join(tmpdir(), "minidlt-sign-in-"));
 const network = join(place, "network");
@@ -44,7 +44,7 @@ let node;
 export let log = "";
 
 /** Makes the network, with the record type `delivery`. `provider` are its settings, with the `secret` itself. */
-export async function found(provider) {
+export async function createNetwork(provider) {
   await minidlt("init", "--nodes", "1", "--dir", network, "--base-port", TEST_BASE_PORT);
   const { secret = "", ...settings } = provider ?? {};
   const secret_file = join(place, "secret");
@@ -79,7 +79,7 @@ export async function restart() {
   await start();
 }
 
-export async function dissolve() {
+export async function removeNetwork() {
   await stop();
   await rm(place, { recursive: true });
 }
@@ -95,7 +95,7 @@ export function change(change) {
   return asAdmin(async (ledger) => (await (await ledger.send({ change })).committed()).receipt());
 }
 
-export async function setStanding(name, standing) {
+export async function setUserStatus(name, standing) {
   const user = `${name}@Org01`;
   const { revision = 0 } = (await asAdmin((ledger) => ledger.entries("users"))).find((one) => one.name === name);
   await change({ change_user: { user, revision, standing } });

@@ -1,11 +1,11 @@
-// Operates a node as the admin whose directory TEST_USER names, such as network/users/admin. The node is not stopped.
+// An admin maintains a node. The node is not stopped.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 
 import { violations } from "./axe.mjs";
 import { launch, open, skip } from "./browser.mjs";
-import { directory } from "./people.mjs";
+import { beside } from "./people.mjs";
 
 describe("an admin", { skip }, () => {
   let browser, page;
@@ -14,7 +14,7 @@ describe("an admin", { skip }, () => {
   const focused = () => page.evaluate(() => document.activeElement.textContent);
   before(async () => {
     browser = await launch();
-    page = await open(browser, directory, "operation");
+    page = await open(browser, beside("admin"), "operation");
     await page.getByText("node0@Org01").first().waitFor();
   });
   after(() => browser?.close());

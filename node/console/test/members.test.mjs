@@ -225,7 +225,7 @@ describe("members", { skip }, () => {
       await entry.getByRole("button", { name: "Replace the CA" }).click();
       const form = page.getByRole("form", { name: "Replace the CA of Org04" });
       await form.getByLabel("Certificate of the new CA").setInputFiles(fileOf(Buffer.from("none")));
-      await form.getByText("holds no certificate").waitFor();
+      await form.getByText("contains no PEM certificate").waitFor();
       assert.ok(await form.getByRole("button", { name: "Replace" }).isDisabled());
       await form.getByLabel("Certificate of the new CA").setInputFiles(file);
       await form.getByRole("button", { name: "Replace" }).click();

@@ -61,7 +61,7 @@ export function replacedCaRows({ ca }: api.ChangeOrganisation, now?: api.Organis
   if (now === undefined) return [present];
   // There is only one former CA: the one before it is not trusted any more.
   const former = { now: view(now.former_ca), then: ca === now.ca ? "none" : view(now.ca) };
-  return [present, { what: "Former one, still trusted", ...former }];
+  return [present, { what: "Former CA, still trusted", ...former }];
 }
 
 export function removedRows(organisation: string, registry: Registry): readonly Row[] {

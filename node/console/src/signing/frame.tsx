@@ -46,12 +46,14 @@ export function Frame({ title, action, isReady, working, error, sign, decline, c
       if (before instanceof HTMLElement) before.focus({ preventScroll: true });
     };
   }, []);
+  // Leaving the screen declines. That also re-renders, and a listener replaced during the event would miss it.
+  const leave = useRef<() => void>(undefined);
+  leave.current = isWorking ? undefined : decline;
   useLayoutEffect(() => {
-    // Whoever goes to another screen does not sign.
-    if (isWorking) return;
-    addEventListener("hashchange", decline);
-    return () => removeEventListener("hashchange", decline);
-  }, [isWorking, decline]);
+    const listener = () => leave.current?.();
+    addEventListener("hashchange", listener);
+    return () => removeEventListener("hashchange", listener);
+  }, []);
   return (
     <dialog
       ref={dialog}

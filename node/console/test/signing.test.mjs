@@ -253,7 +253,7 @@ describe("signing", { skip }, () => {
     await page.getByLabel("Org03").check();
     const invoice = { name: "invoice.txt", mimeType: "text/plain", buffer: Buffer.from("Invoice 18: 27.19") };
     await page.getByLabel("Attachments").setInputFiles(invoice);
-    await page.getByLabel("Destroyed after").fill("30");
+    await page.getByLabel("Days until destroyed").fill("30");
     await page
       .locator(".drop input")
       .setInputFiles({ name: "a.json", mimeType: "", buffer: Buffer.from('{"lot": 9}') });

@@ -69,7 +69,7 @@ test("people work on the food chain without a certificate or a terminal", { skip
   await verdict(clerk, /^10 new0 changed20 unchanged/);
   await button(clerk, "Sign and submit").click();
   await signDialog(clerk);
-  await clerk.getByText("10 created, 20 passed over.").waitFor();
+  await clerk.getByText("10 created, 20 skipped.").waitFor();
   await button(clerk, "Submit more").click();
   await drop(clerk, "week-2.csv", week);
   await verdict(clerk, /^0 new0 changed30 unchanged/);

@@ -98,10 +98,10 @@ say "a ledger has $(du -sm network/node0/data/ledger | cut -f 1) MiB"
 ledger=network/node0/data/ledger
 timed verify "$program" verify network/node0
 cat step.out
-timed "revive make" "$program" revive make --from "$ledger" --genesis network/genesis.yaml --out successor.yaml \
+timed "recover create" "$program" recover create --from "$ledger" --genesis network/genesis.yaml --out successor.yaml \
     --without node2@Org03,node3@Org04
 for admin in admin admin-Org02 admin-Org03; do
-    timed "revive sign" "$program" revive sign successor.yaml --as "network/users/$admin" --from "$ledger"
+    timed "recover sign" "$program" recover sign successor.yaml --as "network/users/$admin" --from "$ledger"
 done
 mv successor.yaml network/genesis.yaml
 for node in 0 1; do

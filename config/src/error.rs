@@ -179,7 +179,7 @@ pub enum Problem {
     #[error("{list}: {name}: {what}; correct the genesis, the same on every node")]
     GenesisEntry { list: &'static str, name: String, what: String },
 
-    #[error("{}: {reason}; fetch another from a node of this network: minidlt introduction", path.display())]
+    #[error("{}: {reason}; fetch another from a node of this network: minidlt membership-proof", path.display())]
     MembershipProof { path: PathBuf, reason: Box<MembershipProofError> },
 
     #[error("no {0} of P-256 or RSA in unencrypted PEM; node/docs/operate/archive.md says how to make one")]

@@ -19,9 +19,11 @@ use crate::{
 
 /// Each key of the node file has a variable: `MINIDLT_` and the key in capitals, with `__` for a dot, such as
 /// `MINIDLT_TLS__KEY`. Lists are written with commas. Paths in variables and flags are relative to the working
-/// directory. An unknown variable with this prefix is refused, except those that Kubernetes sets for a Service named
-/// `minidlt`.
+/// directory. An unknown variable with this prefix is refused, except `MINIDLT_AS`, which selects the user of
+/// commands, and those that Kubernetes sets for a Service named `minidlt`.
 pub const ENVIRONMENT_PREFIX: &str = "MINIDLT_";
+/// Selects the user of commands. Nodes ignore it.
+pub const USER_VARIABLE: &str = "MINIDLT_AS";
 
 const DEFAULTS: &str = "defaults";
 const FILE: &str = "file";
@@ -45,6 +47,13 @@ pub struct Flags {
     pub health_listen: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_level: Option<String>,
+}
+
+impl Flags {
+    /// The flag that overrides a setting.
+    pub fn name(key: &str) -> String {
+        if key == "introduction" { "--membership-proof".into() } else { format!("--{}", key.replace(['_', '.'], "-")) }
+    }
 }
 
 /// The values of one layer, with its name.
@@ -100,7 +109,7 @@ impl Layers {
         match metadata.map(|metadata| metadata.name.as_ref()) {
             Some(DEFAULTS) => Origin::Default,
             Some(ENVIRONMENT) => Origin::Environment(variable(key)),
-            Some(FLAGS) => Origin::Flag(format!("--{}", key.replace(['_', '.'], "-"))),
+            Some(FLAGS) => Origin::Flag(Flags::name(key)),
             _ => Origin::File(self.file.clone()),
         }
     }
@@ -149,6 +158,7 @@ fn file_values(file: &Path, text: &str) -> Result<Dict, ConfigError> {
 
 /// One dictionary for each variable. Each `__` in its name opens a nested level.
 fn environment_values(variables: impl Iterator<Item = (String, String)>) -> Vec<Dict> {
+    let variables = variables.filter(|(name, _)| name != USER_VARIABLE);
     let named = variables.filter_map(|(name, text)| Some((name.strip_prefix(ENVIRONMENT_PREFIX)?.to_owned(), text)));
     let named = named.filter(|(name, text)| !is_service_link(name, text));
     let nested = named.map(|(name, text)| {

@@ -42,7 +42,7 @@ pub use files::{read_private, sync_parent};
 pub use founder::Founder;
 pub use genesis::{load_genesis, load_unsigned_genesis};
 pub use keys::{KeyFiles, NewKey, generate_key, generate_key_of, public_key_alone, public_key_in, read_key};
-pub use layers::{ENVIRONMENT_PREFIX, Flags};
+pub use layers::{ENVIRONMENT_PREFIX, Flags, USER_VARIABLE};
 pub use limits::{Limits, PrivateLimits};
 pub use lock::Lock;
 pub use origins::is_protected;

@@ -23,7 +23,7 @@ pub struct NodeFile {
     pub identity: RawIdentity,
     /// The network's genesis file, up to [`minidlt_protocol::limits::MAX_GENESIS_BYTES`].
     pub genesis: String,
-    /// A file from `minidlt introduction`, for a node that knows only former members. It does no harm when it is not
+    /// A file from `minidlt membership-proof`, for a node that knows only former members. It does no harm when it is not
     /// needed any more. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub introduction: Option<String>,

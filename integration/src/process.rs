@@ -45,6 +45,8 @@ pub fn program_at(words: &[&str], binary: &Path) -> Command {
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MINIDLT_")) {
         command.env_remove(name);
     }
+    // Hides the developer's default user.
+    command.env("XDG_CONFIG_HOME", "/dev/null");
     // Nodes in namespaces have addresses that no proxy reaches.
     command.env_remove("https_proxy").env_remove("HTTPS_PROXY");
     command

@@ -138,8 +138,8 @@ fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
     let genesis = chain.0.network().join("genesis.yaml").display().to_string();
     let verified = chain.0.minidlt(&["verify-receipt", &chain.path("r.json"), "--genesis", &genesis]).stdout;
     assert!(String::from_utf8_lossy(&verified).contains("does not show whether its revisions are still current"));
-    chain.load(&first, "--amend", 2, &["bring back revision 1", "--insist"]);
-    chain.load(&first, "--amend --insist", 0, &["kg 510 → 480", "0 new, 1 amended, 1 unchanged"]);
+    chain.load(&first, "--amend", 2, &["bring back revision 1", "--force"]);
+    chain.load(&first, "--amend --force", 0, &["kg 510 → 480", "0 new, 1 amended, 1 unchanged"]);
     let named = "number,product,kg,made,made_from\nF-2,flour,1,2026-08-05,F-1\nF-1,flour,1,2026-08-05,L-1\n";
     chain.load(named, "--records-per-transaction 1", 0, &["2 new"]);
     let lost = named.replace("F-2", "F-3").replace(",F-1\n", ",F-9\n");

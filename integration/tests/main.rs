@@ -11,6 +11,7 @@ mod console;
 mod contract_commands;
 mod contracts;
 mod core_dumps;
+mod default_user;
 mod demo;
 mod disk;
 mod documents;

@@ -189,6 +189,7 @@ fn type_at(directory: &Path, script: &str) -> String {
     let path = format!("{program}:{}", std::env::var("PATH").unwrap_or_default());
     let mut bash = Command::new("bash");
     bash.args(["-euo", "pipefail", "-c", script]).env("PATH", path).current_dir(directory);
+    bash.env("XDG_CONFIG_HOME", directory.join(".config")).env_remove("MINIDLT_AS");
     run(&mut bash)
 }
 

@@ -153,10 +153,10 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
 
     let said = market.run(SELLER.0, load, 2, "3 records held privately (to keep that: --private-to;");
     assert!(said.contains("deal D-2: it is private to Org01, Org03"), "{said}");
-    market.run(SELLER.0, &format!("{load} --insist --check"), 0, "3 new");
+    market.run(SELLER.0, &format!("{load} --force --check"), 0, "3 new");
     market.write("edits.json", json!(["D-9", "D-2"].map(|key| json!({"type": "deal", "create": deal(key, "1")}))));
     market.run(SELLER.0, "record apply ./edits.json", 2, "deal D-2 is held privately");
-    market.run(SELLER.0, "record apply ./edits.json --insist --out ./public.json", 0, "creates deal D-2");
+    market.run(SELLER.0, "record apply ./edits.json --force --out ./public.json", 0, "creates deal D-2");
     let rows = json!({"rows": [{"content": deal("D-2", "a guess")}]}).to_string();
     for user in ["admin-Org04", BUYER.0] {
         let answer = market.0.ask(0, user, "/v1/record-types/deal/compare", &["--json", &rows]).json();

@@ -24,8 +24,8 @@ const LOTS: &str = r#"
 
 const RECOVER: &str = r"
     ledger=network/node0/data/ledger
-    minidlt revive make --from $ledger --genesis network/genesis.yaml --without node2@Org03 --out new.yaml
-    for user in admin admin-Org02 admin-Org03; do minidlt revive sign new.yaml --as network/users/$user --from $ledger; done
+    minidlt recover create --from $ledger --genesis network/genesis.yaml --without node2@Org03 --out new.yaml
+    for user in admin admin-Org02 admin-Org03; do minidlt recover sign new.yaml --as network/users/$user --from $ledger; done
     cp network/genesis.yaml old.yaml && cp new.yaml network/genesis.yaml
     for node in node0 node1; do minidlt restore network/$node --from network/$node/data/ledger; done
 ";

@@ -178,12 +178,12 @@ fn membership_proof_readmits_a_node_after_all_cas_changed() {
     fs::write(&edited, fs::read_to_string(&file).expect("text").replace("node/node0@Org01", "node/node1@Org01"))
         .expect("written");
     let directory = cluster.node(3).display().to_string();
-    let refused = cluster.minidlt(&["check-config", &directory, "--introduction", &edited.display().to_string()]);
+    let refused = cluster.minidlt(&["check-config", &directory, "--membership-proof", &edited.display().to_string()]);
     let said = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert_eq!(refused.status.code(), Some(2), "{said}");
-    assert!(said.contains("introduction from the flag --introduction: ") && said.contains("members["), "{said}");
+    assert!(said.contains("introduction from the flag --membership-proof: ") && said.contains("members["), "{said}");
 
-    cluster.start_node_with(3, &["--introduction", &file]);
+    cluster.start_node_with(3, &["--membership-proof", &file]);
     until("it votes again", || cluster.is_ready(3) && votes(&cluster, 3));
     assert!(!next.exists(), "its new key took the other's place");
     checker::check(&mut cluster, &Default::default());

@@ -31,11 +31,11 @@ pub enum Kind {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum EntryAction {
-    /// List all, one a line, as of the last block
+    /// List the current entries, one per line
     List(List),
-    /// Show one as JSON, as of the last block
+    /// Show an entry as JSON
     Show(OfOne),
-    /// Show who changed one, in which block, and how
+    /// Show the changes to an entry, with their authors and blocks
     History(OfOne),
 }
 
@@ -49,7 +49,7 @@ pub struct List {
 pub struct OfOne {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Show this one: NAME@ORGANISATION for a user or node, otherwise its name
+    /// The entry's name; NAME@ORGANISATION for a user or node
     #[arg(value_name = "NAME")]
     name: String,
 }

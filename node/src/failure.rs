@@ -26,10 +26,10 @@ pub fn exit_codes() -> String {
     let [ctrl_c, hang_up, terminate] = [Signal::Interrupt, Signal::HangUp, Signal::Terminate].map(Signal::exit_code);
     format!(
         "Exit codes:
-  0    done
-  {failed}    it was tried and did not succeed, or what was checked does not hold
-  {misused}    wrong usage or configuration; nothing was tried
-  {ctrl_c}  ended by Ctrl-C ({hang_up}: by SIGHUP, {terminate}: by SIGTERM); the last line says what was done until then"
+  0    Success
+  {failed}    The operation or verification failed
+  {misused}    Invalid usage or configuration; nothing was attempted
+  {ctrl_c}  Interrupted by Ctrl-C ({hang_up}: SIGHUP, {terminate}: SIGTERM); the last line reports the progress"
     )
 }
 

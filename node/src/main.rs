@@ -17,6 +17,7 @@ mod fixture;
 mod flags;
 mod from_archive;
 mod health;
+mod help;
 mod lines;
 mod logging;
 mod manual;
@@ -26,10 +27,11 @@ mod progress;
 mod reference;
 mod say;
 mod service;
+mod xdg;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser, Subcommand, error::ErrorKind};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, error::ErrorKind};
 
 use crate::{
     failure::{Failure, Misuse, exit_codes},
@@ -41,26 +43,26 @@ static MEMORY: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const FIRST_STEPS: &str = "\
 First steps:
-  minidlt demo                           runs a whole network here and commits sample trades; Ctrl-C ends it
-  minidlt init --nodes 4 --dir network   lays out a network of four nodes on this machine
-  minidlt start network/node0            runs one of them; so the others, each in a terminal
-  minidlt status --as network/users/trader
-  minidlt submit --as network/users/trader --wait FILE";
+  minidlt demo --detach                  Start a local network with sample data
+  minidlt use minidlt-demo/users/trader  Choose your user
+  minidlt submit --wait FILE             Submit a spreadsheet, CSV or JSON file
+  minidlt demo stop                      Stop the network
+  minidlt help COMMAND                   Show the help of a command";
 
 /// Run and use a permissioned ledger between organisations
 ///
-/// Results go to standard output; progress, notes and a node's log go to standard error. An error is one line that
-/// begins with `minidlt:`, a warning begins with `minidlt: warning:`. Characters that control a terminal or turn text
-/// around are printed as JSON escapes them; only files and pipes get receipts, proofs and a contract's answer that is
-/// not JSON as they are. A file appears complete or not at all, and may be /dev/stdout. If the reader of the output
-/// stops early, as `head` does, the exit code is 0.
+/// Results go to standard output; progress, notes and logs go to standard error. Errors are single lines starting with
+/// `minidlt:`, and warnings start with `minidlt: warning:`. Control and bidirectional characters are escaped as in
+/// JSON, except when a receipt, proof or non-JSON contract result goes to a file or pipe. Files are written atomically;
+/// /dev/stdout is also accepted. If the output is closed early, as by `head`, the exit code is 0.
 ///
-/// With HTTPS_PROXY=`http://HOST:PORT` or `http://USER:PASSWORD@HOST:PORT`, commands reach nodes through this proxy, by
-/// CONNECT. They connect directly to this machine, and to what NO_PROXY lists with commas: hosts, domains, addresses
-/// and ranges such as 10.0.0.0/8, each with or without a port, or `*`. `https_proxy` and `no_proxy` come first. Webhooks
-/// and a node's requests to its sign-in provider use the proxy, too. Links between nodes do not.
+/// To connect through an HTTP CONNECT proxy, set HTTPS_PROXY to `http://HOST:PORT` or `http://USER:PASSWORD@HOST:PORT`.
+/// The proxy is bypassed for this machine and for the comma-separated entries in NO_PROXY: hosts, domains, addresses or
+/// ranges such as 10.0.0.0/8, each with an optional port, or `*`. The lowercase `https_proxy` and `no_proxy` take
+/// precedence. Webhooks and a node's requests to its sign-in provider also use the proxy; connections between nodes do
+/// not.
 ///
-/// `minidlt manual DIR` writes manual pages, and completions for bash, zsh and fish. The Debian package has them.
+/// `minidlt manual DIR` writes man pages and completions for bash, zsh and fish. The Debian package includes them.
 #[derive(Debug, Parser)]
 #[command(name = "minidlt", version, propagate_version = true, after_help = format!("{FIRST_STEPS}\n\n{}", exit_codes()))]
 struct Arguments {
@@ -91,7 +93,8 @@ fn main() -> ExitCode {
     if let Err(error) = nix::sys::prctl::set_dumpable(false) {
         say::warn(format_args!("core dumps cannot be turned off: {error}"));
     }
-    let outcome = match Arguments::try_parse() {
+    let matches = help::grouped(Arguments::command()).try_get_matches();
+    let outcome = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments.command.run(),
         Err(error) => answer(&error),
     };
@@ -133,6 +136,23 @@ mod tests {
     #[test]
     fn command_line_definition_is_consistent() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn help_lists_each_command_once_with_its_description() {
+        let help = help::grouped(Arguments::command()).render_help().to_string();
+        for command in Arguments::command().get_subcommands().filter(|command| !command.is_hide_set()) {
+            let (name, about) = (format!("  {} ", command.get_name()), command.get_about().unwrap().to_string());
+            let lines: Vec<&str> = help.lines().filter(|line| line.starts_with(&name)).collect();
+            assert!(matches!(lines[..], [line] if line.ends_with(&about) && line.len() <= 80), "{name}: {help}");
+        }
+    }
+
+    #[test]
+    fn each_flag_of_submit_has_a_heading() {
+        for flag in Arguments::command().find_subcommand("submit").unwrap().get_arguments() {
+            assert!(flag.is_positional() || flag.get_help_heading().is_some(), "{}", flag.get_id());
+        }
     }
 
     #[test]

@@ -18,7 +18,7 @@ const SHELLS: [Shell; 3] = [Shell::Bash, Shell::Zsh, Shell::Fish];
 #[derive(Debug, Args)]
 #[command(hide = true)]
 pub struct Manual {
-    /// Write to this directory; it is created if it does not exist
+    /// The output directory; created if it does not exist
     #[arg(value_name = "DIR")]
     directory: PathBuf,
 }

@@ -21,7 +21,7 @@ pub(crate) const PROOF: &str = "With `proof=true`: the proof of it, or that ther
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let (member, name) = ("`NAME@ORGANISATION`.", "Its name.");
     let introduction = Endpoint::new("getIntroduction", "GET /v1/introduction", "Who is enrolled, proven from genesis")
-        .details("For a node that knows only former members: `minidlt start --introduction`.")
+        .details("For a node that knows only former members: `minidlt start --membership-proof`.")
         .answers::<MembershipProof>(200, "To be kept byte for byte. This node and the validators come first.")
         .problems([ProblemKind::NothingCertified]);
     let endpoints = [

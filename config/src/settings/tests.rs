@@ -74,7 +74,7 @@ fn membership_proof_is_verified_when_settings_are_read() {
     fixture.write("node0/introduction.json", "{}\n");
     let said = line(&fixture, plain(&fixture));
     assert!(said.contains(": D/node0/introduction.json: not an introduction: missing field"), "{said}");
-    assert!(said.ends_with("; fetch another from a node of this network: minidlt introduction"), "{said}");
+    assert!(said.ends_with("; fetch another from a node of this network: minidlt membership-proof"), "{said}");
 }
 
 #[test]

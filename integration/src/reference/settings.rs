@@ -18,7 +18,7 @@ use super::{
 pub fn page(code: &Code) -> String {
     let layers = code.file("config/src/layers.rs");
     let flags = layers.structure("Flags").expect("the flags").fields.iter();
-    let flags: Vec<_> = flags.map(|flag| format!("`--{}`", name_of(flag).replace('_', "-"))).collect();
+    let flags: Vec<_> = flags.map(|flag| format!("`{}`", minidlt_config::Flags::name(&name_of(flag)))).collect();
     let mut user = json!(UserFile::new("user@Org".parse().expect("an identity"), Vec::new()));
     (user["identity"], user["nodes"]) = (Value::Null, Value::Null);
     format!(

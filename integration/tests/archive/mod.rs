@@ -69,8 +69,8 @@ pub fn expect(cluster: &Cluster, user: Option<&str>, command: &str, code: i32, p
 /// Writes a recovery genesis, `next.yaml`, from the ledger of node 0, which is stopped.
 pub fn make_recovery(cluster: &Cluster) {
     let from = "--from network/node0/data/ledger";
-    expect(cluster, None, &format!("revive make {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
-    expect(cluster, Some("admin"), &format!("revive sign next.yaml {from}"), 0, "");
+    expect(cluster, None, &format!("recover create {from} --genesis network/genesis.yaml --out next.yaml"), 0, "");
+    expect(cluster, Some("admin"), &format!("recover sign next.yaml {from}"), 0, "");
 }
 
 fn gauge(metrics: &str, name: &str) -> Option<u64> {
@@ -121,7 +121,7 @@ fn archive_goes_on_across_a_recovery() {
     commit_one(&cluster, 0, 2);
     let last = cluster.wait_agreed();
     assert_eq!(cluster.stop_node(0), 0);
-    let make = "revive make --from backup --genesis network/genesis.yaml --out next.yaml";
+    let make = "recover create --from backup --genesis network/genesis.yaml --out next.yaml";
     expect(&cluster, None, make, 2, "backup is an archive; restore a node from it");
     make_recovery(&cluster);
     expect(&cluster, None, "restore network/node0 --from network/node0/data/ledger --genesis next.yaml", 0, "");

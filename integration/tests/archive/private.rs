@@ -128,13 +128,13 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
         let command = format!("archive {words} --private archive.crt {nodes}");
         expect(cluster, Some("trader"), &command, code, part)
     };
-    save(&cluster, "whole --without-lost", 0, "has all blocks");
+    save(&cluster, "whole --skip-missing", 0, "has all blocks");
     expect(&cluster, None, "verify whole --private-key archive.key", 0, "ok: 1 private record");
 
     assert_eq!(cluster.stop_node(1), 0);
-    save(&cluster, "partial --without-lost", 1, &cluster.api(1));
+    save(&cluster, "partial --skip-missing", 1, &cluster.api(1));
     cluster.lose_private_records(1);
     start_apart(&mut cluster, 1);
-    save(&cluster, "partial --without-lost", 0, "something is left out");
+    save(&cluster, "partial --skip-missing", 0, "something is left out");
     save(&cluster, "partial", 0, "has all blocks");
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::Path, process};
 
-use minidlt_integration::run;
+use minidlt_integration::{binary, run};
 use serde_json::{Value, json};
 
 #[derive(Default)]
@@ -52,7 +52,9 @@ impl Command {
                 },
             );
         }
-        for entry in entries(&text, "Commands:") {
+        // Commands are listed before the options, under one heading or several.
+        let headings = text.lines().take_while(|line| !["Arguments:", "Options:"].contains(line));
+        for entry in headings.filter(|line| line.ends_with(':')).flat_map(|heading| entries(&text, heading)) {
             let name = entry.split_whitespace().next().unwrap_or_default().to_owned();
             if name != "help" {
                 let path = [path, std::slice::from_ref(&name)].concat();
@@ -70,6 +72,11 @@ impl Command {
 
     /// What of this release's command the command of today lacks, or does in another way.
     pub fn missing_in(&self, today: &Self, name: &str) -> Vec<String> {
+        // The help does not list the old names of renamed commands and flags, so the program is asked.
+        let path = |last: &str| -> Vec<String> { name.split(' ').skip(1).chain([last]).map(str::to_owned).collect() };
+        let parses = |last: &str| {
+            process::Command::new(binary()).args(path(last)).arg("-h").output().expect("it runs").status.success()
+        };
         let mut missing = Vec::new();
         let mut differs = |is: bool, what: String| {
             if is {
@@ -80,7 +87,8 @@ impl Command {
         differs(!self.exit_codes.iter().all(|code| today.exit_codes.contains(code)), "an exit code is gone".into());
         for (flag, then) in &self.flags {
             let Some(now) = today.flags.get(flag) else {
-                differs(true, format!("--{flag} is gone"));
+                let value = if then.takes_value { "=1" } else { "" };
+                differs(!parses(&format!("--{flag}{value}")), format!("--{flag} is gone"));
                 continue;
             };
             differs(then.takes_value != now.takes_value, format!("--{flag} takes a value, or none any more"));
@@ -101,6 +109,9 @@ impl Command {
         for (sub, then) in &self.commands {
             match today.commands.get(sub) {
                 Some(now) => missing.extend(then.missing_in(now, &format!("{name} {sub}"))),
+                None if parses(sub) => {
+                    missing.extend(then.missing_in(&Self::with(&binary(), &path(sub)), &format!("{name} {sub}")))
+                }
                 None => missing.push(format!("{name} {sub} is gone")),
             }
         }

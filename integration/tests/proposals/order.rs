@@ -163,7 +163,7 @@ fn seller_declines(offices: &Offices, id: &str) {
     let sign = format!("proposals sign {id} --node {cheaper}");
     offices.run("treasurer1", &sign, 1, "the content has another root than the one that was signed");
     offices.run("admin", &format!("proposals decline {id} --reason no"), 1, "your signature is not asked for");
-    offices.run(SELLER, &format!("proposals remark {id} {}", "x".repeat(1_001)), 2, "has 1001 characters");
+    offices.run(SELLER, &format!("proposals comment {id} {}", "x".repeat(1_001)), 2, "has 1001 characters");
     offices.run(SELLER, &format!("proposals decline {id} --reason '{REASON}'"), 0, "declined; it has ended");
     offices.until(BUYER, "proposals list --ended", &format!("admin-Org02@Org02 declined: {REASON}"));
 }

@@ -32,7 +32,7 @@ pub enum ArchiveError {
     MissingDocument(PathBuf),
     #[error(
         "the nodes lack document {name:?} of transaction {transaction}; name others with --node or, if it is lost for good, \
-         run this once with --without-lost"
+         run this once with --skip-missing"
     )]
     NoDocument { name: String, transaction: Hash },
     #[error("{}: it certifies other blocks than the chain has, perhaps some that a recovery left out; remove it", .0.display())]

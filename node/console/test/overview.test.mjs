@@ -60,7 +60,7 @@ const CASES = {
       const place = { hash: status.head, header: { height: 5 } };
       status.fork = { ours: place, theirs: place, shown_by: status.peers[0], seen: 0 };
     },
-    says: [/^The chain has forked/, /certified at height 5/, /minidlt revive make/],
+    says: [/^The chain has forked/, /certified at height 5/, /minidlt recover create/],
   },
   "a validator that contradicts itself": {
     change: (status) => {

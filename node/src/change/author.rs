@@ -94,18 +94,19 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
 /// What to do with a change once it is signed.
 #[derive(Debug, clap::Args)]
 pub struct Delivery {
-    /// Write the transaction to FILE, to be endorsed and sent, and submit nothing
-    #[arg(long, value_name = "FILE")]
+    /// Write the transaction to FILE for `minidlt endorse` and `minidlt send`, instead of submitting it
+    #[arg(long, value_name = "FILE", help_heading = "Signing")]
     out: Option<PathBuf>,
-    /// Let the transaction wait at the nodes until all who must sign it have signed: see minidlt proposals
-    #[arg(long, conflicts_with = "out")]
+    /// Create a proposal, which is submitted once everyone required has signed; see `minidlt proposals`
+    #[arg(long, conflicts_with = "out", help_heading = "Signing")]
     propose: bool,
-    /// End this proposal of yours, and propose this in its place; those who are asked see what changed
-    #[arg(long, value_name = "ID", requires = "propose")]
+    /// Replace this earlier proposal of yours; signers are shown what changed
+    #[arg(long, value_name = "ID", requires = "propose", help_heading = "Signing")]
     replaces: Option<Hash>,
-    /// Let the transaction expire if it is not committed within this time, such as 30m, at most 90d; before version 3 of
-    /// the rules, 24h [default: 1h, or 14d with --out or --propose]
-    #[arg(long, value_name = "TIME", value_parser = lifetime)]
+    /// Time after which an uncommitted transaction expires, such as 30m [default: 1h, or 14d with --out or --propose]
+    ///
+    /// The maximum is 90d, or 24h before rules version 3.
+    #[arg(long, value_name = "TIME", value_parser = lifetime, help_heading = "Signing")]
     lifetime: Option<Duration>,
     /// Those that the transaction names.
     #[arg(skip)]

@@ -14,7 +14,7 @@ use crate::failure::Failure;
 pub struct Member {
     #[command(flatten)]
     pub author: Author,
-    /// Enrol or change this member
+    /// The member's identity
     #[arg(value_name = "NAME@ORGANISATION")]
     pub identity: Identity,
 }
@@ -29,11 +29,11 @@ impl Member {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum ChangeStatus {
-    /// Suspend a member: nothing that it signs is accepted, until it is resumed
+    /// Suspend a member, so that its signatures are refused until it is resumed
     Suspend(Member),
     /// Resume a suspended member
     Resume(Member),
-    /// Revoke a member for ever: neither it nor another one with its name can be enrolled again
+    /// Revoke a member permanently; its name cannot be reused
     Revoke(Member),
 }
 

@@ -26,38 +26,38 @@ use crate::{
 /// Limit: the longest `--every`.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
-/// Save the chain and its documents in a directory of files that never change, or add what is new
+/// Create or update an archive of the chain and its documents
 ///
-/// Each block is checked from the genesis on, so no node is trusted. minidlt verify and minidlt restore read the
-/// directory. Exits with 1 if the archive may lack blocks of the network.
+/// An archive is a directory of immutable files, which `minidlt verify` and `minidlt restore` can read. Every block is
+/// verified, starting from the genesis, so no node has to be trusted. Exits with 1 if the archive may be incomplete.
 #[derive(Debug, clap::Args)]
 pub struct ArchiveCommand {
-    /// Keep the archive in this directory; it is made if it is missing
+    /// The archive directory; created if it does not exist
     #[arg(value_name = "ARCHIVE")]
     directory: PathBuf,
     #[command(flatten)]
     connect: Connect,
-    /// Ask this node, https://HOST:PORT; may be repeated [default: all of the user's own]
-    #[arg(long, value_name = "URL")]
+    /// Connect to this node, https://HOST:PORT; may be repeated [default: all nodes in user.yaml]
+    #[arg(long, value_name = "URL", help_heading = "Connection")]
     node: Vec<String>,
-    /// Go on with new blocks, until Ctrl-C; if no node answers, wait for one
+    /// Keep archiving new blocks until interrupted; wait if no node is reachable
     #[arg(long)]
     follow: bool,
-    /// Gather new blocks for this long, and write them as one file
+    /// Collect new blocks for this long before writing them as one file
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
-    /// Also save the private records of the user's organisation, encrypted to the key in this certificate
+    /// Also archive your organisation's private records, encrypted to the key in this certificate
     ///
-    /// A purge does not reach them there.
+    /// Purging a record does not remove it from the archive.
     #[arg(long, value_name = "CERTIFICATE")]
     private: Option<PathBuf>,
-    /// Leave out documents and private records that all nodes lack, and name them; they may be lost for good
-    #[arg(long, conflicts_with = "follow")]
+    /// Skip and report documents and private records that no node has; they may be permanently lost
+    #[arg(long = "skip-missing", alias = "without-lost", conflicts_with = "follow")]
     without_lost: bool,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]
     health_listen: Option<SocketAddr>,
-    /// Write the metrics to this file whenever the archive is complete, for the textfile collector of Prometheus
+    /// Write metrics to this file whenever the archive is up to date, for the Prometheus textfile collector
     #[arg(long, value_name = "FILE")]
     metrics_file: Option<PathBuf>,
 }

@@ -18,61 +18,60 @@ use crate::{
     say,
 };
 
-/// Measure the speed of a throwaway cluster on this machine, or of a running network
+/// Measure throughput and latency
 ///
-/// Prints transactions a second, and latencies.
+/// Starts a temporary cluster on this machine, unless --network is given.
 #[derive(Debug, clap::Args)]
 pub struct Bench {
-    /// Run this many nodes in the throwaway cluster
-    #[arg(long, value_name = "N", default_value_t = 4, value_parser = node_count)]
+    /// Number of nodes
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = node_count, help_heading = "Temporary cluster")]
     nodes: usize,
-    /// Kill this many of its nodes before the load begins, and load the others
-    #[arg(long, value_name = "N", default_value_t = 0)]
+    /// Number of nodes to kill before the measurement
+    #[arg(long, value_name = "N", default_value_t = 0, help_heading = "Temporary cluster")]
     down: usize,
-    /// Use this consensus mode in the throwaway cluster
-    #[arg(long, value_name = "MODE", default_value = "bft")]
+    /// Consensus mode
+    #[arg(long, value_name = "MODE", default_value = "bft", help_heading = "Temporary cluster")]
     consensus: Consensus,
-    /// Give the users and nodes of the throwaway cluster keys of this kind: secp256k1, ed25519 or p256
-    #[arg(long, value_name = "KIND", default_value_t)]
+    /// Signing key algorithm for users and nodes: secp256k1, ed25519 or p256
+    #[arg(long, value_name = "KIND", default_value_t, help_heading = "Temporary cluster")]
     keys: KeyKind,
-    /// Delay what its nodes send each other, by so many milliseconds there and back
-    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    /// Round-trip delay to add between nodes, in milliseconds
+    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000), help_heading = "Temporary cluster")]
     delay: Option<u64>,
-    /// Run its nodes with this program, such as that of an earlier release
-    #[arg(long, value_name = "FILE")]
+    /// Run the nodes with this executable, such as an earlier release
+    #[arg(long, value_name = "FILE", help_heading = "Temporary cluster")]
     program: Option<PathBuf>,
-    /// Measure for this long, after a warm-up of 2 s; such as 15s or 5m, at most 24h
-    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = measured_time)]
+    /// Time to measure after a 2 s warm-up, such as 15s or 5m; at most 24h
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = measured_time, help_heading = "Workload")]
     duration: Duration,
-    /// Submit this many transactions a second [default: as many as the cluster can do]
-    #[arg(long, value_name = "N", value_parser = rate)]
+    /// Transactions to submit per second [default: as many as possible]
+    #[arg(long, value_name = "N", value_parser = rate, help_heading = "Workload")]
     rate: Option<f64>,
-    /// Put this many records into each transaction, which has one signature
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count)]
+    /// Number of records in each transaction
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count, help_heading = "Workload")]
     records_per_transaction: usize,
-    /// Give each record a new key, such as T1-00000123, and afterwards measure how long it takes to read one, and its links
-    #[arg(long, conflicts_with = "contract")]
+    /// Give each record a unique key, such as T1-00000123, and also measure lookups of records and links
+    #[arg(long, conflicts_with = "contract", help_heading = "Workload")]
     keyed: bool,
-    /// Commit this many records with a key before the load
-    #[arg(long, value_name = "N", default_value_t = 0, requires = "keyed")]
+    /// Number of keyed records to commit before the measurement
+    #[arg(long, value_name = "N", default_value_t = 0, requires = "keyed", help_heading = "Workload")]
     fill: u32,
-    /// Use random keys for the records, in place of counted ones
-    #[arg(long, requires = "keyed")]
+    /// Use random record keys instead of sequential ones
+    #[arg(long, requires = "keyed", help_heading = "Workload")]
     random_keys: bool,
-    /// Give the type of the records a tally
-    #[arg(long, requires = "keyed", conflicts_with = "network")]
+    /// Enable the tally for the record type
+    #[arg(long, requires = "keyed", conflicts_with = "network", help_heading = "Workload")]
     tally: bool,
-    /// Call this contract in place of submitting records: its files are NAME.wasm and NAME.bench.json
-    #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction")]
+    /// Call this contract instead of submitting records; requires NAME.wasm and NAME.bench.json
+    #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction", help_heading = "Workload")]
     contract: Option<Name>,
-    /// Read the files of the contract from this directory
-    #[arg(long, value_name = "DIR", default_value = "modules", requires = "contract")]
+    /// Directory that contains the contract's files
+    #[arg(long, value_name = "DIR", default_value = "modules", requires = "contract", help_heading = "Workload")]
     modules: PathBuf,
     /// Also write the results to this file, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Load the nodes of this running network that answer, as its user trader, in place of a throwaway cluster; the
-    /// transactions stay on its ledger
+    /// Benchmark the reachable nodes of this running network as the user trader; the transactions stay on its ledger
     #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "down", "consensus", "keys", "delay", "program"])]
     network: Option<PathBuf>,
 }

@@ -19,7 +19,7 @@ use crate::{
 pub struct Blocks {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Begin at this height [default: 0, the genesis]
+    /// Start at this height [default: 0, the genesis]
     #[arg(long, value_name = "HEIGHT", conflicts_with = "block")]
     from: Option<u64>,
     /// Show at most this many blocks

@@ -11,13 +11,13 @@ use thiserror::Error;
 
 use crate::{failure::Failure, flags::settings::NodeFlags, say};
 
-/// Check a node's or user's directory: files, keys, certificates and genesis
+/// Check the configuration of a node or user
 ///
-/// It tells whether the node would start, or the user could submit. An expired certificate is an error here, although a
-/// node starts with it.
+/// Checks settings, keys, certificates and the genesis, and reports whether the node could start or the user could
+/// submit. An expired certificate is reported as an error, although a node can start with one.
 #[derive(Debug, Args)]
 pub struct CheckConfig {
-    /// Check this directory of a node or user, such as network/node0 or network/users/admin
+    /// The node or user directory, such as network/node0 or network/users/admin
     #[arg(value_name = "DIR")]
     path: PathBuf,
     #[command(flatten)]

@@ -20,12 +20,12 @@ use crate::{failure::Failure, flags::connect::Connect, say};
 
 /// Check that nodes have the same chain
 ///
-/// Exits with 1 if a node differs, and names the height, or if a node could not be asked.
+/// Reports the first height at which a node differs. Exits with 1 if a node differs or is unreachable.
 #[derive(Debug, clap::Args)]
 pub struct Compare {
     #[command(flatten)]
     connect: Connect,
-    /// Compare these nodes, two or more, each https://HOST:PORT
+    /// Two or more nodes, each as https://HOST:PORT
     #[arg(value_name = "URL", required = true, num_args = 2.., value_parser = node_url)]
     nodes: Vec<String>,
 }

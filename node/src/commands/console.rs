@@ -6,15 +6,16 @@ use minidlt_client::block_on;
 
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
-/// Print a link that opens the console as this user, with nothing to import
+/// Print a sign-in link for the web console
 ///
-/// It works once, within an hour, and hands your signing key to the browser that opens it. The node, which must be of
-/// your organisation and have the setting sign_in, gets the key only encrypted. Add a passkey there to come back.
+/// The link works once, expires after an hour, and transfers your signing key to the browser that opens it. The node
+/// sees the key only in encrypted form. It must belong to your organisation and have sign_in configured. Add a passkey
+/// in the console to sign in again later.
 #[derive(Debug, clap::Args)]
 pub struct ConsoleCommand {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Leave the signing key out: the browser then only reads
+    /// Do not transfer the signing key; the session is then read-only
     #[arg(long)]
     no_key: bool,
 }

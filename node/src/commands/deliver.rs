@@ -18,22 +18,22 @@ use crate::{
     progress::PacedMeter,
 };
 
-/// Send webhooks about records, contracts and proposals, until Ctrl-C
+/// Send webhooks for records, contracts and proposals
 ///
-/// Each block is checked from the genesis on, so no node is trusted. Each receiver gets its events in order and at least
-/// once, as CloudEvents that are signed by the Standard Webhooks specification. node/docs/build/webhooks.md describes the
-/// file.
+/// Runs until interrupted. Every block is verified, starting from the genesis, so no node has to be trusted. Events are
+/// delivered in order and at least once, as CloudEvents with Standard Webhooks signatures. See
+/// node/docs/build/webhooks.md for the configuration file.
 #[derive(Debug, clap::Args)]
 pub struct Deliver {
-    /// Read the receivers, and what each wants, from this YAML file
+    /// YAML file that lists the receivers and their subscriptions
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
     #[command(flatten)]
     connect: Connect,
-    /// Ask this node, https://HOST:PORT; may be repeated [default: all of the user's own]
-    #[arg(long, value_name = "URL")]
+    /// Connect to this node, https://HOST:PORT; may be repeated [default: all nodes in user.yaml]
+    #[arg(long, value_name = "URL", help_heading = "Connection")]
     node: Vec<String>,
-    /// Note in this file how far each receiver has come [default: that of --config, with .positions added]
+    /// File that stores each receiver's progress [default: the --config path with .positions appended]
     #[arg(long, value_name = "FILE")]
     positions: Option<PathBuf>,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3406

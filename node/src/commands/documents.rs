@@ -12,17 +12,17 @@ use crate::{
     lines, say,
 };
 
-/// List the documents that a transaction has attached to public records, or save them
+/// List or download the documents attached to public records
 ///
-/// Their names, sizes and digests come from the transaction's receipt, and each file is checked against them.
+/// Each file is verified against the name, size and digest in the transaction's receipt.
 #[derive(Debug, clap::Args)]
 pub struct Documents {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Take those of the transaction with this id
+    /// The id of the transaction that attached them
     #[arg(value_name = "ID")]
     id: Hash,
-    /// Write them to this directory
+    /// Download the documents to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
 }

@@ -24,40 +24,42 @@ use thiserror::Error;
 
 use crate::{
     failure::Failure,
-    flags::keys::{public_key, signature, signing_key},
+    flags::{
+        keys::{public_key, signature, signing_key},
+        user::UserFlag,
+    },
     output::{to_device, write_file},
     say,
 };
 
-/// Endorse a transaction that --out wrote
+/// Add your signature to a transaction file
 ///
-/// Shows what the transaction does, and adds your signature to the file. No node is asked.
+/// Shows and signs a transaction that was written with --out. Works offline.
 ///
-/// If your key is in a token, --message writes what it has to sign, and --signature adds the signature that it made. This
-/// also signs a transaction of your own, which --out wrote without your key. The signature is checked first. For that, a
-/// node is asked for your public key, unless you give --key, or the signature holds for the key in your files.
+/// If your key is in a hardware token, use --message to export the bytes to sign, then --signature to add the result.
+/// This also works for your own transactions that --out wrote unsigned. The signature is verified first, with --key or
+/// the key in your files, or else with your public key as reported by a node.
 #[derive(Debug, clap::Args)]
 pub struct Endorse {
-    /// Sign as the user of this directory
-    #[arg(long = "as", value_name = "DIR/users/NAME")]
-    user: PathBuf,
-    /// Write the message that is to be signed to OUT, and sign nothing
+    #[command(flatten)]
+    user: UserFlag,
+    /// Write the bytes to be signed to OUT instead of signing
     #[arg(long, value_name = "OUT", conflicts_with = "signature")]
     message: Option<PathBuf>,
-    /// Add this signature of yours, which a token made: 64 bytes or DER, in a file, in hexadecimal or in base64
+    /// Add a signature made by a token: 64 bytes or DER, given as a file, hexadecimal or base64
     #[arg(long, value_name = "FILE|TEXT")]
     signature: Option<String>,
-    /// Check --signature with this public key of yours: in hexadecimal, or in a PEM file
+    /// Your public key for verifying --signature, as hexadecimal or a PEM file
     #[arg(long, value_name = "FILE|HEX", requires = "signature")]
     key: Option<String>,
-    /// Endorse the transaction in this file
+    /// The transaction file
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
 
 impl Endorse {
     pub fn run(self) -> Result<(), Failure> {
-        let user = user::load(&self.user)?;
+        let user = user::load(&self.user.directory()?)?;
         user.warnings.iter().for_each(say::warn);
         let mut draft = read_draft(&self.file, &user.network)?;
         let bad = |reason| bad_draft(&self.file, reason);
@@ -124,7 +126,7 @@ impl Endorse {
 
     /// The user's key, as the ledger has it now.
     async fn enrolled_key(&self) -> Result<PublicKey, ClientError> {
-        let session = Session::open(&self.user, None, &[], say::notices())?;
+        let session = Session::open(&self.user.directory()?, None, &[], say::notices())?;
         let (node, key) = (session.first_alive().await?.0, EntryKey::User(session.user.identity.clone()));
         let found = node.user(&session.user.identity).await?.map(|user| user.public_key);
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })

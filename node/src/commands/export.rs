@@ -24,43 +24,43 @@ use crate::{
     say,
 };
 
-/// Write blocks, transactions or records to a file of JSON lines or CSV
+/// Export blocks, transactions or records to a file
 ///
-/// If the export is interrupted, give the same command again: it continues where it ended.
+/// To resume an interrupted export, run the same command again.
 #[derive(Debug, clap::Args)]
 pub struct ExportCommand {
-    /// Write a line for each of these
+    /// What to export
     #[arg(value_name = "WHAT", value_parser = export::what())]
     what: What,
     #[command(flatten)]
     connect: ConnectNode,
-    /// Write to this file, which must not exist; until it is complete, FILE.part and FILE.part.json hold the export
+    /// The output file, which must not exist; an incomplete export is kept in FILE.part and FILE.part.json
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
+    /// The format of the output file
     #[arg(long, default_value = "jsonl", value_parser = export::format())]
     format: Format,
-    /// Begin at this height
-    #[arg(long, value_name = "HEIGHT", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Start at this height
+    #[arg(long, value_name = "HEIGHT", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Filters")]
     from: u64,
-    /// End at this height [default: that of the last block when the export begins]
-    #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(1..))]
+    /// End at this height [default: the latest block when the export starts]
+    #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Filters")]
     to: Option<u64>,
-    /// Begin with the first block from this time on: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds
-    /// since 1970
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "from")]
+    /// Start at this time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since 1970
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "from", help_heading = "Filters")]
     since: Option<Timestamp>,
-    /// End with the last block up to this time, written in the same way; 2026-12-22 ends when that day begins
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "to")]
+    /// End at this time, in the same format as --since; a date means the start of that day
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "to", help_heading = "Filters")]
     until: Option<Timestamp>,
-    /// Write only the records of this type
-    #[arg(long = "type", value_name = "NAME")]
+    /// Export only records of this type
+    #[arg(long = "type", value_name = "NAME", help_heading = "Filters")]
     record_type: Option<Name>,
-    /// Write these fields of records as columns of CSV, by name or as a path with dots [default: one column, content,
-    /// with each record as JSON; with --type, also the type's fields]
+    /// Record fields to export as columns, by name or dotted path [default: a content column with the record as JSON;
+    /// with --type, also the type's fields]
     #[arg(long, value_name = "FIELD,…", value_parser = trimmed)]
     columns: Vec<Names>,
-    /// Leave out private records that the node cannot show, and name them; they may be lost for good
-    #[arg(long)]
+    /// Skip and report private records that the node cannot provide; they may be permanently lost
+    #[arg(long = "skip-missing", alias = "without-lost")]
     without_lost: bool,
 }
 

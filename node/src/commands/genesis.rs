@@ -14,19 +14,19 @@ use minidlt_protocol::types::RulesVersion;
 
 use crate::{failure::Failure, flags::values::known_rules, say};
 
-/// Write the genesis of a network that organisations found together, from the files that they exchanged
+/// Create a genesis from the founding organisations' files
 #[derive(Debug, Args)]
 pub struct GenesisCommand {
-    /// Use this network file, which is the same for all organisations
+    /// The network file, which must be the same for all organisations
     #[arg(long, value_name = "FILE")]
     network: PathBuf,
-    /// Use this directory of your organisation, which `minidlt init --network FILE --organisation NAME` wrote
+    /// Your organisation's directory, created by `minidlt init --network FILE --organisation NAME`
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Begin with this version of the rules, as all others do [default: the newest]
+    /// Initial rules version, which must be the same for all organisations [default: the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules)]
     rules: Option<RulesVersion>,
-    /// Include these files, which `minidlt init` wrote: one of each organisation, your own too
+    /// The files written by `minidlt init`, one per organisation, including your own
     #[arg(value_name = "ORGANISATION.yaml", required = true)]
     founders: Vec<PathBuf>,
 }

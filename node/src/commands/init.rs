@@ -30,57 +30,56 @@ use crate::{
     say,
 };
 
-/// Write keys, certificates, genesis and node files of a new network, or of an organisation that joins one
+/// Create the files for a new network or a joining organisation
 ///
-/// DIR gets genesis.yaml and ca.crt, which are public; organisations/NAME with each CA; a directory for each node, with
-/// config.yaml, its signing key node.key, tls.crt, tls.key and its vote log; and users/NAME with user.yaml, user.key,
-/// tls.crt, tls.key, and tls.p12 for browsers. The password of tls.p12 is minidlt, and only its mode protects it. TLS
-/// keys are of P-256; all keys are in PKCS#8 PEM, with mode 0600. CAs last 10 years, other certificates 825 days.
+/// DIR will contain the public files genesis.yaml and ca.crt; each CA in organisations/NAME; a directory per node with
+/// config.yaml, the signing key node.key, tls.crt, tls.key and the vote log; and users/NAME with user.yaml, user.key,
+/// tls.crt, tls.key and, for browsers, tls.p12. The password of tls.p12 is minidlt, so only file permissions protect
+/// it. TLS keys use P-256. All keys are PKCS#8 PEM files with mode 0600. CAs are valid for 10 years, other certificates
+/// for 825 days.
 ///
-/// With --nodes, each node is a validator and an endorsing peer of an organisation of its own: Org01, Org02 and so on.
-/// Their admins are admin, admin-Org02 and so on, and each may administer all nodes; with --network, only those of its
-/// own organisation. The user trader may only submit records, through any node. Changes of validators, organisations
-/// and policies need the admins of a majority of the organisations.
+/// With --nodes, each node is a validator and endorsing peer in its own organisation: Org01, Org02 and so on. Their
+/// admins are admin, admin-Org02 and so on. Each may administer all nodes, or with --network only their own
+/// organisation's. The user trader may only submit records, through any node. Changes to validators, organisations and
+/// policies require the admins of a majority of organisations.
 ///
-/// The directory appears complete or not at all, and a network is never overwritten. After SIGKILL or a power failure,
-/// .DIR.init-PID stays beside it: remove that, because it holds private keys.
+/// The directory is created atomically, and an existing network is never overwritten. SIGKILL or a power failure can
+/// leave .DIR.init-PID next to it. Remove that directory, because it contains private keys.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("of").args(["join", "network"])))]
 pub struct Init {
-    /// Write this many nodes, one for each organisation, all on this machine
+    /// Number of nodes, one per organisation, all on this machine
     #[arg(long, value_name = "N", default_value_t = 4, conflicts_with = "network")]
     nodes: usize,
-    /// Write the organisations, nodes and users of this YAML file, in place of --nodes; see settings.md in the manual
+    /// Create the organisations, nodes and users listed in this YAML file; see settings.md in the manual
     #[arg(long, value_name = "FILE")]
     network: Option<PathBuf>,
-    /// Join the network of this genesis file: write the organisation's CA, a node and an admin, and a copy of the
-    /// genesis
+    /// Prepare to join the network with this genesis file: create a CA, a node and an admin, and copy the genesis
     #[arg(long, value_name = "FILE", requires = "organisation", conflicts_with_all = ["network", "nodes", "consensus"])]
     join: Option<PathBuf>,
-    /// Write the files of this organisation: the one that joins or, with --network, one of those in the file
+    /// The joining organisation or, with --network, one of the organisations in the file
     ///
-    /// With --network, this writes the CA and the members of this organisation only, for a network that organisations
-    /// found together. Continue with minidlt genesis.
+    /// With --network, only this organisation's CA and members are created, so that each founder generates its own
+    /// keys. Continue with `minidlt genesis`.
     #[arg(long, value_name = "NAME", requires = "of")]
     organisation: Option<Name>,
-    /// Let the others reach the joining organisation's node at this host name or IP address
+    /// Host name or IP address at which peers reach the joining node
     #[arg(long, value_name = "HOST", requires = "join", default_value = "127.0.0.1")]
     host: String,
-    /// Write to this directory, which must be empty or not exist
+    /// The output directory, which must be empty or not exist
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Use this consensus mode: bft needs more than two thirds of the validators, full-consent all of them [default: as
-    /// FILE says, or bft]
+    /// Consensus mode: bft requires more than two thirds of the validators, full-consent requires all [default: from
+    /// the network file, or bft]
     #[arg(long, value_name = "MODE")]
     consensus: Option<Consensus>,
-    /// Serve the first node's API on this port; the next two are for its peers and its health, and each further node
-    /// begins 10 higher
+    /// API port of the first node; the next two are its peer and health ports, and each further node starts 10 higher
     #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT)]
     base_port: u16,
-    /// Give the members signing keys of this kind: secp256k1, ed25519 or p256
+    /// Signing key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
-    /// Begin with this version of the rules, so that nodes of earlier releases can take part [default: the newest]
+    /// Initial rules version; an older one lets nodes of earlier releases take part [default: the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules, conflicts_with = "join")]
     rules: Option<RulesVersion>,
 }

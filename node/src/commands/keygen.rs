@@ -14,15 +14,15 @@ use minidlt_protocol::crypto::KeyKind;
 
 use crate::{failure::Failure, say};
 
-/// Make a signing key, and print its public key
+/// Generate a signing key and print its public key
 ///
-/// It is written as PKCS#8 PEM. Only the owner of the file can read it. A missing directory is made.
+/// The key is written as PKCS#8 PEM, readable only by its owner. The directory is created if necessary.
 #[derive(Debug, Args)]
 pub struct Keygen {
     /// Write the key to this file, which must not exist
     #[arg(long, value_name = "FILE", default_value = "user.key")]
     out: PathBuf,
-    /// Make a key of this kind: secp256k1, ed25519 or p256; the last two from version 2 of the rules on
+    /// Key algorithm: secp256k1, ed25519 or p256; the last two require rules version 2 or later
     #[arg(long, value_name = "KIND", default_value_t)]
     kind: KeyKind,
 }

@@ -17,36 +17,37 @@ use crate::{
     say,
 };
 
-/// Copy the ledger into PostgreSQL or SQLite, and keep the copy up until Ctrl-C
+/// Replicate the ledger to PostgreSQL or SQLite
 ///
-/// Each block is checked from the genesis on, so no node is trusted. Each record type gets views with typed columns. If the
-/// database or the nodes fail, it says so and waits for them.
+/// Runs until interrupted. Every block is verified, starting from the genesis, so no node has to be trusted. Each
+/// record type gets views with typed columns. If the database or the nodes become unavailable, the command reports it
+/// and waits.
 #[derive(Debug, clap::Args)]
 pub struct MirrorCommand {
-    /// Write to postgresql://USER@HOST/DATABASE, or to this file of SQLite
+    /// The target: postgresql://USER@HOST/DATABASE, or the path of an SQLite file
     ///
-    /// The variables PGHOST, PGUSER, PGPASSWORD, PGSSLMODE and so on, and ~/.pgpass, give what a URL leaves out. The tables
-    /// are in the first schema of the search_path.
+    /// Parameters omitted from the URL are taken from ~/.pgpass and from PGHOST, PGUSER, PGPASSWORD, PGSSLMODE and so
+    /// on. Tables are created in the first schema of the search_path.
     // No parser: its error would repeat a password.
     #[arg(long, value_name = "DATABASE")]
     to: String,
     #[command(flatten)]
     connect: Connect,
-    /// Ask this node, https://HOST:PORT; may be repeated [default: all of the user's own]
-    #[arg(long, value_name = "URL")]
+    /// Connect to this node, https://HOST:PORT; may be repeated [default: all nodes in user.yaml]
+    #[arg(long, value_name = "URL", help_heading = "Connection")]
     node: Vec<String>,
-    /// End when the copy has all blocks, or with 1 at the first failure
+    /// Exit when the copy is up to date, or with 1 at the first error
     #[arg(long)]
     once: bool,
-    /// Also copy the private records of the user's organisation
+    /// Also copy your organisation's private records
     ///
-    /// Once they are there, each run deletes those that are purged or past their term, also without this flag.
+    /// Later runs delete purged and expired records from the copy, even without this flag.
     #[arg(long)]
     private: bool,
-    /// Write nothing, compare every row with the ledger, and exit with 1 if one differs
+    /// Compare every row with the ledger instead of writing; exit with 1 if any differs
     #[arg(long, conflicts_with_all = ["once", "redo_from"])]
     verify: bool,
-    /// First delete the rows from this block on, and all private records; views stay
+    /// First delete all private records and all rows from this block onwards; views are kept
     #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(..1 << 63))]
     redo_from: Option<u64>,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3405

@@ -8,6 +8,7 @@ mod check_config;
 mod compare;
 mod console;
 mod contract;
+mod default_user;
 mod deliver;
 mod demo;
 mod documents;
@@ -15,8 +16,8 @@ mod endorse;
 mod export;
 mod genesis;
 mod init;
-mod introduction;
 mod keygen;
+mod membership_proof;
 mod mirror;
 mod node;
 mod organisation;
@@ -26,9 +27,9 @@ mod proposals;
 mod receipt;
 mod record;
 mod record_type;
+mod recover;
 mod renew;
 mod restore;
-mod revive;
 mod rules;
 mod send;
 mod sql;
@@ -48,16 +49,19 @@ use crate::failure::Failure;
 
 /// Declares the enum that clap parses, and calls the `run` of each variant.
 macro_rules! commands {
-    ($($variant:ident($arguments:ty),)+) => {
+    ($($heading:literal { $($variant:ident($arguments:ty),)+ })+) => {
+        /// The headings of the help, each with the names of its variants.
+        pub const GROUPS: &[(&str, &[&str])] = &[$(($heading, &[$(stringify!($variant)),+])),+];
+
         #[derive(Debug, clap::Subcommand)]
         pub enum Command {
-            $($variant($arguments),)+
+            $($($variant($arguments),)+)+
         }
 
         impl Command {
             pub fn run(self) -> Result<(), Failure> {
                 match self {
-                    $(Self::$variant(command) => command.run(),)+
+                    $($(Self::$variant(command) => command.run(),)+)+
                 }
             }
         }
@@ -65,46 +69,60 @@ macro_rules! commands {
 }
 
 commands! {
-    Demo(demo::Demo),
-    Init(init::Init),
-    Genesis(genesis::GenesisCommand),
-    Start(start::Start),
-    Keygen(keygen::Keygen),
-    CheckConfig(check_config::CheckConfig),
-    Renew(renew::Renew),
-    Archive(archive::ArchiveCommand),
-    Restore(restore::Restore),
-    Revive(revive::Revive),
-    Console(console::ConsoleCommand),
-    Submit(submit::flags::Submit),
-    Record(record::RecordCommand),
-    Documents(documents::Documents),
-    Private(private::PrivateCommand),
-    User(user::UserCommand),
-    Node(node::NodeCommand),
-    Organisation(organisation::OrganisationCommand),
-    Policy(policy::PolicyCommand),
-    RecordType(record_type::RecordTypeCommand),
-    Rules(rules::RulesCommand),
-    Contract(contract::ContractCommand),
-    Proposals(proposals::ProposalsCommand),
-    Endorse(endorse::Endorse),
-    Send(send::Send),
-    Status(status::StatusCommand),
-    Blocks(blocks::Blocks),
-    Transactions(transactions::Transactions),
-    Export(export::ExportCommand),
-    Sql(sql::SqlCommand),
-    Mirror(mirror::MirrorCommand),
-    Watch(watch::Watch),
-    Deliver(deliver::Deliver),
-    Compare(compare::Compare),
-    Receipt(receipt::ReceiptCommand),
-    Statement(statement::StatementCommand),
-    StateProof(state_proof::StateProofCommand),
-    Introduction(introduction::IntroductionCommand),
-    Verify(verify::Verify),
-    VerifyReceipt(verify_receipt::VerifyReceipt),
-    Bench(bench::Bench),
-
+    "Getting started" {
+        Demo(demo::Demo),
+        Use(default_user::DefaultUser),
+        Console(console::ConsoleCommand),
+    }
+    "Working with records" {
+        Submit(submit::flags::Submit),
+        Record(record::RecordCommand),
+        Proposals(proposals::ProposalsCommand),
+        Documents(documents::Documents),
+        Private(private::PrivateCommand),
+        Endorse(endorse::Endorse),
+        Send(send::Send),
+    }
+    "Queries and reports" {
+        Sql(sql::SqlCommand),
+        Transactions(transactions::Transactions),
+        Export(export::ExportCommand),
+        Blocks(blocks::Blocks),
+        Watch(watch::Watch),
+    }
+    "Auditing" {
+        Receipt(receipt::ReceiptCommand),
+        Statement(statement::StatementCommand),
+        StateProof(state_proof::StateProofCommand),
+        VerifyReceipt(verify_receipt::VerifyReceipt),
+        Verify(verify::Verify),
+        Compare(compare::Compare),
+    }
+    "Building applications" {
+        RecordType(record_type::RecordTypeCommand),
+        Contract(contract::ContractCommand),
+        Mirror(mirror::MirrorCommand),
+        Deliver(deliver::Deliver),
+    }
+    "Administering a network" {
+        User(user::UserCommand),
+        Node(node::NodeCommand),
+        Organisation(organisation::OrganisationCommand),
+        Policy(policy::PolicyCommand),
+        Rules(rules::RulesCommand),
+        Keygen(keygen::Keygen),
+    }
+    "Operating nodes" {
+        Init(init::Init),
+        Genesis(genesis::GenesisCommand),
+        Start(start::Start),
+        Status(status::StatusCommand),
+        CheckConfig(check_config::CheckConfig),
+        Renew(renew::Renew),
+        Archive(archive::ArchiveCommand),
+        Restore(restore::Restore),
+        Recover(recover::Recover),
+        MembershipProof(membership_proof::MembershipProofCommand),
+        Bench(bench::Bench),
+    }
 }

@@ -43,51 +43,52 @@ enum Action {
 
 /// Enrol a new node
 ///
-/// With the role orderer, it votes from the second block after this one on.
+/// A node with the orderer role starts voting two blocks after its enrolment.
 #[derive(Debug, clap::Args)]
 struct Enrol {
     #[command(flatten)]
     member: Member,
-    /// Use this public signing key: in hexadecimal, or in a PEM file; of a private key, only the public part is taken
+    /// The public signing key, as hexadecimal or a PEM file; if the file has a private key, only its public part is
+    /// used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
-    /// Let its peers reach it at this address
+    /// The address at which peers reach the node
     #[arg(long, value_name = "HOST:PORT")]
     address: String,
-    /// Give it these roles: peer, orderer
+    /// The node's roles: peer, orderer
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = node_role, required = true)]
     roles: Vec<NodeRole>,
 }
 
-/// Change a node's address or roles; what is left out stays as it is
+/// Change a node's address or roles; omitted settings are kept
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("what").required(true).multiple(true).args(["address", "roles"])))]
 struct ChangeCommand {
     #[command(flatten)]
     member: Member,
-    /// Let its peers reach it at this address from now on
+    /// The new address at which peers reach the node
     #[arg(long, value_name = "HOST:PORT")]
     address: Option<String>,
-    /// Give it these roles from now on, and no others
+    /// Replace the current roles with these
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = node_role)]
     roles: Option<Vec<NodeRole>>,
 }
 
 /// Replace a node's signing key
 ///
-/// First put the new key beside the one in use, as node.key.next. Then run this command. The node changes to the new
-/// key by itself.
+/// First save the new key as node.key.next, next to the current key. After this command, the node switches to it
+/// automatically.
 #[derive(Debug, clap::Args)]
 struct RotateKey {
     #[command(flatten)]
     member: Member,
-    /// Use this new public key: in hexadecimal, or in a PEM file; of a private key, only the public part is taken
+    /// The new public key, as hexadecimal or a PEM file; if the file has a private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
-    /// Accept the old key in messages to peers for this time, but not in votes
+    /// How long the old key remains valid for peer messages other than votes
     ///
-    /// Peers that are behind do not know the new key yet. Give 0s if the old key has become known to others. With
-    /// --out or --propose, the --lifetime is added.
+    /// Lagging peers do not know the new key yet. Use 0s if the old key is compromised. With --out or --propose,
+    /// --lifetime is added to this time.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "1h")]
     former_key_for: Duration,
 }

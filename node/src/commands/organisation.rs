@@ -16,6 +16,7 @@ use crate::{
     flags::{
         connect::{Connect, ConnectNode},
         keys::public_key,
+        user::UserFlag,
         values::user_role,
     },
 };
@@ -31,9 +32,9 @@ pub struct OrganisationCommand {
 enum Action {
     Add(Add),
     ChangeCa(ChangeCa),
-    /// Stop trusting an organisation's former CA beside its new one
+    /// Stop trusting an organisation's former CA
     DropFormerCa(OfOne),
-    /// Remove an organisation for ever, and revoke all its members
+    /// Remove an organisation permanently and revoke all its members
     Remove(OfOne),
     #[command(flatten)]
     Entry(EntryAction),
@@ -44,20 +45,20 @@ enum Action {
 struct Add {
     #[command(flatten)]
     author: Author<ConnectBesideCa>,
-    /// Add an organisation with this name
+    /// The new organisation's name
     #[arg(value_name = "NAME")]
     organisation: Name,
-    /// Use this CA for the organisation: its certificate, PEM
+    /// The organisation's CA certificate, in PEM format
     #[arg(long, value_name = "FILE")]
     ca: PathBuf,
-    /// Give its first admin this name, without the organisation
+    /// The first admin's name, without the organisation
     #[arg(long, value_name = "NAME")]
     admin: Name,
-    /// Give the first admin this public signing key: in hexadecimal, or in a PEM file; of a private key, only the
-    /// public part is taken
+    /// The first admin's public signing key, as hexadecimal or a PEM file; if the file has a private key, only its
+    /// public part is used
     #[arg(long, value_name = "FILE|HEX")]
     admin_key: String,
-    /// Give the first admin these roles, besides admin
+    /// The first admin's roles in addition to admin
     #[arg(
         long,
         value_name = "ROLE,…",
@@ -66,25 +67,25 @@ struct Add {
         default_value = "userinvoker,nodeinvoker"
     )]
     admin_roles: Vec<Role>,
-    /// Let the first admin submit through these nodes of others, until the organisation has its own
+    /// Nodes through which the first admin submits until the organisation has its own
     #[arg(long, value_name = "NODE@ORGANISATION,…", value_delimiter = ',')]
     admin_gateways: Vec<Identity>,
 }
 
-/// Change an organisation's CA; the former one is trusted, too, until it is dropped
+/// Change an organisation's CA; the former CA remains trusted until it is dropped
 #[derive(Debug, clap::Args)]
 struct ChangeCa {
     #[command(flatten)]
     author: Author<ConnectBesideCa>,
-    /// Change the CA of this organisation
+    /// The organisation's name
     #[arg(value_name = "NAME")]
     organisation: Name,
-    /// Use this new CA: its certificate, PEM
+    /// The new CA certificate, in PEM format
     #[arg(long, value_name = "FILE")]
     ca: PathBuf,
-    /// Ask no node, and take this as the organisation's revision; needs --out
+    /// Work offline, using this as the organisation's current revision; requires --out
     ///
-    /// This is for a user whom no node trusts any more. Others can still see the revision.
+    /// Use this if no node trusts your certificate any more. Another member can look up the revision for you.
     #[arg(long, value_name = "N", requires = "out")]
     revision: Option<u64>,
 }
@@ -93,7 +94,7 @@ struct ChangeCa {
 struct OfOne {
     #[command(flatten)]
     author: Author,
-    /// Change or remove this organisation
+    /// The organisation's name
     #[arg(value_name = "NAME")]
     organisation: Name,
 }
@@ -101,14 +102,13 @@ struct OfOne {
 /// The flags that name the user and the nodes, for commands in which `--ca` means something else.
 #[derive(Debug, clap::Args)]
 struct ConnectBesideCa {
-    /// Act as the user of this directory
-    #[arg(long = "as", value_name = "DIR/users/NAME")]
-    user: PathBuf,
-    /// Trust the CAs in this PEM file, each of them for all nodes: what other commands call --ca
-    #[arg(long, value_name = "FILE")]
+    #[command(flatten)]
+    user: UserFlag,
+    /// Trust the CAs in this PEM file for all nodes, like --ca in other commands
+    #[arg(long, value_name = "FILE", help_heading = "Connection")]
     trust: Option<PathBuf>,
-    /// Ask this node, https://HOST:PORT [default: the first of the user's own that answers]
-    #[arg(long, value_name = "URL")]
+    /// Connect to this node, https://HOST:PORT [default: the first reachable node in user.yaml]
+    #[arg(long, value_name = "URL", help_heading = "Connection")]
     node: Option<String>,
 }
 

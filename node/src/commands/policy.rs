@@ -25,7 +25,7 @@ use crate::{
     say,
 };
 
-/// Set and list policies, and show which of them a transaction meets
+/// Set, list and explain signing policies
 #[derive(Debug, clap::Args)]
 pub struct PolicyCommand {
     #[command(subcommand)]
@@ -47,22 +47,22 @@ enum Action {
 struct Set {
     #[command(flatten)]
     author: Author,
-    /// Set the policy with this name
+    /// The policy's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Require these signatures: JSON, or a file with it
+    /// The required signatures, as JSON or a JSON file
     #[arg(value_name = "FILE|JSON")]
     policy: String,
 }
 
-/// Show which policies a transaction needs, whose signatures meet which part of them, and what it changes
+/// Show what a transaction changes, which policies apply, and which signatures satisfy them
 ///
-/// Exits with 0 only if all are met.
+/// Exits with 0 only if all policies are satisfied.
 #[derive(Debug, clap::Args)]
 struct Explain {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Explain the transaction in this file, which --out wrote and minidlt endorse added to
+    /// A transaction file written with --out
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }

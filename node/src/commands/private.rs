@@ -17,7 +17,7 @@ use crate::{
     say,
 };
 
-/// Show, share and purge private records that your organisation holds
+/// Show, share and purge private records
 #[derive(Debug, clap::Args)]
 pub struct PrivateCommand {
     #[command(subcommand)]
@@ -31,28 +31,28 @@ enum What {
     Purge(PurgeCommand),
 }
 
-/// Give a private record to a further organisation
+/// Share a private record with another organisation
 #[derive(Debug, clap::Args)]
 struct ShareCommand {
     #[command(flatten)]
     author: Author,
-    /// Share the record of the transaction with this id
+    /// The id of the record's transaction
     #[arg(value_name = "ID")]
     id: Hash,
-    /// Give it to this organisation
+    /// The organisation to share it with
     #[arg(long, value_name = "ORGANISATION")]
     with: Name,
 }
 
-/// Have all holders destroy a private record
+/// Delete a private record from the nodes of all holders
 ///
-/// The ledger keeps that there was one, by whom and for whom. An admin of each holder must agree. A record with a key
-/// is destroyed with all its revisions, and the key stays taken.
+/// An admin of each holder must sign. The ledger still shows that the record existed, its author and its holders. For a
+/// record with a key, all revisions are deleted and the key cannot be reused.
 #[derive(Debug, clap::Args)]
 struct PurgeCommand {
     #[command(flatten)]
     author: Author,
-    /// Purge the record of the transaction with this id
+    /// The id of the record's transaction
     #[arg(value_name = "ID")]
     id: Hash,
 }
@@ -62,10 +62,10 @@ struct PurgeCommand {
 struct Show {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Show the record of the transaction with this id
+    /// The id of the record's transaction
     #[arg(value_name = "ID")]
     id: Hash,
-    /// Write its attachments to this directory
+    /// Download the attachments to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
 }

@@ -26,18 +26,18 @@ use crate::{
 /// Most superseded revisions that are named.
 const TOLD_REVISIONS: usize = 10;
 
-/// Fetch a transaction's receipt, the proof that it was committed, and check it
+/// Fetch and verify the proof that a transaction was committed
 #[derive(Debug, clap::Args)]
 pub struct ReceiptCommand {
     #[command(flatten)]
     proof: ProofFlags,
-    /// Fetch the receipt of the transaction with this id
+    /// The transaction's id
     #[arg(value_name = "ID")]
     id: Hash,
-    /// Add these fields of the transaction's private record, and the proof of them; the others stay secret
+    /// Include and prove these fields of a private record; other fields stay secret
     #[arg(long, value_name = "FIELD,…", value_parser = names::exact)]
     disclose: Vec<names::Names>,
-    /// Wait this long for the block after the transaction's, without which there is no receipt
+    /// How long to wait for the next block, which the receipt requires
     #[arg(long, default_value = "10s", value_parser = parse_duration)]
     timeout: Duration,
 }

@@ -26,7 +26,7 @@ use crate::{
     say,
 };
 
-/// Set, suspend and list types of records
+/// Define, suspend and list record types
 #[derive(Debug, clap::Args)]
 pub struct RecordTypeCommand {
     #[command(subcommand)]
@@ -45,35 +45,34 @@ enum Action {
     Entry(EntryAction),
 }
 
-/// Set a type of records: a new one, or all of an existing one
+/// Create or replace a record type
 ///
-/// Of an existing type, what you do not give is removed, also its policy. With --keep, it stays.
+/// When a type is replaced, omitted settings are removed, including its policy, unless you use --keep.
 #[derive(Debug, clap::Args)]
 struct Set {
     #[command(flatten)]
     author: Author,
-    /// Set the type with this name
+    /// The record type's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Set it as this type file says: YAML with its schema, key, policies, references, indexes and states; see settings.md
-    /// in the manual
+    /// Read the schema, key, policies, references, indexes and states from this YAML file; see settings.md in the
+    /// manual
     #[arg(long, value_name = "FILE", conflicts_with_all = ["schema", "policy"])]
     from: Option<PathBuf>,
-    /// Require this schema of its records: a file of JSON Schema (2020-12 or draft-07)
+    /// The JSON Schema file (2020-12 or draft-07) that records must match
     #[arg(long, value_name = "FILE", required_unless_present_any = ["keep", "from"])]
     schema: Option<PathBuf>,
-    /// Require the signatures of this policy for each record: JSON, or a file with it [default: only its author's]
+    /// Who must sign each record, as JSON or a JSON file [default: only its author]
     ///
-    /// The author's signature counts, too. So if two parties must agree, ask for both: '{"all": [{"organisation": "Org01",
-    /// "role": "submitter"}, {"organisation": "Org02", "role": "submitter"}]}'. The record itself may name an organisation,
-    /// as in '{"organisation_in": "/seller", "role": "submitter"}'.
+    /// The author's signature counts towards the policy, so if two parties must agree, list both: '{"all":
+    /// [{"organisation": "Org01", "role": "submitter"}, {"organisation": "Org02", "role": "submitter"}]}'. An
+    /// organisation can also come from a field of the record: '{"organisation_in": "/seller", "role": "submitter"}'.
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// Have the ledger keep a tally of its records from now on, for `minidlt statement`; a tally never ends
+    /// Keep a tally of future records, which lets `minidlt statement` prove completeness; cannot be turned off
     #[arg(long)]
     tally: bool,
-    /// Keep what you do not give of an existing type: its schema, policies, key, references, indexes and states, and
-    /// that it is suspended
+    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes, states and suspension
     #[arg(long)]
     keep: bool,
 }
@@ -82,7 +81,7 @@ struct Set {
 struct OfOne {
     #[command(flatten)]
     author: Author,
-    /// Suspend or resume this type
+    /// The record type's name
     #[arg(value_name = "NAME")]
     name: Name,
 }

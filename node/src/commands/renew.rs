@@ -36,26 +36,26 @@ use crate::{failure::Failure, flags::settings::NodeFlags, say};
 /// A user's certificate and key for browsers.
 const P12_FILE: &str = "tls.p12";
 
-/// Renew the certificate of a node or user, with a new key
+/// Renew the TLS certificate and key of a node or user
 ///
-/// Also makes the first certificate of a new user. A running node changes to the new certificate by itself.
+/// Also creates a new user's first certificate. A running node loads the new certificate automatically.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("how").required(true).args(["ca", "csr", "issued"])))]
 pub struct Renew {
-    /// Renew the certificate in this directory of a node or user, such as network/node0 or network/users/admin
+    /// The node or user directory, such as network/node0 or network/users/admin
     #[arg(value_name = "DIR")]
     path: PathBuf,
-    /// Issue it with the CA whose ca.crt and ca.key are in this directory, such as network/organisations/Org01
+    /// Issue the certificate with the ca.crt and ca.key in this directory, such as network/organisations/Org01
     #[arg(long, value_name = "ORG_DIR")]
     ca: Option<PathBuf>,
-    /// Make it valid for this many days
+    /// Validity period in days
     #[arg(long, value_name = "N", default_value_t = LEAF_DAYS, requires = "ca",
         value_parser = value_parser!(u16).range(1..=i64::from(LEAF_DAYS)))]
     days: u16,
-    /// Write a request for a CA that is elsewhere to this file (PKCS#10, PEM), and keep its key
+    /// Write a certificate signing request (PKCS#10, PEM) for an external CA to this file, and keep its key
     #[arg(long, value_name = "FILE")]
     csr: Option<PathBuf>,
-    /// Install this certificate, which the CA issued for the last request, PEM
+    /// Install this PEM certificate, issued for the latest request
     #[arg(long, value_name = "FILE")]
     issued: Option<PathBuf>,
 }

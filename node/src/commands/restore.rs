@@ -26,24 +26,24 @@ use crate::{
     say,
 };
 
-/// Restore a node's ledger from an archive, a backup, or another node's ledger
+/// Restore a node from an archive, a backup or another node
 ///
-/// The copy is checked completely, as by minidlt verify, before the ledger is there. After an interruption, the same
-/// command goes on. An archive also brings the documents back, even to a node that still has its ledger.
+/// The copy is fully verified, as by `minidlt verify`, before it is installed. To resume after an interruption, run the
+/// same command again. An archive also restores documents, even if the node still has its ledger.
 #[derive(Debug, Args)]
 pub struct Restore {
-    /// Restore the node in this directory, which is not running and has its keys but no ledger
+    /// The directory of a stopped node that has its keys but no ledger
     #[arg(value_name = "DIR")]
     node: PathBuf,
-    /// Take this archive or backup, or the ledger of a stopped node, such as network/node0/data/ledger; it is not changed
+    /// An archive, a backup, or a stopped node's ledger, such as network/node0/data/ledger; it is not modified
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
-    /// Use this genesis file [default: the one that the node's config.yaml names]
+    /// Use this genesis file [default: from the node's config.yaml]
     #[arg(long, value_name = "FILE")]
     genesis: Option<String>,
-    /// Also restore the organisation's private records from the archive, with this key
+    /// Also restore the organisation's private records from the archive, decrypting them with this key
     ///
-    /// If the node has a ledger that is as long as the archive, it keeps that.
+    /// The node keeps its ledger if that already has all the archive's blocks.
     #[arg(long, value_name = "FILE")]
     private_key: Option<PathBuf>,
 }

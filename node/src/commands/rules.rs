@@ -10,7 +10,7 @@ use minidlt_wire::{RulesStatus, Status};
 
 use crate::{change::author::Author, failure::Failure, say};
 
-/// Agree on a newer version of the rules
+/// Upgrade the network to a newer rules version
 #[derive(Debug, clap::Args)]
 pub struct RulesCommand {
     #[command(subcommand)]
@@ -23,28 +23,29 @@ enum Action {
     Withdraw(Withdraw),
 }
 
-/// Agree on a version of the rules
+/// Adopt a rules version
 ///
-/// It comes in force when the programs of all validators know it, and stays: earlier releases cannot follow the ledger
-/// from then on. `minidlt status` names those who do not know it yet. A version that is in force already is no error.
+/// The version takes effect once all validators support it. This cannot be undone, and earlier releases can no longer
+/// follow the ledger. `minidlt status` lists the nodes that need an upgrade. Adopting a version that is already in
+/// effect is not an error.
 #[derive(Debug, clap::Args)]
 struct Adopt {
     #[command(flatten)]
     author: Author,
-    /// Agree on this version
+    /// The version to adopt
     #[arg(value_name = "VERSION")]
     version: u32,
-    /// Let it come in force from this height on, and not from the next block on
+    /// Take effect at this height instead of at the next block
     #[arg(long, value_name = "HEIGHT", default_value_t = 0, hide_default_value = true)]
     from: u64,
 }
 
-/// Withdraw the consent to a version of the rules that is not in force yet
+/// Cancel the adoption of a rules version that is not yet in effect
 #[derive(Debug, clap::Args)]
 struct Withdraw {
     #[command(flatten)]
     author: Author,
-    /// Withdraw the consent to this version
+    /// The version to withdraw
     #[arg(value_name = "VERSION")]
     version: u32,
 }

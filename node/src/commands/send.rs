@@ -15,18 +15,18 @@ use crate::{
     flags::connect::ConnectNode,
 };
 
-/// Submit a transaction that --out wrote and others endorsed, and wait until it is committed
+/// Submit a transaction file and wait until it is committed
 #[derive(Debug, clap::Args)]
 pub struct Send {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Let the transaction wait at the nodes until all who must sign it have signed: see minidlt proposals
-    #[arg(long)]
+    /// Create a proposal, which is submitted once everyone required has signed; see `minidlt proposals`
+    #[arg(long, help_heading = "Signing")]
     propose: bool,
-    /// End this proposal of yours, and propose this in its place; those who are asked see what changed
-    #[arg(long, value_name = "ID", requires = "propose")]
+    /// Replace this earlier proposal of yours; signers are shown what changed
+    #[arg(long, value_name = "ID", requires = "propose", help_heading = "Signing")]
     replaces: Option<Hash>,
-    /// Submit the transaction in this file
+    /// A transaction file written with --out and signed with `minidlt endorse`
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }

@@ -20,21 +20,21 @@ use minidlt_protocol::types::Height;
 
 use crate::{console, failure::Failure, flags::settings::NodeFlags, logging, service};
 
-/// Run a node until Ctrl-C, SIGTERM or an administrator stops it
+/// Run a node
 ///
-/// The node logs to standard error. On SIGHUP, it reads its certificate's files again.
+/// Runs until stopped by Ctrl-C, SIGTERM or an administrator. Logs to standard error. SIGHUP reloads the certificate.
 ///
-/// The exit code is 0 after Ctrl-C or SIGTERM. It is 1 if a later start may succeed: the machine lacks the address to
-/// listen at, or the certificate is not valid yet. All else that keeps the node from starting gives 2.
+/// Exits with 0 after Ctrl-C or SIGTERM. Exits with 1 if a later attempt may succeed, because the listen address is not
+/// available or the certificate is not yet valid. Exits with 2 on any other startup error.
 #[derive(Debug, Args)]
 pub struct Start {
-    /// Run the node in this directory, such as network/node0
+    /// The node directory, such as network/node0
     #[arg(value_name = "DIR")]
     path: PathBuf,
-    /// Let a node that has lost its vote log vote from this height on
+    /// Resume voting at this height after losing the vote log
     ///
-    /// This is for a node without which the others cannot decide. With it, the node's operator promises that the node
-    /// has never voted at this height or above.
+    /// Use this only if the network has no quorum without this node. You must be certain that the node has never voted
+    /// at this height or above.
     #[arg(long, value_name = "HEIGHT")]
     vote_from: Option<u64>,
     #[command(flatten)]

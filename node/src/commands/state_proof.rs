@@ -4,9 +4,9 @@ use minidlt_client::proofs::state::{StateKey, fetch};
 
 use crate::{failure::Failure, flags::proof::ProofFlags};
 
-/// Fetch and check the proof of what the ledger's state holds
+/// Fetch and verify a proof of an entry in the ledger's state
 ///
-/// It shows a member, a policy, a type of records, a contract, or a key of a contract's state, or that there is none.
+/// Proves the value or the absence of a member, policy, record type, contract or contract state key.
 #[derive(Debug, clap::Args)]
 pub struct StateProofCommand {
     #[command(flatten)]

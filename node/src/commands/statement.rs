@@ -21,30 +21,31 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Fetch all records of a type that concern your organisation in a period, with the proof that none is missing
+/// Fetch a provably complete list of records for a period
 ///
-/// The type needs a tally: see `minidlt record-type set --tally`. With --key it is all revisions of one record, and needs
-/// none. Whoever has the genesis file checks the statement with `minidlt verify-receipt`.
+/// A statement contains all records of a type that concern your organisation. The type must have a tally: see `minidlt
+/// record-type set --tally`. With --key, it contains all revisions of one record, and no tally is needed. Anyone with
+/// the genesis file can verify it with `minidlt verify-receipt`.
 #[derive(Debug, clap::Args)]
 pub struct StatementCommand {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Take the records of this type
+    /// The record type
     #[arg(long = "type", value_name = "NAME")]
     record_type: Name,
-    /// Begin at this time: 2027-01-01 (midnight UTC), or 2027-01-01T00:00:00+01:00 [default: with the tally]
+    /// Start of the period: 2027-01-01 (midnight UTC) or 2027-01-01T00:00:00+01:00 [default: the start of the tally]
     #[arg(long, value_name = "TIME", value_parser = bound)]
     since: Option<Timestamp>,
-    /// End just before this time, so 2027-04-01 ends with March [default: with the last block]
+    /// End of the period, exclusive: 2027-04-01 includes all of March [default: the latest block]
     #[arg(long, value_name = "TIME", value_parser = bound)]
     until: Option<Timestamp>,
-    /// Take those that concern this organisation [default: your own]
+    /// Include the records that concern this organisation [default: your own]
     #[arg(long, value_name = "NAME")]
     organisation: Option<Name>,
-    /// Take all revisions of the record with this key, or KEY@OWNER, in place of a period
+    /// Instead of a period, include all revisions of the record with this KEY or KEY@OWNER
     #[arg(long, value_name = "KEY", value_parser = record::key, conflicts_with_all = ["since", "until", "organisation"])]
     key: Option<String>,
-    /// With --key: it is the private record that exactly these organisations hold, and your own
+    /// With --key, select the private record held by exactly these organisations and yours
     #[arg(long, value_name = "ORGANISATION,…", requires = "key")]
     private_to: Vec<String>,
     /// Show these fields and attachments of private records; the others stay secret

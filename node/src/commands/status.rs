@@ -21,12 +21,14 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Show a node and its peers: heights, connections, what waits and who is missing
+/// Show the status of a node and its peers
+///
+/// Includes heights, connections, pending transactions and missing validators.
 #[derive(Debug, clap::Args)]
 pub struct StatusCommand {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Print the node's answer as JSON
+    /// Print the status as JSON
     #[arg(long)]
     json: bool,
 }

@@ -12,15 +12,15 @@ use minidlt_protocol::types::Name;
 
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
-/// Write an empty table with a column for each field of a type, to fill in and submit
+/// Create an empty spreadsheet with a column for each field of a type
 #[derive(Debug, clap::Args)]
 pub struct Template {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Write it for this type
+    /// The record type's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Write to this file, which must not exist; its name ends in .xlsx or .csv
+    /// The output file, .xlsx or .csv, which must not exist
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
 }

@@ -38,56 +38,55 @@ const DEFAULT_LIMIT: usize = 20;
 pub struct Transactions {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Find those with a record that meets this condition, where OP is eq, ge, gt, le or lt; of several conditions, all
-    /// must be met
-    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
+    /// Match a record field, where OP is eq, ge, gt, le or lt; if repeated, all must match
+    #[arg(long = "where", value_name = "FIELD:OP:VALUE", help_heading = "Filters")]
     conditions: Vec<String>,
-    /// Find those of this author
-    #[arg(long, value_name = "NAME@ORGANISATION")]
+    /// Only transactions by this author
+    #[arg(long, value_name = "NAME@ORGANISATION", help_heading = "Filters")]
     author: Option<Identity>,
-    /// Find those of this organisation's members
-    #[arg(long, value_name = "NAME")]
+    /// Only transactions by members of this organisation
+    #[arg(long, value_name = "NAME", help_heading = "Filters")]
     organisation: Option<Name>,
-    /// Find those of this kind: record, revise, private, custody, evidence, change, contract, invoke, withdraw, or one
-    /// change, such as enrol_user or contract.deploy
-    #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(operations()), hide_possible_values = true)]
+    /// Only this operation: record, revise, private, custody, evidence, change, contract, invoke, withdraw, or a
+    /// specific change such as enrol_user or contract.deploy
+    #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(operations()), hide_possible_values = true, help_heading = "Filters")]
     operation: Option<String>,
-    /// Find those with records of this type
-    #[arg(long = "type", value_name = "NAME")]
+    /// Only transactions with records of this type
+    #[arg(long = "type", value_name = "NAME", help_heading = "Filters")]
     record_type: Option<Name>,
-    /// Find those that call or change this contract
-    #[arg(long, value_name = "NAME")]
+    /// Only transactions that call or change this contract
+    #[arg(long, value_name = "NAME", help_heading = "Filters")]
     contract: Option<Name>,
-    /// Begin at this height
-    #[arg(long, value_name = "HEIGHT")]
+    /// Start at this height
+    #[arg(long, value_name = "HEIGHT", help_heading = "Filters")]
     from: Option<u64>,
     /// End at this height
-    #[arg(long, value_name = "HEIGHT")]
+    #[arg(long, value_name = "HEIGHT", help_heading = "Filters")]
     to: Option<u64>,
-    /// Find those in blocks from this time on: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since
-    /// 1970
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    /// Start at this block time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since 1970
+    #[arg(long, value_name = "TIME", value_parser = parse_time, help_heading = "Filters")]
     since: Option<Timestamp>,
-    /// Find those in blocks up to this time, written in the same way; 2026-12-22 ends when that day begins
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    /// End at this block time, in the same format as --since; a date means the start of that day
+    #[arg(long, value_name = "TIME", value_parser = parse_time, help_heading = "Filters")]
     until: Option<Timestamp>,
     /// Show the newest first
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     newest: bool,
     /// Show at most this many transactions [default: 20]
-    #[arg(long, value_name = "N", value_parser = count)]
+    #[arg(long, value_name = "N", value_parser = count, help_heading = "Output")]
     limit: Option<usize>,
-    /// Print each as one line of JSON
-    #[arg(long)]
+    /// Print each transaction as one line of JSON
+    #[arg(long, help_heading = "Output")]
     json: bool,
-    /// Write the records that are found to this file, which must not exist, and print nothing; there is no limit then
-    #[arg(long, value_name = "FILE", conflicts_with = "json")]
+    /// Export all matching records to this file, which must not exist, instead of printing
+    #[arg(long, value_name = "FILE", conflicts_with = "json", help_heading = "Output")]
     out: Option<PathBuf>,
-    #[arg(long, default_value = "jsonl", requires = "out", value_parser = export::format())]
+    /// The format of the output file
+    #[arg(long, default_value = "jsonl", requires = "out", value_parser = export::format(), help_heading = "Output")]
     format: Format,
-    /// Write these fields of records as columns, by name or as a path with dots [default: one column, content, with each
-    /// record as JSON; with --type, also the type's fields]
-    #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = names::trimmed)]
+    /// Record fields to export as columns, by name or dotted path [default: a content column with the record as JSON;
+    /// with --type, also the type's fields]
+    #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = names::trimmed, help_heading = "Output")]
     columns: Vec<names::Names>,
 }
 

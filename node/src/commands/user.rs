@@ -50,63 +50,64 @@ enum Action {
 struct Enrol {
     #[command(flatten)]
     member: Member,
-    /// Use this public signing key: in hexadecimal, or in a PEM file; of a private key, only the public part is taken
+    /// The public signing key, as hexadecimal or a PEM file; if the file has a private key, only its public part is
+    /// used
     #[arg(long, value_name = "FILE|HEX")]
     key: Option<String>,
-    /// Make the user's directory, such as network/users/NAME, with a new signing key, and enrol this key; with --key, make no
-    /// key, since it is in a token
+    /// Create the user's directory, such as network/users/NAME, and generate a signing key; for a key in a token, add
+    /// --key and none is generated
     #[arg(long, value_name = "DIR")]
     new: Option<PathBuf>,
-    /// Give it these roles: admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, or
-    /// any of the network's own, such as treasurer
+    /// The user's roles: admin, contractinvoker, userinvoker, nodeinvoker, policyinvoker, submitter, auditor, or custom
+    /// roles such as treasurer
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = user_role, required = true)]
     roles: Vec<Role>,
-    /// Let it submit through these nodes
+    /// The nodes through which the user may submit
     #[arg(long, value_name = "NODE@ORGANISATION,…", value_delimiter = ',')]
     gateways: Vec<Identity>,
 }
 
-/// Change a user's roles or gateways; what is left out stays as it is
+/// Change a user's roles or gateways; omitted settings are kept
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("what").required(true).multiple(true).args(["roles", "gateways"])))]
 struct ChangeCommand {
     #[command(flatten)]
     member: Member,
-    /// Give it these roles from now on, and no others
+    /// Replace the current roles with these
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',', value_parser = user_role)]
     roles: Option<Vec<Role>>,
-    /// Let it submit through these nodes from now on, and no others
+    /// Replace the nodes through which the user may submit
     #[arg(long, value_name = "NODE@ORGANISATION,…", value_delimiter = ',')]
     gateways: Option<Vec<Identity>>,
 }
 
 /// Replace a user's signing key
 ///
-/// What the user signed with the old key is refused, unless it is committed already.
+/// Uncommitted transactions signed with the old key will be refused.
 #[derive(Debug, clap::Args)]
 struct RotateKey {
     #[command(flatten)]
     member: Member,
-    /// Use this new public key: in hexadecimal, or in a PEM file; of a private key, only the public part is taken
+    /// The new public key, as hexadecimal or a PEM file; if the file has a private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
 }
 
-/// Set or erase what a user is called
+/// Set or erase a user's display name
 ///
-/// All members see this display name beside the identity. It is not on the ledger. The user and the admins of its
-/// organisation may change it, at a node of that organisation.
+/// All members see the display name next to the identity. It is not stored on the ledger. The user and their
+/// organisation's admins can change it, on one of that organisation's nodes.
 #[derive(Debug, clap::Args)]
 struct SetName {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Name this user
+    /// The user's identity
     #[arg(value_name = "NAME@ORGANISATION")]
     identity: Identity,
-    /// Call it so, in any script
+    /// The display name, in any writing system
     #[arg(value_name = "DISPLAY_NAME", required_unless_present = "erase")]
     display_name: Option<DisplayName>,
-    /// Erase its display name at all nodes
+    /// Erase the display name from all nodes
     #[arg(long, conflicts_with = "display_name")]
     erase: bool,
 }
@@ -286,7 +287,10 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let file = "identity: {name: z1, organisation: Org03}\nnodes: ['https://127.0.0.1:3401']\n";
         std::fs::write(directory.path().join(USER_FILE), file).unwrap();
-        let connect = ConnectNode { connect: Connect { user: "nobody".into(), ca: None }, node: None };
+        let connect = ConnectNode {
+            connect: Connect { user: crate::flags::user::UserFlag { user: Some("nobody".into()) }, ca: None },
+            node: None,
+        };
         let refused = lay_out(directory.path(), &"z1@Org04".parse().unwrap(), &[], &connect, None).unwrap_err();
         let said = refused.to_string();
         assert!(

@@ -30,22 +30,22 @@ use crate::{
     say,
 };
 
-/// Check the whole chain of a stopped node, a backup or an archive: hashes, links, roots, signatures, state
+/// Verify the chain of a stopped node, a backup or an archive
 ///
-/// Exits with 1 if something is bad, and with 2 if the ledger is in use. A large state is recomputed on disk: in the
-/// checkpoint, or else in TMPDIR.
+/// Checks all hashes, links, roots, signatures and the state. Exits with 1 if verification fails, and with 2 if the
+/// ledger is in use. A large state is recomputed on disk, in the checkpoint directory or else in TMPDIR.
 #[derive(Debug, clap::Args)]
 pub struct Verify {
-    /// Check the node in this directory, such as network/node0, or the archive; no keys are needed
+    /// A node directory, such as network/node0, or an archive; no keys are needed
     #[arg(value_name = "NODE", required_unless_present_all = ["genesis", "data"])]
     node: Option<PathBuf>,
-    /// Use this genesis file [default: the one that the node's config.yaml names, or the archive's newest]
+    /// Use this genesis file [default: from the node's config.yaml, or the newest in the archive]
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
-    /// Check this ledger, or a backup of it [default: ledger in the data_dir that the node's config.yaml names]
+    /// Verify this ledger directory or backup [default: ledger in the node's data_dir]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Keep here how far the check has come, and go on from there: what an earlier run checked is trusted
+    /// Save progress in this directory and resume from it; blocks verified by an earlier run are trusted
     #[arg(long, value_name = "DIR")]
     checkpoint: Option<PathBuf>,
     /// Also check that this key decrypts the private records in the archive

@@ -46,21 +46,22 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Check receipts, statements, and proofs of records, of the state and of proposals offline, with the genesis file
+/// Verify receipts, statements and other proofs offline
 ///
-/// Exits with 1 if any is bad, otherwise with 2 if any cannot be read.
+/// Also accepts record, state and proposal proofs. Only the genesis file is needed. Exits with 1 if any proof is
+/// invalid, otherwise with 2 if any cannot be read.
 #[derive(Debug, clap::Args)]
 pub struct VerifyReceipt {
-    /// Check these receipts and proofs
+    /// The receipts and proofs to verify
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
-    /// Check that they are from the network of this genesis file
+    /// The genesis file of the network that they must come from
     #[arg(long, value_name = "FILE")]
     genesis: PathBuf,
-    /// Also check that this file is a document of one of the proofs, byte for byte; may be repeated
+    /// Also verify that this file is identical to a document in one of the proofs; may be repeated
     #[arg(long, value_name = "FILE")]
     document: Vec<PathBuf>,
-    /// Also show the id of the network, what was agreed, and who endorsed it; of a statement, each record
+    /// Also show the network id, the content and the endorsers; for a statement, show each record
     #[arg(long)]
     show: bool,
 }

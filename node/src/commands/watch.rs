@@ -29,18 +29,18 @@ use crate::{
 /// Most lines about the records of one block.
 const TOLD_LINES: usize = 20;
 
-/// Show blocks as they are committed, until Ctrl-C
+/// Print blocks as they are committed, until interrupted
 #[derive(Debug, clap::Args)]
 pub struct Watch {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Begin at this height [default: the next block]
+    /// Start at this height [default: the next block]
     #[arg(long, value_name = "HEIGHT")]
     from: Option<u64>,
-    /// Show only transactions with a record of this type, and only blocks that have some
+    /// Show only blocks and transactions with a record of this type
     #[arg(long = "type", value_name = "NAME")]
     record_type: Option<Name>,
-    /// The same for a record that meets this condition, as in minidlt transactions; may be repeated
+    /// Show only blocks and transactions with a matching record, as in `minidlt transactions`; may be repeated
     #[arg(long = "where", value_name = "FIELD:OP:VALUE", value_parser = condition)]
     conditions: Vec<String>,
     /// Print each block as one line of JSON

@@ -4,20 +4,19 @@ use std::path::PathBuf;
 
 use minidlt_client::{ClientError, NodeClient, Session};
 
+use super::user::UserFlag;
 use crate::say;
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct Connect {
-    /// Act as the user of this directory
-    #[arg(long = "as", value_name = "DIR/users/NAME")]
-    pub user: PathBuf,
-    /// Trust the CAs in this PEM file, each of them for all nodes [default: those of the user's genesis and `ca`, each
-    /// for its own organisation's nodes]
+    #[command(flatten)]
+    pub user: UserFlag,
+    /// Trust the CAs in this PEM file for all nodes [default: the CAs in the genesis and user.yaml]
     ///
-    /// By default, a node's certificate must come from the CA of its own organisation, and name the host in the URL.
-    /// With this flag, any certificate from these CAs is accepted, but private records still go only to a node whose
-    /// certificate is from a holder's own CA.
-    #[arg(long, value_name = "FILE")]
+    /// By default, a node's certificate must be issued by its own organisation's CA and match the host in the URL. With
+    /// this flag, any certificate from these CAs is accepted. Private records are still sent only to nodes certified by
+    /// a holder's own CA.
+    #[arg(long, value_name = "FILE", help_heading = "Connection")]
     pub ca: Option<PathBuf>,
 }
 
@@ -25,18 +24,18 @@ pub struct Connect {
 pub struct ConnectNode {
     #[command(flatten)]
     pub connect: Connect,
-    /// Ask this node, https://HOST:PORT [default: the first of the user's own that answers]
+    /// Connect to this node, https://HOST:PORT [default: the first reachable node in user.yaml]
     ///
-    /// Without this flag, the next node in user.yaml is asked if one does not answer or is not trusted. One that is not
-    /// trusted gets nothing, and a warning names it. If a node refuses the user's certificate, the command ends.
-    #[arg(long, value_name = "URL")]
+    /// By default, unreachable and untrusted nodes are skipped. An untrusted node causes a warning, and nothing is sent
+    /// to it. If a node refuses the user's certificate, the command fails.
+    #[arg(long, value_name = "URL", help_heading = "Connection")]
     pub node: Option<String>,
 }
 
 impl Connect {
     /// A session with just these nodes, or with the user's own if none are given.
     pub fn session(&self, urls: &[String]) -> Result<Session, ClientError> {
-        Session::open(&self.user, self.ca.as_deref(), urls, say::notices())
+        Session::open(&self.user.directory()?, self.ca.as_deref(), urls, say::notices())
     }
 }
 

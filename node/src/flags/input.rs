@@ -21,43 +21,42 @@ use crate::say;
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "How the file is read")]
 pub struct InputFlags {
-    /// Read this format: json (one record, an array of them, or one after another), jsonl, csv (also with semicolons,
-    /// tabs or bars), xlsx or ods [default: by the end of the file's name]
+    /// Input format: json (an object, an array or a sequence of objects), jsonl, csv (also with semicolons, tabs or
+    /// pipes), xlsx or ods [default: from the file extension]
     #[arg(long)]
     pub format: Option<Format>,
-    /// Decode the text from this encoding, such as windows-1252 [default: UTF-8 or UTF-16, or detected]
+    /// Text encoding, such as windows-1252 [default: UTF-8 or UTF-16, or detected]
     #[arg(long, value_name = "NAME", value_parser = encoding)]
     encoding: Option<Encoding>,
-    /// Split the cells of a table at this character, or at tab [default: detected]
+    /// CSV delimiter: a single character, or tab [default: detected]
     #[arg(long, value_name = "CHARACTER", value_parser = separator)]
     separator: Option<u8>,
-    /// Read this sign in a table as the decimal separator: point or comma [default: detected]
+    /// Decimal separator: point or comma [default: detected]
     #[arg(long, value_name = "SIGN")]
     decimal: Option<Decimal>,
-    /// Read these lines of a table, from its heading (with --names, its first record) to its last row, such as 3-562 or 3-
+    /// Range of lines to read, such as 3-562 or 3-, starting with the heading (with --names, the first record)
     #[arg(long, value_name = "FIRST-LAST", value_parser = rows)]
     rows: Option<Rows>,
-    /// Give the columns of a table these names, in place of a heading; a comma in a name is written \,
+    /// Column names for a table without a heading; escape a comma in a name as \,
     #[arg(long, value_name = "NAME,…", value_parser = trimmed)]
     names: Vec<Names>,
-    /// Read this sheet of a workbook [default: the only visible one that is not empty]
+    /// The worksheet to read [default: the only visible, non-empty sheet]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
-    /// Read these columns of a table as text, whatever they look like
+    /// Always read these columns as text
     #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
     text: Vec<Names>,
-    /// Read these columns of a table as numbers, also if they are written as 1,234.50 or 007
+    /// Read these columns as numbers, including values such as 1,234.50 or 007
     #[arg(long, value_name = "COLUMN,…", value_parser = trimmed)]
     number: Vec<Names>,
-    /// Read the column with this heading as this field; with nothing after the =, leave it out [default: with --type, the
-    /// field with that name or title]
+    /// Map a column to a field; HEADING= skips the column [default: with --type, the field with that name or title]
     #[arg(long, value_name = "HEADING=FIELD", value_parser = mapping)]
     map: Vec<(String, String)>,
-    /// Read the dates for a type's date fields in this order of day, month and year: dmy, mdy or ymd; years of two digits
-    /// are then 1969 to 2068 [default: detected]
+    /// Date order for the type's date fields: dmy, mdy or ymd; two-digit years then mean 1969 to 2068 [default:
+    /// detected]
     #[arg(long, value_name = "ORDER")]
     dates: Option<DateOrder>,
-    /// Give this offset, such as +01:00 or Z, to times without one in a type's date-time and time fields
+    /// UTC offset, such as +01:00 or Z, for values without one in the type's date-time and time fields
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
     utc_offset: Option<Offset>,
 }

@@ -8,4 +8,5 @@ pub mod names;
 pub mod policy;
 pub mod proof;
 pub mod settings;
+pub mod user;
 pub mod values;

@@ -9,9 +9,8 @@ pub struct NodeFlags {
     /// Use this genesis file
     #[arg(long, value_name = "FILE")]
     genesis: Option<String>,
-    /// Use this membership proof, written by `minidlt introduction`: for a node that was away while members were
-    /// replaced
-    #[arg(long, value_name = "FILE")]
+    /// Use this file from `minidlt membership-proof`, if members were replaced while the node was offline
+    #[arg(long = "membership-proof", alias = "introduction", value_name = "FILE")]
     introduction: Option<String>,
     /// Keep the ledger and the vote log in this directory
     #[arg(long, value_name = "DIR")]

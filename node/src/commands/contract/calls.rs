@@ -27,20 +27,20 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Call a function of a contract, and wait until the call is committed
+/// Call a contract function and wait until the call is committed
 #[derive(Debug, clap::Args)]
 pub struct Invoke {
     #[command(flatten)]
     author: Author,
     #[command(flatten)]
     call: Call,
-    /// Let the call use at most this much fuel [default: what a simulation uses, and a quarter more]
+    /// Fuel limit for the call [default: the simulated usage plus 25%]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_FUEL))]
     fuel: Option<u64>,
-    /// Also require the signatures of this policy, besides those of the contract's policy: JSON, or a file with it
+    /// A policy that the call must satisfy in addition to the contract's, as JSON or a JSON file
     #[arg(long, value_name = "FILE|JSON", conflicts_with = "simulate")]
     needs: Option<String>,
-    /// Show what the call would do, and submit nothing
+    /// Show what the call would do without submitting it
     #[arg(long, conflicts_with = "out")]
     simulate: bool,
     /// Simulate as if these members had endorsed the call
@@ -48,7 +48,7 @@ pub struct Invoke {
     endorsers: Option<String>,
 }
 
-/// Query a function of a contract: print its answer, and write nothing
+/// Call a read-only contract function and print the result
 #[derive(Debug, clap::Args)]
 pub struct Query {
     #[command(flatten)]
@@ -59,13 +59,13 @@ pub struct Query {
 
 #[derive(Debug, clap::Args)]
 struct Call {
-    /// Call this contract
+    /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Call this function of the contract
+    /// The function to call
     #[arg(value_name = "FUNCTION")]
     function: Name,
-    /// Pass these arguments: JSON, or @ and a file with it [default: null]
+    /// The arguments as JSON, or @FILE to read them from a file [default: null]
     #[arg(value_name = "JSON|@FILE", allow_negative_numbers = true)]
     arguments: Option<String>,
 }

@@ -13,56 +13,53 @@ use crate::{change::author::Author, failure::Failure, flags::policy};
 
 /// Deploy a contract
 ///
-/// It is in force at once if you meet its policy, alone or together with those who endorse the transaction. Otherwise
-/// it must be approved.
+/// The contract becomes active immediately if your signature and the endorsements satisfy its policy. Otherwise it must
+/// be approved.
 #[derive(Debug, clap::Args)]
 pub struct Deploy {
     #[command(flatten)]
     author: Author,
-    /// Give the contract this name, which can be given only once
+    /// A unique name for the contract
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Deploy this module: a file of WebAssembly
+    /// The WebAssembly module
     #[arg(long, value_name = "FILE")]
     module: PathBuf,
-    /// Give the contract this version, which its authors choose
+    /// A version label of your choice
     #[arg(long, value_name = "VERSION")]
     version: Name,
-    /// Require the signatures of this policy for each call and change: JSON, or a file with it [default: admins of a
-    /// majority of organisations]
+    /// Who must sign each call and change, as JSON or a JSON file [default: admins of a majority of organisations]
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// Let only users who meet this policy call the contract: JSON, or a file with it [default: the role
-    /// contractinvoker]
+    /// Policy for who may call the contract, as JSON or a JSON file [default: the role contractinvoker]
     #[arg(long, value_name = "FILE|JSON")]
     invokers: Option<String>,
 }
 
 /// Update a contract
 ///
-/// The update is in force at once if you meet the contract's policy, alone or together with those who endorse the
-/// transaction. Otherwise it must be approved.
+/// The update takes effect immediately if your signature and the endorsements satisfy the contract's policy. Otherwise
+/// it must be approved.
 #[derive(Debug, clap::Args)]
 pub struct Update {
     #[command(flatten)]
     author: Author,
-    /// Update this contract
+    /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Give the contract this version, which its authors choose
+    /// A version label of your choice
     #[arg(long, value_name = "VERSION")]
     version: Name,
-    /// Use this module from now on: a file of WebAssembly [default: the one it has]
+    /// The new WebAssembly module [default: the current one]
     #[arg(long, value_name = "FILE")]
     module: Option<PathBuf>,
-    /// Use this policy from now on: JSON, or a file with it [default: the one it has]
+    /// The new policy, as JSON or a JSON file [default: the current one]
     #[arg(long, value_name = "FILE|JSON")]
     policy: Option<String>,
-    /// Let only users who meet this policy call the contract from now on: JSON, or a file with it [default: the one it
-    /// has]
+    /// The new policy for who may call the contract, as JSON or a JSON file [default: the current one]
     #[arg(long, value_name = "FILE|JSON")]
     invokers: Option<String>,
-    /// Run the module's function migrate when the update comes into force
+    /// Run the module's migrate function when the update takes effect
     #[arg(long)]
     migrate: bool,
 }
@@ -71,7 +68,7 @@ pub struct Update {
 pub struct OfOne {
     #[command(flatten)]
     author: Author,
-    /// Change this contract
+    /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
 }
@@ -80,10 +77,10 @@ pub struct OfOne {
 pub struct OfProposal {
     #[command(flatten)]
     author: Author,
-    /// Decide about a proposal for this contract
+    /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Decide about this proposal, which you have examined: 'proposal' in the output of minidlt contract show NAME
+    /// The id of the proposal that you reviewed, shown as 'proposal' by `minidlt contract show NAME`
     #[arg(value_name = "PROPOSAL")]
     proposal: Hash,
 }

@@ -19,18 +19,18 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Show the events that a contract emits, as they are committed, until Ctrl-C
+/// Print a contract's events as they are committed, until interrupted
 #[derive(Debug, clap::Args)]
 pub struct EventsOf {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Show the events of this contract
+    /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
     /// Show only events with this name
     #[arg(long, value_name = "EVENT")]
     event: Option<Name>,
-    /// Begin at this height [default: the next block]
+    /// Start at this height [default: the next block]
     #[arg(long, value_name = "HEIGHT")]
     from: Option<u64>,
     /// Print each block's events as one line of JSON

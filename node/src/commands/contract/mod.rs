@@ -16,7 +16,7 @@ use crate::{
     failure::Failure,
 };
 
-/// Deploy, change, call, query and list contracts, and show their state and events
+/// Deploy, call and manage contracts
 #[derive(Debug, clap::Args)]
 pub struct ContractCommand {
     #[command(subcommand)]
@@ -27,15 +27,15 @@ pub struct ContractCommand {
 enum Action {
     #[command(disable_version_flag = true)]
     Deploy(Deploy),
-    /// Approve what is proposed, and put it in force: a new contract, or an update
+    /// Approve and activate a proposed contract or update
     Approve(OfProposal),
-    /// Withdraw what your organisation proposed; the name of a new contract becomes free again
+    /// Withdraw a contract or update that your organisation proposed; a new contract's name can then be reused
     Withdraw(OfProposal),
     #[command(disable_version_flag = true)]
     Update(Update),
-    /// Disable a contract, so that nobody can call it until it is enabled again
+    /// Disable a contract, so that it cannot be called
     ///
-    /// Those who meet the policy organisations may do this, too.
+    /// Signers who satisfy the `organisations` policy may also do this.
     Disable(OfOne),
     /// Enable a disabled contract
     Enable(OfOne),

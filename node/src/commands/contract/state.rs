@@ -8,18 +8,18 @@ use minidlt_wire::{StateEntry, StateQuery};
 
 use crate::{entries::print_history, failure::Failure, flags::connect::ConnectNode, lines::value_text, say};
 
-/// Show a contract's state: all of it, one key a line, or one key
+/// Show a contract's state, one key per line
 #[derive(Debug, clap::Args)]
 pub struct State {
     #[command(flatten)]
     connect: ConnectNode,
-    /// Show the state of this contract
+    /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,
     /// Show only this key
     #[arg(value_name = "KEY")]
     key: Option<String>,
-    /// Show the state after this block [default: the last]
+    /// Show the state after this block [default: the latest block]
     #[arg(long, value_name = "HEIGHT", conflicts_with = "history")]
     height: Option<u64>,
     /// Show which transactions changed the key, in which blocks, and its value after each block

@@ -66,44 +66,44 @@ use crate::{
     say::{self, note},
 };
 
-/// Run a whole network on this machine, commit sample trades, and prove one by its receipt, until Ctrl-C
+/// Run a local network with sample data
 ///
-/// It makes a network as init does, or takes the one in the directory, which keeps its number of nodes, mode and ports.
-/// Each run submits the records again, as trader or else the first user who may, and keeps one receipt as
-/// DIR/receipt.json. After Ctrl-C, the exit code is 1 if some records were not committed. For a second network at the
-/// same time, give another --dir and --base-port.
+/// Creates a network, or reuses the one in --dir with its existing nodes, consensus mode and ports. Each run submits
+/// the records again, as trader or else the first user allowed to, and saves one receipt as DIR/receipt.json. Runs
+/// until Ctrl-C, then exits with 1 if any records were not committed. To run a second network, use a different --dir
+/// and --base-port.
 ///
-/// Each node has its log in DIR/nodeI/node.log, and its process id in DIR/nodeI/node.pid. `demo stop` stops only the
-/// nodes that demo has started, and kills one that has not ended after 30 s. If the directory has only some of its
-/// network's nodes, say how many.
+/// Each node logs to DIR/nodeI/node.log, and its process id is in DIR/nodeI/node.pid. `demo stop` stops only nodes that
+/// demo started, and kills any that are still running after 30 s. If the directory contains only some of the network's
+/// nodes, specify how many.
 ///
-/// In the source code, `node/launch.sh 4` builds the program and runs this in the directory `network`. It has the same
-/// flags, and submits only what --data gives.
+/// In a source checkout, `node/launch.sh 4` builds the program and runs this command in the directory `network`. It
+/// accepts the same flags, but submits records only with --data.
 #[derive(Debug, clap::Args)]
 pub struct Demo {
-    /// Run this many nodes, from 1 to 100, one for each organisation; or stop those that were left running [default: 4,
-    /// or as many as the network has]
+    /// Number of nodes (1 to 100, one per organisation), or `stop` to stop a detached network [default: 4, or the size
+    /// of the existing network]
     #[arg(value_name = "N|stop", value_parser = what)]
     what: Option<What>,
-    /// Submit the records of this file in place of the sample trades: .json, .jsonl, .csv, .xlsx or .ods
+    /// Submit this file instead of the sample trades: .json, .jsonl, .csv, .xlsx or .ods
     #[arg(long, value_name = "FILE", value_parser = data_file)]
     data: Option<PathBuf>,
-    /// Run this example in place of the sample trades; its files are then in DIR/food
+    /// Run this example instead of the sample trades; its files are written to DIR/food
     #[arg(long, value_name = "NAME", conflicts_with_all = ["what", "data"])]
     example: Option<Example>,
-    /// Submit nothing
+    /// Do not submit any records
     #[arg(long, conflicts_with = "data")]
     no_data: bool,
-    /// Keep the network in this directory; it is created if it does not exist
+    /// The network directory; created if it does not exist
     #[arg(long, value_name = "DIR", default_value = "minidlt-demo")]
     dir: PathBuf,
-    /// Use this consensus mode in a new network [default: bft]
+    /// Consensus mode of a new network [default: bft]
     #[arg(long, value_name = "MODE")]
     consensus: Option<Consensus>,
-    /// Give a new network the ports from this one on, ten for each node [default: 3401]
+    /// First port of a new network; each node is assigned ten [default: 3401]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
-    /// Leave the nodes running; `minidlt demo stop` stops them
+    /// Leave the nodes running in the background until `minidlt demo stop`
     #[arg(long)]
     detach: bool,
     /// Name this script in messages, because the user stops the nodes with it, and fetch no receipt

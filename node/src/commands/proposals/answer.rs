@@ -42,65 +42,65 @@ use crate::{
     say,
 };
 
-/// Show what a proposal does, and sign it; or sign many
+/// Show and sign one or more proposals
 ///
-/// It takes whole ids, so that nobody can put another proposal in the place of one. For many, write them to a file with
-/// `proposals list --mine --out FILE`, read that, delete the lines of those that you leave out, and give it as --from.
+/// Full ids are required, so that nobody can substitute another proposal. To sign many, run `proposals list --mine
+/// --out FILE`, review the file, delete the lines that you do not want to sign, and pass it to --from.
 ///
-/// When nobody's signature is missing any more, the nodes submit a proposal, and this waits until it is committed.
+/// If yours is the last required signature, the nodes submit the proposal and the command waits until it is committed.
 #[derive(Debug, clap::Args)]
 pub struct Sign {
     #[command(flatten)]
     connect: ConnectNode,
-    /// The proposals' ids
+    /// Full proposal ids
     #[arg(value_name = "ID", required_unless_present = "from")]
     ids: Vec<Hash>,
-    /// Take the proposals whose ids begin the lines of this file
+    /// Read proposal ids from the start of each line of this file
     #[arg(long, value_name = "FILE", conflicts_with = "ids")]
     from: Option<PathBuf>,
 }
 
-/// Decline to sign proposals, and say why
+/// Decline proposals
 ///
-/// The reason is signed, and everybody who sees the proposal sees it. You cannot sign that proposal afterwards. It ends
-/// when those who have not declined cannot meet its policy.
+/// Your reason is signed, and visible to everyone who can see the proposal. You cannot sign the proposal afterwards. It
+/// is closed once the remaining signers can no longer satisfy its policy.
 #[derive(Debug, clap::Args)]
 pub struct Decline {
     #[command(flatten)]
     several: Several,
-    /// Give this reason
+    /// The reason for declining
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
 
-/// Add a signed remark to a proposal, which only its parties see
+/// Add a signed comment to a proposal, visible only to its parties
 #[derive(Debug, clap::Args)]
 pub struct Remark {
     #[command(flatten)]
     connect: ConnectNode,
-    /// The proposal's id, or its first digits
+    /// The proposal's id, or a prefix of it
     #[arg(value_name = "ID", value_parser = id)]
     id: String,
-    /// The remark
+    /// The comment
     #[arg(value_name = "TEXT")]
     text: String,
 }
 
-/// Withdraw proposals of your own, or as an admin those of your organisation
+/// Withdraw your proposals or, as an admin, your organisation's
 ///
-/// This waits until the withdrawal is on the ledger, and fails if the proposal was committed first. If you endorsed the
-/// proposal of another, it withdraws your signature. An admin withdraws all signatures of the organisation.
+/// Waits until the withdrawal is committed, and fails if the proposal was committed first. If you endorsed someone
+/// else's proposal, your signature is withdrawn. An admin withdraws all of the organisation's signatures.
 ///
-/// Before version 4 of the rules it only ends the proposal at the nodes: whoever has a copy can still submit it.
+/// Before rules version 4, the proposal is only closed on the nodes, and anyone with a copy can still submit it.
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("ids", |ids| ids.required_unless_present("file")))]
 pub struct Withdraw {
     #[command(flatten)]
     several: Several,
-    /// Withdraw the transaction in this file, which was passed round to be endorsed
+    /// Withdraw the transaction in this file, which was circulated for endorsement
     #[arg(long, value_name = "FILE", conflicts_with_all = ["ids", "from"])]
     file: Option<PathBuf>,
-    /// Write one withdrawal to FILE, to be signed by a token and sent, and submit nothing
+    /// Write one withdrawal to FILE for signing with a token, instead of submitting it
     #[arg(long, value_name = "FILE", conflicts_with = "from")]
     out: Option<PathBuf>,
 }
@@ -109,10 +109,10 @@ pub struct Withdraw {
 struct Several {
     #[command(flatten)]
     connect: ConnectNode,
-    /// The proposals' ids, or their first digits
+    /// Proposal ids, or prefixes of them
     #[arg(value_name = "ID", value_parser = id, required_unless_present = "from")]
     ids: Vec<String>,
-    /// Take the proposals whose ids begin the lines of this file
+    /// Read proposal ids from the start of each line of this file
     #[arg(long, value_name = "FILE", conflicts_with = "ids")]
     from: Option<PathBuf>,
 }

@@ -44,27 +44,27 @@ const LISTED_CHARS: usize = 160;
 /// The least time between two lists that are followed. While thousands are proposed, each would bring one.
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// List what waits for signatures, and for whose
+/// List pending proposals and the signatures they need
 #[derive(Debug, clap::Args)]
 pub struct List {
     #[command(flatten)]
     connect: ConnectNode,
-    /// List only what waits for your signature
+    /// List only proposals that need your signature
     #[arg(long)]
     mine: bool,
-    /// List what has ended in the last 30 days, and how
+    /// List proposals that ended in the last 30 days, with their outcomes
     #[arg(long, conflicts_with = "mine")]
     ended: bool,
-    /// List only what this user proposed
+    /// List only proposals by this user
     #[arg(long, value_name = "NAME@ORGANISATION")]
     author: Option<Identity>,
     /// List only proposals with records of this type
     #[arg(long = "type", value_name = "NAME")]
     record_type: Option<Name>,
-    /// Go on, and list each proposal that comes, changes or ends
+    /// Keep running, and list proposals as they arrive, change or end
     #[arg(long)]
     follow: bool,
-    /// Write a line for each to FILE, with all that it does, for sign, decline or withdraw --from
+    /// Write each proposal in full as one line of FILE, for use with sign, decline or withdraw --from
     #[arg(long, value_name = "FILE", conflicts_with_all = ["follow", "ended"])]
     out: Option<PathBuf>,
 }

@@ -11,9 +11,10 @@ use minidlt_client::block_on;
 
 use crate::failure::Failure;
 
-/// List, sign, decline and withdraw transactions that wait for the signatures of people
+/// Review, sign, decline and withdraw proposals
 ///
-/// Commands that make changes propose them with --propose.
+/// A proposal is a transaction that is waiting for signatures. To create one, add --propose to a command that makes a
+/// change.
 #[derive(Debug, clap::Args)]
 pub struct ProposalsCommand {
     #[command(subcommand)]
@@ -26,6 +27,7 @@ enum What {
     Show(show::Show),
     Sign(answer::Sign),
     Decline(answer::Decline),
+    #[command(name = "comment", alias = "remark")]
     Remark(answer::Remark),
     Withdraw(answer::Withdraw),
 }

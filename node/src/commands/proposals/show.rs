@@ -32,21 +32,22 @@ use crate::{
     say,
 };
 
-/// Show what a proposal does, whom it waits for or how it ended, and what was said about it
+/// Show a proposal's changes, status and comments
 #[derive(Debug, clap::Args)]
 pub struct Show {
     #[command(flatten)]
     connect: ConnectNode,
-    /// The proposal's id, or its first digits
+    /// The proposal's id, or a prefix of it
     #[arg(value_name = "ID", value_parser = id)]
     id: String,
-    /// Exit with 0 also if it has ended, as --save and --out do
+    /// Exit with 0 even if the proposal has ended; implied by --save and --out
     #[arg(long)]
     ended: bool,
-    /// Write its files to this directory
+    /// Download the attachments to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
-    /// Write it with its private content, its signatures, declines and remarks to FILE, which verify-receipt checks
+    /// Write the proposal to FILE for `minidlt verify-receipt`, including private content, signatures, declines and
+    /// comments
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }

@@ -30,34 +30,34 @@ use crate::{
     say,
 };
 
-/// Amend a record: give some of its fields other values
+/// Change fields of a record
 ///
-/// A value is read as the schema has its field: a text, a number, a date, or a list such as L-1,L-2 or as JSON. With
-/// nothing after the =, the field is removed. A field within an object is named as in address.city.
+/// Values are parsed according to the schema: as text, a number, a date, or a list (L-1,L-2 or JSON). FIELD= without a
+/// value removes the field. Use dots for nested fields, as in address.city.
 #[derive(Debug, clap::Args)]
 pub struct Set {
     #[command(flatten)]
     author: Author,
     #[command(flatten)]
     one: One,
-    /// Give these fields these values
+    /// The fields and their new values
     #[arg(value_name = "FIELD=VALUE", required = true, value_parser = assignment)]
     values: Vec<(String, String)>,
 }
 
-/// Amend a public record by adding documents, which all members get, for ever
+/// Attach documents to a public record; all members receive them permanently
 #[derive(Debug, clap::Args)]
 pub struct Attach {
     #[command(flatten)]
     author: Author,
     #[command(flatten)]
     target: Target,
-    /// Attach these files
+    /// The files to attach
     #[arg(value_name = "FILE", required = true, conflicts_with = "out")]
     paths: Vec<PathBuf>,
 }
 
-/// Cancel a record, for ever; its history stays, and its key stays taken
+/// Cancel a record permanently; its history is kept and its key cannot be reused
 #[derive(Debug, clap::Args)]
 pub struct Cancel {
     #[command(flatten)]
@@ -72,15 +72,16 @@ struct One {
     target: Target,
     #[command(flatten)]
     privacy: Privacy,
-    /// Do it only if the record has this revision, such as the one that you looked at
+    /// Fail unless the record is still at this revision
     #[arg(long, value_name = "N")]
     revision: Option<u64>,
 }
 
-/// Create, amend and cancel records of any types together: all of it takes effect, or nothing
+/// Create, amend and cancel records of any types in one atomic transaction
 ///
-/// FILE has a JSON list. Each item is `{"type": TYPE, "create": RECORD}`, `{"type": TYPE, "key": KEY, "set": {FIELD: VALUE},
-/// "remove": [FIELD]}` or `{"type": TYPE, "key": KEY, "cancel": true}`. With `"revision": N`, the record must have this one.
+/// FILE contains a JSON array. Each item is `{"type": TYPE, "create": RECORD}`, `{"type": TYPE, "key": KEY, "set":
+/// {FIELD: VALUE}, "remove": [FIELD]}` or `{"type": TYPE, "key": KEY, "cancel": true}`. Add `"revision": N` to require
+/// that revision.
 #[derive(Debug, clap::Args)]
 pub struct Apply {
     #[command(flatten)]
@@ -88,10 +89,10 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Publish a record although your organisation holds a private one with its key; accept suspicious keys
-    #[arg(long)]
+    /// Publish a record even if your organisation holds a private one with the same key; implies --accept-keys
+    #[arg(long = "force", alias = "insist")]
     insist: bool,
-    /// Accept new keys that look damaged, or like other keys
+    /// Accept new keys that look corrupted or resemble other keys
     #[arg(long)]
     accept_keys: bool,
 }
@@ -171,7 +172,7 @@ impl Apply {
             if !self.insist
                 && let Some(record) = held_privately(&edits, node).await?
             {
-                let advice = "to keep that: submit or record set, with --private-to; to publish for ever: --insist";
+                let advice = "to keep that: submit or record set, with --private-to; to publish for ever: --force";
                 return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
             }
             if !self.insist

@@ -10,22 +10,23 @@ use serde_json::json;
 use super::{Target, read::View, state, warn_of_other_owners};
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
-/// Show the records that a record names and those that name it, to any depth, as for a recall
+/// Trace references to and from a record, for example for a product recall
 ///
-/// The nearest come first. Each line begins with the number of steps to its record. Cancelled records are included.
+/// Records are listed nearest first, each preceded by its distance. Cancelled records are included.
 #[derive(Debug, clap::Args)]
 pub struct Links {
     #[command(flatten)]
     connect: ConnectNode,
     #[command(flatten)]
     target: Target,
+    /// Which references to follow
     #[arg(long, default_value = "both", value_parser = PossibleValuesParser::new([
-        PossibleValue::new("out").help("What it names"),
-        PossibleValue::new("in").help("What names it"),
+        PossibleValue::new("out").help("Records that it refers to"),
+        PossibleValue::new("in").help("Records that refer to it"),
         PossibleValue::new("both").help("First the one, then the other"),
     ]).try_map(|name| serde_json::from_value::<Directions>(name.into())))]
     direction: Directions,
-    /// Go at most this many steps [default: any number]
+    /// Follow at most this many references in a row [default: no limit]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     depth: Option<u32>,
     #[command(flatten)]

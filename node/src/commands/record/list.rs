@@ -31,35 +31,35 @@ use crate::{
 /// Most fields that a warning names as having no column.
 const NAMED_FIELDS: usize = 20;
 
-/// List the records of a type, or export them
+/// List or export the records of a type
 ///
-/// An export has the columns _revision and _owner, too. So it can be edited and loaded back with `minidlt submit --amend`,
-/// and cannot undo what others have changed meanwhile.
+/// Exports include the columns _revision and _owner, so you can edit one and load it with `minidlt submit --amend`
+/// without overwriting changes that others have made since.
 #[derive(Debug, clap::Args)]
 pub struct List {
     #[command(flatten)]
     connect: ConnectNode,
-    /// List those of this type
+    /// The record type
     #[arg(value_name = "TYPE")]
     record_type: Name,
-    /// List those that meet this condition, where OP is eq, ge, gt, le or lt; of several conditions, all must be met
+    /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
     #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
     conditions: Vec<String>,
-    /// List those that this organisation made
+    /// List only records created by this organisation
     #[arg(long, value_name = "ORGANISATION")]
     owner: Option<Name>,
-    /// List cancelled ones, too
+    /// Include cancelled records
     #[arg(long, conflicts_with_all = ["format", "out"])]
     cancelled: bool,
-    /// List at most this many [default: all]
+    /// List at most this many records [default: all]
     #[arg(long, value_name = "N", value_parser = count)]
     limit: Option<usize>,
     #[command(flatten)]
     view: View,
-    /// Export them in this format [default: by the ending of --out]
+    /// Export in this format [default: from the extension of --out]
     #[arg(long, conflicts_with = "json", value_parser = export::format())]
     format: Option<Format>,
-    /// Export them to this file, which must not exist [default: standard output; for a workbook on a terminal, TYPE.xlsx]
+    /// Export to this file, which must not exist [default: standard output, or TYPE.xlsx for a workbook on a terminal]
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     out: Option<PathBuf>,
 }

@@ -14,10 +14,10 @@ use serde_json::json;
 
 use crate::{failure::Failure, say};
 
-/// Show, list, amend, cancel and prove records that have a key
+/// Show, list, amend, cancel and prove records by key
 ///
-/// KEY means the record of your organisation or, if that has none, of the only one that has it. KEY@OWNER is that
-/// organisation's. A key of several fields has a slash between them.
+/// KEY selects your organisation's record or, if there is none, the only record with that key. Use KEY@OWNER to specify
+/// the organisation. Separate the parts of a composite key with slashes.
 #[derive(Debug, clap::Args)]
 pub struct RecordCommand {
     #[command(subcommand)]
@@ -40,10 +40,10 @@ enum Action {
 /// One record.
 #[derive(Debug, clap::Args)]
 struct Target {
-    /// The record's type
+    /// The record type
     #[arg(value_name = "TYPE")]
     record_type: Name,
-    /// Its key, or KEY@OWNER
+    /// The record's key, or KEY@OWNER
     #[arg(value_name = "KEY", value_parser = key)]
     key: String,
 }
@@ -51,7 +51,7 @@ struct Target {
 /// Whether a record is private.
 #[derive(Debug, clap::Args)]
 struct Privacy {
-    /// It is the private record that exactly these organisations hold, and your own
+    /// Select the private record held by exactly these organisations and yours
     #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',')]
     private_to: Vec<Name>,
 }

@@ -20,7 +20,7 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Show a record as it is, or as it was
+/// Show the current or an earlier revision of a record
 #[derive(Debug, clap::Args)]
 pub struct Show {
     #[command(flatten)]
@@ -35,10 +35,10 @@ pub struct Show {
 
 #[derive(Debug, clap::Args)]
 pub struct View {
-    /// Show it as it was after this block, or at this time: 2026-12-22 (midnight UTC) or 2026-12-22T10:00:00Z
+    /// Show the state after this block, or at this time: 2026-12-22 (midnight UTC) or 2026-12-22T10:00:00Z
     #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
     at: Option<RecordQuery>,
-    /// Print each record as one line of JSON, with all that the node says about it
+    /// Print each record and its metadata as one line of JSON
     #[arg(long)]
     pub json: bool,
 }
@@ -71,9 +71,9 @@ pub struct History {
     json: bool,
 }
 
-/// Fetch and check the proof of a record's current revision, or that there is no such record
+/// Fetch and verify a proof of a record's current revision, or of its absence
 ///
-/// `minidlt verify-receipt` checks it offline.
+/// Use `minidlt verify-receipt` to verify the proof offline.
 #[derive(Debug, clap::Args)]
 pub struct Proof {
     #[command(flatten)]

@@ -3,7 +3,6 @@
 mod output;
 
 use std::{
-    env,
     fs::DirBuilder,
     io,
     os::unix::fs::DirBuilderExt as _,
@@ -19,7 +18,7 @@ use crate::{
     failure::Failure,
     flags::{connect::Connect, export},
     progress::PacedMeter,
-    say,
+    say, xdg,
 };
 
 /// Limit: the wait for another command that brings the same copy up to date.
@@ -27,37 +26,37 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Limit: the longest query on standard input.
 const MAX_QUERY_BYTES: u64 = 1 << 20;
 
-/// Query the ledger in SQL, without a server
+/// Query the ledger with SQL
 ///
-/// It first brings a copy in SQLite up to date, and checks each block on the way. Each record type is a view of its current
-/// records, such as lot; one with a key also has lot_history. "pragma table_info(lot)" lists its columns. Sums of
-/// decimals are exact. A query can change nothing.
+/// Updates a local SQLite copy, verifying each block, and runs a read-only query on it. Each record type has a view of
+/// its current records, such as lot. Types with a key also have a history view, such as lot_history. "pragma
+/// table_info(lot)" lists the columns. Sums of decimals are exact.
 #[derive(Debug, clap::Args)]
 pub struct SqlCommand {
-    /// One statement in SQLite's dialect; - reads it from standard input
+    /// One SQLite statement, or - to read it from standard input
     #[arg(value_name = "QUERY")]
     query: String,
     #[command(flatten)]
     connect: Connect,
-    /// Ask this node, https://HOST:PORT; may be repeated [default: all of the user's own]
-    #[arg(long, value_name = "URL")]
+    /// Connect to this node, https://HOST:PORT; may be repeated [default: all nodes in user.yaml]
+    #[arg(long, value_name = "URL", help_heading = "Connection")]
     node: Vec<String>,
     /// Keep the copy in this file [default: one for each network in ~/.cache/minidlt/sql]
     #[arg(long, value_name = "FILE")]
     copy: Option<PathBuf>,
-    /// Query the copy as it is, and ask no node
+    /// Query the local copy without updating it
     #[arg(long, conflicts_with = "node")]
     offline: bool,
-    /// Also query the private records of the user's organisation, as in invoice_private
+    /// Include your organisation's private records, in views such as invoice_private
     ///
-    /// They are fetched each time, and stay in memory. To keep them on disk, make a file with minidlt mirror --private, and
-    /// name it with --copy.
+    /// They are fetched for each query and kept only in memory. To store them on disk, create a file with `minidlt
+    /// mirror --private` and pass it to --copy.
     #[arg(long, conflicts_with = "offline")]
     private: bool,
-    /// Write the rows in this format [default: a table for people, or by the ending of --out]
+    /// Output format [default: a text table, or from the extension of --out]
     #[arg(long, value_parser = export::format(), requires_if("xlsx", "out"))]
     format: Option<Format>,
-    /// Write them to this file, which must not exist
+    /// Write the result to this file, which must not exist
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -139,11 +138,9 @@ fn read_query() -> Result<String, ClientError> {
 
 /// The file for the user's network, which keeps its name across a recovery.
 fn cache(session: &Session) -> Result<PathBuf, ClientError> {
-    let place = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let caches = place("XDG_CACHE_HOME").or_else(|| place("HOME").map(|home| home.join(".cache")));
-    let directory = caches
+    let directory = xdg::directory("XDG_CACHE_HOME", ".cache")
         .ok_or_else(|| ClientError::Usage("HOME is not set; name a file with --copy".into()))?
-        .join("minidlt/sql");
+        .join("sql");
     let made = DirBuilder::new().recursive(true).mode(0o700).create(&directory);
     made.map_err(|reason| ClientError::File { path: directory.clone(), action: "be made", reason })?;
     let founding = session.user.genesis.at(Height::GENESIS);

@@ -30,90 +30,99 @@ use crate::{
     say,
 };
 
-/// Sign and submit the records of a file: a table, a workbook or JSON
+/// Sign and submit records from a spreadsheet, CSV or JSON file
 ///
-/// It names the first ten rejected transactions with the reason and their place in the file, and each one that was
-/// dumped, which means that it expired before it was committed. If it is interrupted, it names the first ten undecided
-/// ones, which may still be committed: give the same command again, and it continues.
+/// Reports the first ten rejected transactions with the reason and their position in the file, and every transaction
+/// that expired before it was committed ("dumped"). If interrupted, it reports the first ten undecided transactions,
+/// which may still be committed. Run the same command again to resume.
 ///
-/// If the type has a key, all rows are first compared with the ledger: equal ones are passed over, different ones are
-/// listed, and nothing is submitted unless all can be. So it is safe to repeat, with any file, from any machine. It then
-/// always waits. A record keeps the fields for which a table has no column.
+/// If the record type has a key, all rows are first compared with the ledger. Unchanged rows are skipped, changed rows
+/// are listed, and nothing is submitted unless every row is acceptable. Such a load is safe to repeat, with any file
+/// and from any machine, and implies --wait. Fields without a column keep their values.
 ///
-/// A transaction says when it was signed. A command warns if this machine's clock differs from the node's by more than
-/// 30 s, and signs nothing if it is more than 90 s ahead.
+/// Transactions carry the time of signing. Commands warn if the local clock differs from the node's by more than 30 s,
+/// and refuse to sign if it is more than 90 s ahead.
 #[derive(Debug, clap::Args)]
 pub struct Submit {
-    #[command(flatten)]
-    pub connect: ConnectNode,
-    /// Read the records from this file, or - for standard input
+    /// The input file, or - for standard input
     pub file: PathBuf,
-    /// Check the file, show its first records as they would be on the ledger, and submit nothing
-    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out", "propose"])]
+    /// Validate the file and preview its first records without submitting
+    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out", "propose"], help_heading = "Submitting")]
     pub check: bool,
-    /// Amend the records that differ from their rows, if the type has a key
-    #[arg(long, requires = "record_type")]
+    /// Update existing records that differ from their rows
+    #[arg(long, requires = "record_type", help_heading = "Records with a key")]
     pub amend: bool,
-    /// Take rows with a key also where they bring an earlier revision back, have a suspicious key, or publish a
-    /// private record; propose rows again that were declined or committed
-    #[arg(long, requires = "record_type")]
+    /// Accept rows that restore an earlier revision, have a suspicious key or publish a private record, and propose
+    /// declined or committed rows again
+    #[arg(long = "force", alias = "insist", requires = "record_type", help_heading = "Records with a key")]
     pub insist: bool,
-    /// Accept new keys that look damaged, or like other keys
-    #[arg(long, requires = "record_type")]
+    /// Accept new keys that look corrupted or resemble other keys
+    #[arg(long, requires = "record_type", help_heading = "Records with a key")]
     pub accept_keys: bool,
-    /// Wait until all records are committed; exit with 0 only if they were
-    #[arg(long)]
+    /// Wait for the result; exit with 0 only if all records are committed
+    #[arg(long, help_heading = "Submitting")]
     pub wait: bool,
-    /// Show each block that is committed meanwhile; this waits like --wait
-    #[arg(long)]
+    /// Print blocks as they are committed; implies --wait
+    #[arg(long, help_heading = "Submitting")]
     pub blocks: bool,
-    /// Fetch and check each transaction's receipt, and write it to this directory as ID.json; this waits like --wait
-    #[arg(long, value_name = "DIR")]
+    /// Verify each transaction's receipt and save it as DIR/ID.json; implies --wait
+    #[arg(long, value_name = "DIR", help_heading = "Submitting")]
     pub receipts: Option<PathBuf>,
-    /// Put this many records into each transaction; they share its signature and its result. Without this flag, up to
-    /// 1000 records with a key share one [default: 1]
-    #[arg(long, value_name = "N", value_parser = record_count)]
+    /// Number of records that share one transaction, and so its signature and result; if omitted, keyed records are
+    /// sent in batches of up to 1000 [default: 1]
+    #[arg(long, value_name = "N", value_parser = record_count, help_heading = "Submitting")]
     pub records_per_transaction: Option<usize>,
-    /// Submit records of this type, which they must match
-    #[arg(long = "type", value_name = "NAME")]
+    /// The record type, whose schema the records must match
+    #[arg(long = "type", value_name = "NAME", help_heading = "Submitting")]
     pub record_type: Option<Name>,
-    /// Write the records, as one transaction, to FILE, to be endorsed and sent, and submit nothing
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["wait", "blocks", "receipts"])]
+    /// Write the records to FILE as one transaction for `minidlt endorse` and `minidlt send`, instead of submitting
+    /// them
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["wait", "blocks", "receipts"], help_heading = "Signing")]
     pub out: Option<PathBuf>,
-    /// Let the records wait at the nodes until all who must sign them have signed: see minidlt proposals
+    /// Create proposals, which are submitted once everyone required has signed; see `minidlt proposals`
     ///
-    /// Records that need the same people share a proposal, and those that need nobody are submitted. One that waits in a
-    /// proposal of yours is not proposed again. Before version 3 of the rules, all records must fit one transaction.
-    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"])]
+    /// Records that need the same signers share a proposal. Records that need no other signature are submitted
+    /// directly. Records already in one of your pending proposals are skipped. Before rules version 3, all records must
+    /// fit in one transaction.
+    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"], help_heading = "Signing")]
     pub propose: bool,
-    /// Make a proposal for each of these; a private record always has its own [default: parties]
-    #[arg(long, value_name = "WHAT", requires = "propose")]
+    /// Create one proposal per set of parties or per row; a private record always has its own [default: parties]
+    #[arg(long, value_name = "WHAT", requires = "propose", help_heading = "Signing")]
     pub per: Option<Per>,
-    /// End this proposal of yours, and propose all records as one in its place; those who are asked see what changed
-    #[arg(long, value_name = "ID", requires = "propose", conflicts_with = "per")]
+    /// Replace this earlier proposal of yours with a single new one; signers are shown what changed
+    #[arg(long, value_name = "ID", requires = "propose", conflicts_with = "per", help_heading = "Signing")]
     pub replaces: Option<Hash>,
-    /// Replace these fields by salted hashes before they leave this machine
-    #[arg(long, value_name = "FIELD,…", value_parser = names::exact)]
+    /// Replace these fields with salted hashes before sending
+    #[arg(long, value_name = "FIELD,…", value_parser = names::exact, help_heading = "Privacy")]
     pub hash: Vec<names::Names>,
-    /// Keep the salts and values behind the hashes in this file [default: FILE.openings.jsonl]
-    #[arg(long, value_name = "FILE", requires = "hash")]
+    /// Save the salts and original values of hashed fields in this file [default: FILE.openings.jsonl]
+    #[arg(long, value_name = "FILE", requires = "hash", help_heading = "Privacy")]
     pub openings: Option<PathBuf>,
-    /// Let only these organisations see the records, and your own; the others see that there is one, by whom and for
-    /// whom
-    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', conflicts_with = "records_per_transaction")]
+    /// Share the content only with these organisations and yours; others see only the author and holders
+    #[arg(
+        long,
+        value_name = "ORGANISATION,…",
+        value_delimiter = ',',
+        conflicts_with = "records_per_transaction",
+        help_heading = "Privacy"
+    )]
     pub private_to: Vec<Name>,
-    /// Attach this file to the record; the input must hold one. Without --private-to, all members get it, for ever
-    #[arg(long, value_name = "FILE,…", conflicts_with = "out")]
+    /// Attach files to a single record; without --private-to, all members receive them permanently
+    #[arg(long, value_name = "FILE,…", conflicts_with = "out", help_heading = "Submitting")]
     pub attach: Vec<PathBuf>,
-    /// Have private records destroyed after this time, such as 90d or 12h
-    #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for)]
+    /// Delete the private records after this time, such as 90d or 12h
+    #[arg(long, value_name = "TIME", requires = "private_to", value_parser = keep_for, help_heading = "Privacy")]
     pub keep_for: Option<Duration>,
-    /// Let a transaction expire (be dumped) if it is not committed within this time, such as 30s or 1h, at most 90d, and
-    /// by default 14d with --propose or --out; before version 3 of the rules, at most 24h [default: 1h]
-    #[arg(long, value_name = "TIME", value_parser = lifetime)]
+    /// Time after which an uncommitted transaction expires, such as 30s; 14d if omitted with --propose or --out
+    /// [default: 1h]
+    ///
+    /// The maximum is 90d, or 24h before rules version 3.
+    #[arg(long, value_name = "TIME", value_parser = lifetime, help_heading = "Submitting")]
     pub lifetime: Option<Duration>,
     #[command(flatten)]
     pub reading: InputFlags,
+    #[command(flatten)]
+    pub connect: ConnectNode,
 }
 
 /// What has a proposal of its own.

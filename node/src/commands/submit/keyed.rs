@@ -235,8 +235,8 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
     }
     let kinds = [
         (differing, "different from the ledger (to amend: --amend)"),
-        (earlier, "as in an earlier revision (to bring that back: --amend --insist)"),
-        (private, "held privately (to keep that: --private-to; to publish for ever: --insist)"),
+        (earlier, "as in an earlier revision (to bring that back: --amend --force)"),
+        (private, "held privately (to keep that: --private-to; to publish for ever: --force)"),
         (suspicious, "with a suspicious key (if it is meant: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];

@@ -219,7 +219,7 @@ impl Submit {
             Err(error) if done == 0 => return Err(error.into()),
             Err(error) => return Err(Failure::failed(left(error.to_string()))),
             Ok(()) if waiting < total => say::note(format_args!(
-                "{waiting} of {total} records wait in {}; the others were declined or committed, and --insist proposes them again",
+                "{waiting} of {total} records wait in {}; the others were declined or committed, and --force proposes them again",
                 counted(proposals, "proposal")
             )),
             Ok(()) if total > 1 => {

@@ -69,7 +69,7 @@ function fork({ fork }: api.Status): Item[] {
       tone: "bad",
       what: `Two blocks are certified at height ${height}. ${nameOf(fork.shown_by)} reported the conflicting block.`,
       todo: "This node has stopped voting. Agree with the other members which chain to keep, and recover from it.",
-      command: "minidlt revive make --help",
+      command: "minidlt recover create --help",
     },
   ];
 }

@@ -1,4 +1,4 @@
-//! `minidlt revive`: makes a recovery genesis, offline, for a network that can no longer decide blocks. It is made from
+//! `minidlt recover`: makes a recovery genesis, offline, for a network that can no longer decide blocks. It is made from
 //! a copy of the chain and signed by members. Then it replaces the genesis file. In the program, it is called the
 //! *successor* of that genesis.
 
@@ -37,40 +37,47 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-use crate::{check, failure::Failure, flags::keys::signing_key, output::write_file, say};
+use crate::{
+    check,
+    failure::Failure,
+    flags::{keys::signing_key, user::UserFlag},
+    output::write_file,
+    say,
+};
 
 /// How long to wait while others sign the same file, and the pause between two tries.
 const PATIENCE: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Continue a network that can no longer decide blocks, without the nodes that are gone for good
+/// Recover a network that has permanently lost its quorum
 ///
-/// Make and sign a recovery genesis, which is called the successor of the network's genesis.
+/// Members create and sign a recovery genesis, which continues the ledger without the lost nodes.
 #[derive(Debug, Args)]
-pub struct Revive {
+#[command(alias = "revive")]
+pub struct Recover {
     #[command(subcommand)]
     step: Step,
 }
 
 #[derive(Debug, Subcommand)]
 enum Step {
-    Make(Make),
+    #[command(alias = "make")]
+    Create(Create),
     Sign(Sign),
 }
 
-/// Write a successor that begins where a copy of the chain ends
+/// Create a recovery genesis that continues from a copy of the chain
 ///
-/// Members have to sign it before nodes accept it.
+/// Members must sign it before nodes accept it.
 #[derive(Debug, Args)]
-struct Make {
-    /// Begin after this copy of the chain, the longest there is: the ledger of a stopped node, such as
-    /// network/node0/data/ledger, or a backup
+struct Create {
+    /// The longest available copy of the chain: a backup, or a stopped node's ledger, such as network/node0/data/ledger
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
-    /// Use this genesis file of the network
+    /// The network's current genesis file
     #[arg(long, value_name = "FILE")]
     genesis: PathBuf,
-    /// Leave out these nodes, which are gone for good and vote no more
+    /// Exclude these permanently lost nodes from voting
     #[arg(long, value_name = "NODE@ORG,…", value_delimiter = ',')]
     without: Vec<Identity>,
     /// Write to this file, which must not exist
@@ -78,25 +85,24 @@ struct Make {
     out: PathBuf,
 }
 
-/// Compare a successor with your own copy of the chain, and sign it
+/// Check a recovery genesis against your copy of the chain, and sign it
 ///
-/// Shows what the successor says, and adds your signature to the file.
+/// Shows its contents and adds your signature to the file.
 #[derive(Debug, Args)]
 struct Sign {
-    /// Sign the successor in this file
+    /// The recovery genesis file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Sign as the user of this directory
-    #[arg(long = "as", value_name = "DIR/users/NAME")]
-    user: PathBuf,
-    /// Compare it with your own copy of the chain: your node's ledger, or a backup of it
+    #[command(flatten)]
+    user: UserFlag,
+    /// Your own copy of the chain: your node's ledger, or a backup of it
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
 }
 
 /// Why a successor was not made or signed.
 #[derive(Debug, Error)]
-enum ReviveError {
+enum RecoverError {
     #[error("{}: it is there already; choose another name", .0.display())]
     Exists(PathBuf),
     #[error("{0}; stop its node, or take a backup")]
@@ -143,42 +149,42 @@ enum ReviveError {
     Refused { user: Identity, error: GenesisError },
 }
 
-impl From<ReviveError> for Failure {
-    fn from(error: ReviveError) -> Self {
+impl From<RecoverError> for Failure {
+    fn from(error: RecoverError) -> Self {
         match error {
-            ReviveError::Exists(_)
-            | ReviveError::InUse(_)
-            | ReviveError::Archive(_)
-            | ReviveError::NoBlock(_)
-            | ReviveError::NoSuccessor(_)
-            | ReviveError::OtherNetwork { .. } => Self::usage(error),
+            RecoverError::Exists(_)
+            | RecoverError::InUse(_)
+            | RecoverError::Archive(_)
+            | RecoverError::NoBlock(_)
+            | RecoverError::NoSuccessor(_)
+            | RecoverError::OtherNetwork { .. } => Self::usage(error),
             _ => Self::failed(error),
         }
     }
 }
 
-impl Revive {
+impl Recover {
     pub fn run(self) -> Result<(), Failure> {
         match self.step {
-            Step::Make(make) => make.run(),
+            Step::Create(make) => make.run(),
             Step::Sign(sign) => sign.run(),
         }
     }
 }
 
-impl Make {
+impl Create {
     fn run(self) -> Result<(), Failure> {
         if self.out.exists() {
-            return Err(ReviveError::Exists(self.out).into());
+            return Err(RecoverError::Exists(self.out).into());
         }
         let genesis = load_genesis(&self.genesis)?;
         let from = || self.from.clone();
         verify(&self.from, &genesis)?;
         let reader = open_copy(&self.from, genesis.clone().into()).map_err(|error| copy(&self.from, error.into()))?;
-        let end = reader.end().map_err(|error| ReviveError::Read { path: from(), error })?;
-        let end = end.ok_or_else(|| ReviveError::NoBlock(from()))?;
+        let end = reader.end().map_err(|error| RecoverError::Read { path: from(), error })?;
+        let end = end.ok_or_else(|| RecoverError::NoBlock(from()))?;
         let without: BTreeSet<Identity> = self.without.into_iter().collect();
-        let successor = make_recovery_genesis(&genesis, end, without, clock::now()).map_err(ReviveError::from)?;
+        let successor = make_recovery_genesis(&genesis, end, without, clock::now()).map_err(RecoverError::from)?;
         write(&self.out, &successor)?;
         show(&self.out, &successor)
     }
@@ -187,19 +193,19 @@ impl Make {
 impl Sign {
     fn run(self) -> Result<(), Failure> {
         let successor = load_unsigned_genesis(&self.file)?;
-        let no_successor = || ReviveError::NoSuccessor(self.file.clone());
+        let no_successor = || RecoverError::NoSuccessor(self.file.clone());
         let predecessor = successor.predecessor.as_deref().ok_or_else(no_successor)?;
         // A restart's time begins here. What is signed earlier would be too old for its blocks.
         let (created, now) = (successor.created, clock::now());
         // It cannot begin before the last block, whose time is ahead if all clocks were.
         if created > now.max(predecessor.last.header.created).plus_millis(CLOCK_WINDOW_MILLIS) {
-            return Err(ReviveError::Ahead { path: self.file, created, now }.into());
+            return Err(RecoverError::Ahead { path: self.file, created, now }.into());
         }
-        let user = user::load(&self.user)?;
+        let user = user::load(&self.user.directory()?)?;
         user.warnings.iter().for_each(say::warn);
         let (found, expected) = (user.network, predecessor.genesis.id());
         if found != expected {
-            return Err(ReviveError::OtherNetwork { user: user.identity, found, expected }.into());
+            return Err(RecoverError::OtherNetwork { user: user.identity, found, expected }.into());
         }
         self.compare(&successor, predecessor)?;
         let signed = self.add_signature(&successor.id(), &user)?;
@@ -211,11 +217,11 @@ impl Sign {
         let _turn = take_turn(&self.file)?;
         let mut successor = load_unsigned_genesis(&self.file)?;
         if successor.id() != *compared {
-            return Err(ReviveError::Replaced(self.file.clone()).into());
+            return Err(RecoverError::Replaced(self.file.clone()).into());
         }
         successor.consent(user.identity.clone(), &signing_key(user)?);
         let taken = genesis::check_unsigned(&successor);
-        taken.map_err(|error| ReviveError::Refused { user: user.identity.clone(), error })?;
+        taken.map_err(|error| RecoverError::Refused { user: user.identity.clone(), error })?;
         write(&self.file, &successor)?;
         Ok(successor)
     }
@@ -233,10 +239,10 @@ impl Sign {
         }
         match head.height.cmp(&last.header.height) {
             Ordering::Greater => {
-                Err(ReviveError::Longer { path: path(), found: head.height, last: last.header.height }.into())
+                Err(RecoverError::Longer { path: path(), found: head.height, last: last.header.height }.into())
             }
             Ordering::Equal if head.hash != last.hash => {
-                Err(ReviveError::Fork { path: path(), height: head.height }.into())
+                Err(RecoverError::Fork { path: path(), height: head.height }.into())
             }
             Ordering::Equal => {
                 let genesis = Arc::from(predecessor.genesis.clone());
@@ -245,7 +251,7 @@ impl Sign {
                     return tell_changed(&self.from, &reader, predecessor);
                 }
                 let fits = genesis::succeed(successor, &head, &reader.registry()).map(drop);
-                Ok(fits.map_err(|error| ReviveError::Untrue { path: path(), error: error.into() })?)
+                Ok(fits.map_err(|error| RecoverError::Untrue { path: path(), error: error.into() })?)
             }
             Ordering::Less => {
                 say::warn(format_args!(
@@ -262,8 +268,8 @@ impl Sign {
 }
 
 /// Locks the directory of a file that several may sign at the same time. Each needs it only for a moment.
-fn take_turn(file: &Path) -> Result<File, ReviveError> {
-    let busy = |error| ReviveError::Busy { path: file.to_owned(), error };
+fn take_turn(file: &Path) -> Result<File, RecoverError> {
+    let busy = |error| RecoverError::Busy { path: file.to_owned(), error };
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
     let directory = File::open(parent.unwrap_or(Path::new("."))).map_err(busy)?;
     let began = Instant::now();
@@ -280,9 +286,9 @@ fn take_turn(file: &Path) -> Result<File, ReviveError> {
 /// Executes the last block again on the state that a restart carries, which has no records. Warns of each call
 /// whose result changes by this.
 fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Result<(), Failure> {
-    let anew = genesis::outcomes(predecessor).map_err(ReviveError::from)?;
+    let anew = genesis::outcomes(predecessor).map_err(RecoverError::from)?;
     let ids: Vec<Hash> = anew.iter().map(|(id, _)| *id).collect();
-    let before = reader.outcomes(&ids).map_err(|error| ReviveError::Read { path: from.to_owned(), error })?;
+    let before = reader.outcomes(&ids).map_err(|error| RecoverError::Read { path: from.to_owned(), error })?;
     let differ = |anew: &ExecutionResult, before: &ExecutionResult| anew != before && (anew.is_ok() || before.is_ok());
     for ((id, anew), before) in anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before)) {
         let advice = match anew.is_ok() {
@@ -308,21 +314,21 @@ fn verify(from: &Path, genesis: &Genesis) -> Result<Summary, Failure> {
     check::run(Options::default().scratch, work, |error| copy(from, error).into())
 }
 
-fn copy(path: &Path, error: VerifyError) -> ReviveError {
+fn copy(path: &Path, error: VerifyError) -> RecoverError {
     let path = path.to_owned();
     match error {
-        VerifyError::Open(error @ OpenError::Locked(_)) => ReviveError::InUse(error),
-        VerifyError::Open(OpenError::Missing(_)) if Archive::is_at(&path) => ReviveError::Archive(path),
-        VerifyError::Open(error) => ReviveError::Open(error),
-        error => ReviveError::Copy { path, error },
+        VerifyError::Open(error @ OpenError::Locked(_)) => RecoverError::InUse(error),
+        VerifyError::Open(OpenError::Missing(_)) if Archive::is_at(&path) => RecoverError::Archive(path),
+        VerifyError::Open(error) => RecoverError::Open(error),
+        error => RecoverError::Copy { path, error },
     }
 }
 
 fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     let head = "# The genesis of a network that carries on another: all but the signatures is hashed to its id.\n";
-    let text = [head, &yaml_serde::to_string(successor).map_err(ReviveError::from)?].concat();
+    let text = [head, &yaml_serde::to_string(successor).map_err(RecoverError::from)?].concat();
     if text.len() > MAX_GENESIS_BYTES {
-        return Err(ReviveError::TooLarge(text.len()).into());
+        return Err(RecoverError::TooLarge(text.len()).into());
     }
     Ok(write_file(path, &text)?)
 }

@@ -69,14 +69,14 @@ impl fmt::Display for Purpose {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Refusal {
     /// A stranger showed no certificate.
-    #[error("no certificate was shown")]
+    #[error("no certificate was presented")]
     NoCertificate,
     /// The certificate names no member. If it is a node of yours, it has the wrong certificate.
     #[error("the certificate's subject needs exactly one {0}, a name")]
     Subject(&'static str),
     /// The certificate names no organisation of this network. If it is a node of yours, it has the wrong certificate or
     /// genesis.
-    #[error("the certificate is for organisation {0}, which is not of this network")]
+    #[error("the certificate is for organisation {0}, which is not a member of this network")]
     UnknownOrganisation(Name),
     /// The CA of the organisation that the certificate names did not issue it. Tell that organisation: somebody may be
     /// using its name.

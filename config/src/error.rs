@@ -78,7 +78,7 @@ pub enum Problem {
     Unreadable(io::Error),
     #[error("{} cannot be read: {error}; check the path and its permissions", path.display())]
     UnreadablePath { path: PathBuf, error: io::Error },
-    #[error("more than {limit} bytes, which no such file needs; is it the right one?")]
+    #[error("more than {limit} bytes, which is too large; is it the right file?")]
     TooLarge { limit: usize },
     #[error("not UTF-8 text; is it the right file?")]
     NotText,
@@ -100,7 +100,7 @@ pub enum Problem {
 
     #[error("{0:?} is not an IP address with a port; write one such as 127.0.0.1:3401")]
     Address(String),
-    #[error("{0:?} has port 0, where nobody could find it; write a port from 1 to 65535")]
+    #[error("{0:?} has port 0; use a port from 1 to 65535")]
     PortZero(String),
     #[error("{0:?} can be reached from other machines; write a loopback address such as 127.0.0.1:3403")]
     NotLoopback(String),
@@ -108,39 +108,41 @@ pub enum Problem {
         "{0} can be reached from other machines, and has no TLS; add sign_in.certificate and sign_in.key, or write a loopback address for your proxy"
     )]
     PlainHttp(std::net::SocketAddr),
-    #[error("port {port} is that of {other} too; give each its own")]
+    #[error("port {port} is also used by {other}; use different ports")]
     SamePort { port: u16, other: &'static str },
-    #[error("{value} is not from {least} to {most}; choose one that is")]
+    #[error("{value} is out of range; use a value from {least} to {most}")]
     Bound { value: u64, least: u64, most: u64 },
     #[error("{value} leaves too few connections besides those with {peers} other nodes; raise it to {least} at least")]
     FewSessions { value: u64, peers: u64, least: u64 },
     #[error("{0:?} is not a level; use off, error, warn, info, debug or trace")]
     Level(String),
-    #[error("{0:?} is no format of the log; use text or json")]
+    #[error("{0:?} is not a log format; use text or json")]
     LogFormat(String),
     #[error(
-        "{0:?} is nothing to endorse; write everything, nothing or a list such as [record-type/trade, contract/settlement]"
+        "{0:?} cannot be endorsed; write everything, nothing or a list such as [record-type/trade, \
+         contract/settlement]"
     )]
     Endorse(String),
     #[error("{0:?} is neither all nor own; write own if only administrators of this node's organisation may use it")]
     Administrators(String),
-    #[error("{0:?} is no role; write everybody, or a list such as [admin, auditor]")]
+    #[error("{0:?} is not a role; write everybody, or a list such as [admin, auditor]")]
     Reader(String),
     #[error(
-        "{0:?} is no origin of a web application; write one such as https://app.example:8443, without a path; http only for localhost"
+        "{0:?} is not a web origin; write one such as https://app.example:8443, without a path; http only for \
+         localhost"
     )]
     WebOrigin(String),
-    #[error("{0:?} is no time to wait; write 1 to {MAX_PRUNE_AFTER_SECONDS}, or never")]
+    #[error("{0:?} is not a valid delay; write 1 to {MAX_PRUNE_AFTER_SECONDS}, or never")]
     PruneAfter(String),
     #[error("{0:?} is neither true nor false")]
     Flag(String),
-    #[error("{0:?} is no field to index; write its name, of 1 to {MAX_FIELD_BYTES} bytes, such as ISIN or seller.name")]
+    #[error("{0:?} is not a field name; use 1 to {MAX_FIELD_BYTES} bytes, such as ISIN or seller.name")]
     Field(String),
-    #[error("{0:?} stands twice; keep one")]
+    #[error("{0:?} appears twice; keep one")]
     SameField(String),
     #[error("{0:?} is not the URL of a node; write one such as https://127.0.0.1:3401")]
     Url(String),
-    #[error("stands twice; keep one")]
+    #[error("appears twice; keep one")]
     Twice,
     #[error("none of {0} has the role admin, so nobody could enrol its members; add one")]
     NoAdmin(Name),
@@ -148,35 +150,35 @@ pub enum Problem {
     Unlisted { what: &'static str, name: String },
 
     #[error(
-        "{} has mode {mode:04o}, so others than its owner can read it; run: chmod 600 {}; or, for a secret that root has \
-         mounted, give it mode 0440 and the group of who uses it",
+        "{} has mode {mode:04o}, so other users can read it; run: chmod 600 {}; or, for a secret mounted by root, \
+         give it mode 0440 and the group of this process",
         path.display(), typed(path)
     )]
     Exposed { path: PathBuf, mode: u32 },
     #[error(
-        "{} is not there; put the signing key there, or, if it is in a token, write a file with --out and have the token sign \
-         that: minidlt endorse --help",
+        "{} does not exist; put the signing key there, or, if it is in a token, write a file with --out and have the \
+         token sign that: minidlt endorse --help",
         .0.display()
     )]
     NoKey(PathBuf),
-    #[error("holds a private key itself, where the path of its file is expected; write the path")]
+    #[error("holds a private key instead of a path; use the path of the key file")]
     KeyItself,
     #[error("{} holds no private key in unencrypted PEM; write one with 'minidlt keygen'", path.display())]
     NotAKey { path: PathBuf },
-    #[error("{} holds a key that is none of secp256k1, ed25519 and p256; write one with 'minidlt keygen'", path.display())]
+    #[error("{} holds a key that is not secp256k1, ed25519 or p256; create one with 'minidlt keygen'", path.display())]
     WrongKind { path: PathBuf },
-    #[error("{} is the key for TLS, too; write another one with 'minidlt keygen'", path.display())]
+    #[error("{} is also the TLS key; create a separate one with 'minidlt keygen'", path.display())]
     KeyOfTls { path: PathBuf },
     #[error("{} is the key of {owner}, not of {identity}; use the key made for it", path.display())]
     ForeignKey { path: PathBuf, identity: Identity, owner: Identity },
 
-    #[error("{0}; correct the genesis, the same on every node")]
+    #[error("{0}; correct the genesis on every node")]
     Genesis(GenesisError),
-    #[error("{0}; correct the genesis, the same on every node")]
+    #[error("{0}; correct the genesis on every node")]
     Ca(BadCa),
     #[error("{0}; give the certificate of your organisation's CA, or those of several organisations")]
     OwnCa(CaFault),
-    #[error("{list}: {name}: {what}; correct the genesis, the same on every node")]
+    #[error("{list}: {name}: {what}; correct the genesis on every node")]
     GenesisEntry { list: &'static str, name: String, what: String },
 
     #[error("{}: {reason}; fetch another from a node of this network: minidlt membership-proof", path.display())]
@@ -188,7 +190,7 @@ pub enum Problem {
     NotACertificate { path: PathBuf },
     #[error("{} holds no private key in unencrypted PEM; use the one its certificate was made for", path.display())]
     NotATlsKey { path: PathBuf },
-    #[error("{} is not the key of the certificate {}; use the pair made together", key.display(), certificate.display())]
+    #[error("{} is not the key of the certificate {}; use a matching pair", key.display(), certificate.display())]
     NotAPair { key: PathBuf, certificate: PathBuf },
     #[error(
         "{} names the subject {subject}, but this is CN={}, O={}; use the certificate issued for it",

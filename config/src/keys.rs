@@ -174,8 +174,8 @@ pub(crate) fn read_signing_key(path: &Path) -> Result<SecretKey, Problem> {
 pub(crate) fn doubt_key(path: &Path, identity: &Identity, found: PublicKey, expected: PublicKey) -> Option<String> {
     (found != expected).then(|| {
         format!(
-            "{} has the public key {found}, but the genesis gives {identity} the key {expected}; this is right if the key \
-             was replaced on the ledger since; if not, what it signs is refused",
+            "{} has the public key {found}, but the genesis gives {identity} the key {expected}; unless the key has \
+             since been replaced on the ledger, its signatures will be refused",
             path.display()
         )
     })

@@ -123,7 +123,7 @@ pub enum RawEndorse {
 
 /// Either a list of origins or, in an environment variable, one text with commas between them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(untagged, expecting = "no list of origins")]
+#[serde(untagged, expecting = "not a list of origins")]
 pub enum RawOrigins {
     Origins(Vec<String>),
     Text(String),
@@ -131,7 +131,7 @@ pub enum RawOrigins {
 
 /// Either a list of fields or, in an environment variable, one text with commas between the fields.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(untagged, expecting = "no list of fields")]
+#[serde(untagged, expecting = "not a list of fields")]
 pub enum RawIndexes {
     Fields(Vec<String>),
     Text(String),

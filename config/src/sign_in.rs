@@ -89,10 +89,10 @@ impl RawSignIn {
         let given = self.url.or(usual).ok_or((URL, Problem::Missing))?;
         let url = as_browsers_write_it(&given).ok_or((URL, Problem::WebOrigin(given)))?;
         if !Url::parse(&url).is_ok_and(|url| matches!(url.host(), Some(Host::Domain(_)))) {
-            return Err(wrong(URL, "browsers make passkeys only for a host's name, such as localhost"));
+            return Err(wrong(URL, "passkeys require a host name, such as localhost"));
         }
         if certificate.is_some() && !url.starts_with("https:") {
-            return Err(wrong(URL, "with a certificate, it begins with https"));
+            return Err(wrong(URL, "with a certificate, it must begin with https"));
         }
         let provider = self.provider.map(|provider| provider.check(path)).transpose()?;
         Ok(SignIn { address, url, certificate, provider })
@@ -104,7 +104,7 @@ impl RawProvider {
         const SECRET: &str = "sign_in.provider.secret_file";
         let Self { issuer, client, secret_file, audience, access_token_issuer, users } = self;
         if !Url::parse(&issuer).is_ok_and(|url| is_protected(&url)) {
-            return Err(wrong("sign_in.provider.issuer", "it is no address with https; http is only for localhost"));
+            return Err(wrong("sign_in.provider.issuer", "it is not an https URL; http is only for localhost"));
         }
         let secret = secret_file.map(|file| secret(&path(SECRET, &file))).transpose();
         let user = |(subject, name): (String, String)| Ok((subject, name.parse().map_err(Problem::Name)?));

@@ -296,7 +296,7 @@ impl Tls {
             return None;
         }
         let organisation = &self.files.identity.organisation;
-        Some(format!("{problem}; unless the ledger has another CA of {organisation} by now than the genesis"))
+        Some(format!("{problem}; ignore this if the CA of {organisation} has changed since the genesis"))
     }
 }
 

@@ -180,7 +180,7 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
     let tls = tls_files_of(directory.clone(), &raw).read().map_err(|fault| wrong(fault.part.key(), fault.problem))?;
     let mut renewal = tls.renewal_from(&authority);
     if tls.of_former_ca(&authority).is_some() {
-        renewal.push_str(", once the ledger has that CA; until then, with the one before");
+        renewal.push_str(", once the ledger has that CA; until then, with the previous one");
     }
     let lapse = match tls.lapse_with(&renewal).map_err(|problem| wrong("tls.certificate", problem))? {
         // A node waits for a renewed certificate. A client can do nothing without a valid one.
@@ -346,7 +346,7 @@ mod tests {
         fs::remove_file(fixture.path("users/admin/user.key")).unwrap();
         let user = load(&fixture.path("users/admin")).expect("it can read the ledger");
         let said = user.signing_key().err().expect("it cannot sign").to_string();
-        assert!(said.contains("users/admin/user.key is not there; put the signing key"), "{said}");
+        assert!(said.contains("users/admin/user.key does not exist; put the signing key"), "{said}");
         fixture.write("users/admin/user.key", "none");
         let said = user.signing_key().err().expect("others can read it").to_string();
         assert!(said.contains("chmod 600"), "{said}");

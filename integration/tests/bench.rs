@@ -59,5 +59,5 @@ fn bench(arguments: &[&str]) -> Value {
 fn bench_refuses_to_kill_more_nodes_than_may_fail() {
     let output = program(&[]).args(["bench", "--down", "2"]).output().expect("it runs");
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(2) && said.contains("go on without 1 at most"), "{said}");
+    assert!(output.status.code() == Some(2) && said.contains("tolerate at most 1 down"), "{said}");
 }

@@ -129,7 +129,7 @@ fn detached_nodes_run_on_until_they_are_stopped(workspace: &Workspace) {
     let nodes = processes_of(&workspace.network());
     assert!(nodes.len() == 4 && nodes.iter().all(|line| line.contains(" start ")), "the nodes alone: {nodes:?}");
     let again = workspace.refused(&mut workspace.demo(&[]), 1);
-    assert!(again.contains("runs already (node0 node1 node2 node3); stop it with: minidlt demo stop"), "{again}");
+    assert!(again.contains("is already running (node0 node1 node2 node3); stop it with: minidlt demo stop"), "{again}");
 
     let words: Vec<&str> = stop.split(' ').collect();
     for expected in ["stopped: 4 nodes\n", "nothing to stop: "] {
@@ -178,7 +178,7 @@ fn demo_refuses_a_second_start_of_the_same_network() {
     let directory = File::open(workspace.network()).expect("the network");
     directory.lock().expect("nobody else has it");
     let refused = workspace.refused(&mut workspace.demo(&[]), 1);
-    assert!(refused.contains("is being started already, by another minidlt demo"), "{refused}");
+    assert!(refused.contains("is already being started by another minidlt demo"), "{refused}");
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
     let [.., why, stopped] = &demo.seen[..] else { panic!("{:?}", demo.seen) };
     assert!(why.starts_with("minidlt: node1 ended: data_dir: "), "{why}");
     assert!(why.contains(&format!("{} is in use", log.display())), "{why}");
-    assert!(why.ends_with(&format!("all it said is in {}", network.join("node1/node.log").display())), "{why}");
+    assert!(why.ends_with(&format!("its full log is in {}", network.join("node1/node.log").display())), "{why}");
     assert_eq!(stopped, "stopped: 1 nodes");
     assert_eq!(processes_of(&network), Vec::<String>::new(), "no process is left");
 }

@@ -147,7 +147,7 @@ fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
         &lost,
         "",
         2,
-        &["line 2: it names lot F-9@Farm, which is neither on the ledger nor", "nothing of it was signed"],
+        &["line 2: it names lot F-9@Farm, which is neither on the ledger nor", "nothing was signed"],
     );
 }
 
@@ -156,7 +156,7 @@ fn exports_cannot_undo_what_others_changed(chain: &Chain) {
     let doubts = ["the schema has no field \"Weight\"", "01.08.2026 is compared as text"];
     chain.run("farmer", "record list lot --where Weight:ge:300 --where made:ge:01.08.2026", 0, &doubts);
     let export = chain.run("farmer", "record list lot --where kg:ge:300 --format csv", 0, &["_revision,_owner"]);
-    chain.run("farmer", "record set lot L-2 kg=301 --revision 7", 1, &["has revision 1, and not 7"]);
+    chain.run("farmer", "record set lot L-2 kg=301 --revision 7", 1, &["has revision 1, not 7"]);
     chain.run("farmer", "record set lot L-2 kg=301", 0, &["amends lot L-2: kg 300 → 301", "the lot amended in block"]);
     chain.run(
         "farmer",
@@ -220,8 +220,13 @@ fn records_of_other_owners_are_not_overlooked(chain: &Chain) {
     chain.write("own.csv", lots);
     chain.run("miller", "submit ./own.csv --type lot", 0, &["3 new"]);
     for command in ["show", "history", "links"] {
-        chain.run("miller", &format!("record {command} lot L-1"), 0, &["only about lot L-1@Mill", "key has L-1@Farm"]);
-        assert!(!chain.run("miller", &format!("record {command} lot L-1@Mill"), 0, &[]).contains("only about"));
+        chain.run(
+            "miller",
+            &format!("record {command} lot L-1"),
+            0,
+            &["only about lot L-1@Mill", "key is used by L-1@Farm"],
+        );
+        assert!(!chain.run("miller", &format!("record {command} lot L-1@Mill"), 0, &[]).contains("applies only to"));
     }
     for (name, expected) in [("L-1", "F-1 G-1 G-2"), ("L-1@Farm", "F-1 G-2"), ("L-1@Mill", "G-1")] {
         let said = chain.run("miller", &format!("record list lot --where made_from:eq:{name}"), 0, &[]);

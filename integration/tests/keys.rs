@@ -182,7 +182,7 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     }
     let one = record(&cluster, "one.json", &json!({"lot": 7}));
     let (code, said) = minidlt(&cluster, "trader", &["submit", &one]);
-    assert!(code == 2 && said.contains("trader/user.key is not there; put the signing key there"), "{said}");
+    assert!(code == 2 && said.contains("trader/user.key does not exist; put the signing key there"), "{said}");
 
     let sign = |user: &str, file: &str| {
         let (message, signature) = (path("message"), path("signature"));
@@ -200,7 +200,7 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     run(Command::new("openssl").args(["dgst", "-sha256", "-sign", &path("trader"), "-out", &wrong, &one]));
     let before = fs::read(&file).expect("written");
     let said = refused(&cluster, "trader", &["endorse", &file, "--signature", &wrong]);
-    assert!(said.contains("--signature does not hold for this transaction and the key of trader@Org01"), "{said}");
+    assert!(said.contains("--signature is not valid for this transaction and the key of trader@Org01"), "{said}");
     assert_eq!(fs::read(&file).expect("still there"), before);
     let said = sign("trader", &file);
     assert!(said.contains("signed by trader@Org01; the file has 0 endorsements"), "{said}");
@@ -222,13 +222,13 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     let (later, right, key) = (path("later.json"), path("signature"), path("trader"));
     (0..NODES).for_each(|node| cluster.kill_node(node));
     let said = done(&cluster, "trader", &["endorse", &later, "--signature", &right]);
-    assert!(said.contains("warning: the signature may be wrong") && said.contains("give --key"), "{said}");
+    assert!(said.contains("warning: the signature may be wrong") && said.contains("use --key"), "{said}");
     assert!(!done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]).contains("warning"));
     refused(&cluster, "trader", &["endorse", &later, "--signature", &wrong, "--key", &key]);
     // A key of before, which is still in the user's directory.
     fs::copy(make_key(&cluster, "p256", "trader-old"), cluster.user("trader").join("user.key")).expect("copied");
     let said = refused(&cluster, "trader", &["endorse", &later, "--signature", &right]);
-    assert!(said.contains("give its public key with --key"), "{said}");
+    assert!(said.contains("specify the new public key with --key"), "{said}");
     done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key]);
 }
 

@@ -191,7 +191,7 @@ fn restore_refuses_unusable_copies_and_says_why() {
     // A valid copy is accepted. The restore removes the vote log.
     let output = restore(&cluster, 1, &kept);
     let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success() && errors.contains("the record of votes"), "{output:?}");
+    assert!(output.status.success() && errors.contains("removed the existing vote log"), "{output:?}");
     assert!(!cluster.node(1).join("data/signer-0.log").exists());
     run(Command::new(minidlt_integration::binary()).arg("verify").arg(cluster.node(1)));
 }

@@ -72,7 +72,7 @@ fn manual_shows_the_usual_way() {
         ("govern/policies", "policy orderers set in block "),
         ("audit/proofs", "ok: user/trader@Org01 is "),
         ("operate/recovery", "ok: "),
-        ("operate/verify", "going on after block "),
+        ("operate/verify", "resuming after block "),
         ("operate/certificates", "node node0@Org01 given another key in block "),
     ] {
         let script = marked(&format!("node/docs/{page}.md"), USUAL, &[("3401", cluster.base_port)]);

@@ -106,9 +106,9 @@ fn user_enrolment_and_certificate_take_two_commands() {
     done(&cluster, "admin", &enrol("guest@Org01"));
     assert!(away.join("genesis.yaml").exists());
     let (code, said) = minidlt(&cluster, "admin", &enrol("guest@Org01"));
-    assert!(code == 1 && said.contains("is there already: its key will be enrolled"), "{code}: {said}");
+    assert!(code == 1 && said.contains("already exists: its key will be enrolled"), "{code}: {said}");
     let (code, said) = minidlt(&cluster, "admin", &enrol("other@Org01"));
-    assert!(code == 2 && said.contains("is there already, with the key of guest@Org01"), "{code}: {said}");
+    assert!(code == 2 && said.contains("already exists, with the key of guest@Org01"), "{code}: {said}");
 
     let (holder, public) = (cluster.user("holder"), keygen(&cluster, &cluster.directory.path().join("token")));
     let at = holder.to_str().expect("UTF-8");
@@ -117,7 +117,7 @@ fn user_enrolment_and_certificate_take_two_commands() {
         "admin",
         &["user", "enrol", "holder@Org01", "--new", at, "--key", &public, "--roles", "auditor"],
     );
-    assert!(said.contains("is taken for a key of secp256k1; if it is of P-256, give its PEM file"), "{said}");
+    assert!(said.contains("is read as a secp256k1 key; if it is a P-256 key, use its PEM file"), "{said}");
     assert!(holder.join("user.yaml").exists() && !holder.join("user.key").exists(), "its key is in a token");
 }
 

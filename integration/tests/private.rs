@@ -137,7 +137,7 @@ fn attachment_goes_with_its_private_record() {
     assert!(said.contains("attachment "), "it is there already: {said}");
     fs::write(cluster.directory.path().join("saved/invoice.pdf"), "other").expect("written");
     let ((code, said), _) = save(&cluster, "admin-Org03", "saved");
-    assert!(code == 2 && said.contains("invoice.pdf is there already"), "nothing is overwritten: {said}");
+    assert!(code == 2 && said.contains("invoice.pdf already exists"), "nothing is overwritten: {said}");
     assert!((0..NODES).all(|node| !is_somewhere(&cluster.node(node), SECRET.as_bytes())));
     let is_kept = |cluster: &Cluster, node: usize| {
         let files = fs::read_dir(cluster.node(node).join("data/private.attachments"));
@@ -317,7 +317,7 @@ fn private_record_that_cannot_be_held_is_refused_by_name() {
     let (code, said) = submit(&["--private-to", "Org03", "--type", "unknown"]);
     assert!(code != 0, "{said}");
     let (code, said) = submit(&["--private-to", "Org03", "--keep-for", "90"]);
-    assert!(code == 2 && said.contains("90 of what?"), "{said}");
+    assert!(code == 2 && said.contains("90 needs a unit"), "{said}");
     let foreign = cluster.api(1);
     let (code, said) = submit(&["--private-to", "Org03", "--node", &foreign]);
     assert!(code == 2 && said.contains("only nodes of Org01, Org03 may have this private record"), "{said}");

@@ -208,7 +208,7 @@ fn loser_of_a_race_is_no_record(market: &Market) {
 
 fn buyer_accepts_in_person(market: &Market) {
     let accept = format!("record set deal {KEY} status=accepted");
-    market.private(SELLER, &accept, 1, "needs the signature of an admin of Org03; with --propose, ");
+    market.private(SELLER, &accept, 1, "needs the signature of an admin of Org03; use --propose ");
     market.private(SELLER, &format!("{accept} --out ./accept.json"), 0, "status \"offered\" → \"accepted\"");
     let said = market.private(SELLER, &format!("{accept} --propose"), 0, "waits for an admin of Org03");
     let id = said.split_whitespace().last().expect("an id");

@@ -84,10 +84,7 @@ fn record_type_enforces_schema_and_consent_of_both_parties() {
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("0 committed, 1 rejected, 0 dumped"), "{said}");
     assert!(said.contains("missing: admin of Org01, admin of Org02"), "{said}");
-    assert!(
-        said.contains("needs the signature of an admin of Org01 and an admin of Org02; with --propose, "),
-        "{said}"
-    );
+    assert!(said.contains("needs the signature of an admin of Org01 and an admin of Org02; use --propose "), "{said}");
     let out = cluster.directory.path().join("signed.json").display().to_string();
     let said = done(&cluster, "trader", &["submit", "--type", "trade", "--out", &out, &honest]);
     assert!(said.starts_with("1 record to be kept; have "), "{said}");

@@ -50,7 +50,7 @@ fn interrupted_submission_is_resumed_without_duplicates() {
     let path = trades(&cluster, "trades.csv");
     interrupted(&cluster, &[&path]);
     let said = done(&cluster, "trader", &["submit", "--wait", &path]);
-    assert!(said.contains("taking up a submission that was interrupted: "), "{said}");
+    assert!(said.contains("resuming an interrupted submission: "), "{said}");
     assert!(said.contains(&format!("{ROWS} committed, 0 rejected, 0 dumped")), "{said}");
 
     // The signed transactions have expired by now. The program must find out which were committed, and submit the
@@ -105,7 +105,7 @@ fn interrupted_submission_goes_on_after_its_author_has_another_key() {
     replace_key(&cluster, &second);
     let said = done(&cluster, "trader", &["submit", "--wait", &path]);
     assert!(said.contains(&all), "{said}");
-    assert!(said.contains("signed with a former key of trader@Org01, and signed anew now: "), "{said}");
+    assert!(said.contains("signed with a former key of trader@Org01, and now signed again: "), "{said}");
     assert!(!said.contains("warning"), "the key is right: {said}");
 
     // The user gets a former key back. What it signed counts again, but other transactions have taken its place.
@@ -145,14 +145,8 @@ fn corrected_file_commits_nothing_twice() {
     assert!(said.lines().any(|line| line.starts_with("rejected ") && line.ends_with(" (line 2)")), "{said}");
     let (code, said) = submitted("1,Org02\n2,Org03\n3,Org03\n");
     assert_eq!((code, committed()), (2, Some(2)), "{said}");
-    assert!(
-        said.contains(r#"does not have the same any more: {"buyer":"Org03","price":2}; nothing was sent"#),
-        "{said}"
-    );
-    assert!(
-        said.contains("Submit another batch, or a correction of what is on the ledger, from another file"),
-        "{said}"
-    );
+    assert!(said.contains(r#"has changed since: {"buyer":"Org03","price":2}; nothing was sent"#), "{said}");
+    assert!(said.contains("Use another file for a new batch or for corrections"), "{said}");
     let (code, said) = submitted("1,Org02\n2,Org03\n2,Org03\n");
     assert_eq!((code, committed()), (0, Some(3)), "{said}");
     assert!(said.contains("already on the ledger, and not sent again: 2 records\n"), "{said}");
@@ -175,7 +169,7 @@ fn record_file_is_checked_against_its_type_before_signing() {
         lines.len() == 3 && lines[0].contains("line 3: at /qty: ") && lines[1].contains("line 5: at /cusip: "),
         "{said}"
     );
-    assert!(lines[2].ends_with("2 of its records are refused; nothing of it was signed"), "{said}");
+    assert!(lines[2].ends_with("2 of its records are refused; nothing was signed"), "{said}");
     assert_eq!(committed(), Some(0));
 
     // The type says that `cusip` is text, so values that look like numbers are read correctly without an option.

@@ -86,14 +86,14 @@ fn streams_and_submissions_cross_a_recovery() {
 
     type_in(&cluster, "cp old.yaml network/genesis.yaml");
     let said = refused(&cluster, "trader", &["blocks"]);
-    assert!(said.contains(&recovered) && said.contains("replace it by the members' successor"), "{said}");
+    assert!(said.contains(&recovered) && said.contains("replace it with the recovery genesis"), "{said}");
     type_in(&cluster, "cp new.yaml network/genesis.yaml");
 
     cluster.wait_agreed();
     cluster.pause_node(1);
     let said = interrupt(&cluster, &[HIDDEN], 4);
     cluster.resume_node(1);
-    let anew = "signed before the network was recovered, and signed anew now: 2 records";
+    let anew = "signed before the network was recovered, and now signed again: 2 records";
     assert!(said.contains(anew), "{said}");
     assert!(!done(&cluster, "trader", HIDDEN).contains(anew), "the second interruption left them as they are");
     assert!(done(&cluster, "trader", PRIVATE).contains(anew));
@@ -115,7 +115,7 @@ fn streams_and_submissions_cross_a_recovery() {
         let lines = |first| client.seen.iter().filter(|line| line.starts_with(first)).cloned().collect::<Vec<_>>();
         assert_eq!(lines("block "), (1..=head).map(|height| format!("block {height}.")).collect::<Vec<_>>());
         assert_eq!(lines("revision "), ["revision 1.", "revision 2."]);
-        let told = ["this stream goes on", "resumed: committed in ", &never, &refusal];
+        let told = ["this stream continues", "resumed: committed in ", &never, &refusal];
         assert_eq!(told.map(|part| count(&client, part)), [2, 1, 1, 1], "{:#?}", client.seen);
     }
     for (mut watch, warnings) in [(old_watch, 1), (watch(&cluster), 0)] {

@@ -232,7 +232,7 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
         refused(cluster, &[&"revive", &"sign", file, &"--as", &revival.admin(1), &"--from", from])
     };
     let genesis = sign(&revival.genesis, &revival.ledger(1));
-    assert!(genesis.contains("no successor"), "{genesis}");
+    assert!(genesis.contains("not a recovery genesis"), "{genesis}");
     revival.agree();
     let edited = cluster.directory.path().join("edited.yaml");
     let text = fs::read_to_string(&revival.successor).expect("the successor");
@@ -250,7 +250,7 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
         cluster,
         &[&"revive", &"sign", &revival.successor, &"--as", &other.user("admin"), &"--from", &revival.ledger(1)],
     );
-    assert!(stranger.contains("the successor carries on "), "{stranger}");
+    assert!(stranger.contains("the recovery genesis continues "), "{stranger}");
     let out = minidlt(
         cluster,
         &[
@@ -293,7 +293,7 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
         assert_eq!(fs::read(file).expect("the successor"), before, "it is as it was");
     };
     let short = make(0, "short.yaml");
-    refuses(&short, "the successor would leave out all after block ");
+    refuses(&short, "the recovery genesis would discard all blocks after ");
     let whole = make(1, "whole.yaml");
     let text = fs::read_to_string(&whole).expect("the successor");
     let created = text.lines().find(|line| line.starts_with("created: ")).expect("its time");

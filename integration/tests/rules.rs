@@ -48,10 +48,10 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
     assert_eq!(rules_of(&[founding, &format!("{genesis} --rules 1")]), RulesVersion::FIRST);
 
     let refusals = [
-        ("init --keys ed25519 --rules 1", "version 1 of the rules does not know keys of ed25519; give --rules 2"),
-        ("init --rules 0", "this program knows the versions from 1 to "),
-        ("init --rules 99", "this program knows the versions from 1 to "),
-        (&format!("{founding} --rules 1"), "each gives it to minidlt genesis"),
+        ("init --keys ed25519 --rules 1", "version 1 of the rules does not support ed25519 keys; use --rules 2"),
+        ("init --rules 0", "this program supports versions 1 to "),
+        ("init --rules 99", "this program supports versions 1 to "),
+        (&format!("{founding} --rules 1"), "each passes it to minidlt genesis"),
     ];
     for (line, cause) in refusals {
         let refused = command(&format!("{line} --dir network")).output().expect("it runs");
@@ -95,7 +95,11 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     let line = format!("rules      version 1; version {LATEST} is to agree on: minidlt rules adopt {LATEST}\n");
     assert!(said.contains(&line), "{said}");
     let (code, said) = minidlt(&cluster, "admin", &["rules", "adopt", &UNKNOWN.to_string()]);
-    assert_eq!((code, said.contains("version 1 of the rules is in force, and this node knows")), (2, true), "{said}");
+    assert_eq!(
+        (code, said.contains("version 1 of the rules is in force, and this node supports")),
+        (2, true),
+        "{said}"
+    );
 
     // By the first version, this bound would not be exact.
     let file = |name: &str, content: Value| {

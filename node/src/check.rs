@@ -74,7 +74,7 @@ fn show(shown: &mut Option<StageMeter>, progress: Progress) {
         Progress::At { stage, done, total, share } => (stage, done, total, share),
         Progress::Resumed(height) => {
             *shown = None;
-            return say::note(format_args!("going on after block {height}, up to which an earlier run has checked"));
+            return say::note(format_args!("resuming after block {height}, the last one verified by an earlier run"));
         }
     };
     let (unit, what, shift) = match stage {

@@ -34,8 +34,7 @@ pub fn exit_codes() -> String {
 }
 
 /// Takes the place of an error that would repeat a private key.
-const KEY_GIVEN: &str = "a private key itself was given, and is not shown here; where a key is asked for, give the path of its \
-                         file";
+const KEY_GIVEN: &str = "a private key was given as a value, and is not shown here; give the path of its file instead";
 
 /// How a command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -334,7 +333,7 @@ impl Misuse {
 impl fmt::Display for Misuse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoCommand => f.write_str("no command was given; give one of those listed above"),
+            Self::NoCommand => f.write_str("no command was given; choose one of those listed above"),
             Self::Refused { said, help } => write!(f, "{said}; see '{help}'"),
         }
     }

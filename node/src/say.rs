@@ -70,7 +70,7 @@ pub fn notices() -> Notices {
                 note(notice);
             }
         }
-        Notice::Isolation(_) => ISOLATION.call_once(|| warn(format_args!("{notice}; --node asks another one"))),
+        Notice::Isolation(_) => ISOLATION.call_once(|| warn(format_args!("{notice}; use --node to try another one"))),
     })
 }
 

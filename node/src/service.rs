@@ -40,7 +40,7 @@ fn tell(states: &[NotifyState<'_>]) {
         None => sd_notify::notify(states),
     };
     if let Err(error) = told {
-        warn!(error:%; "the socket that NOTIFY_SOCKET names cannot be told how this node is: {error}");
+        warn!(error:%; "cannot report this node's status to NOTIFY_SOCKET: {error}");
     }
 }
 

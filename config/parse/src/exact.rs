@@ -185,7 +185,7 @@ impl<'de> Visitor<'de> for Any {
         let mut members = Map::new();
         while let Some((name, UniqueNames(value))) = map.next_entry::<String, _>()? {
             if members.contains_key(&name) {
-                return Err(A::Error::custom(format!("the name {name:?} stands twice in one object")));
+                return Err(A::Error::custom(format!("the name {name:?} appears twice in one object")));
             }
             members.insert(name, value);
         }

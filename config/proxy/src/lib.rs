@@ -106,11 +106,11 @@ impl Proxy {
         match status(&mut stream).await? {
             200..300 => Ok(stream),
             // Tinyproxy answers a wrong password with 401.
-            status @ (401 | 407) => {
-                Err(io::Error::other(format!("it asks for a user and a password, or refuses these (status {status})")))
-            }
+            status @ (401 | 407) => Err(io::Error::other(format!(
+                "it requires a user and a password, or refused those given (status {status})"
+            ))),
             status => Err(io::Error::other(format!(
-                "it does not connect to the server (status {status}); to go without it, name the server's host in NO_PROXY"
+                "it does not connect to the server (status {status}); to bypass it, add the server's host to NO_PROXY"
             ))),
         }
     }

@@ -24,7 +24,7 @@ pub enum CaFault {
     Count(usize),
     #[error("holds several certificates, and one does not name its organisation (O) in its subject")]
     NoOrganisation,
-    #[error("holds a private key, which is for nobody else to see")]
+    #[error("holds a private key, which must not be shared")]
     PrivateKey,
     #[error("is not self-signed")]
     NotSelfSigned,
@@ -34,13 +34,13 @@ pub enum CaFault {
     MayNotIssue,
     #[error("expired on {0}")]
     Expired(String),
-    #[error("is not the one before, by which alone its members are believed now: give it that one back first")]
+    #[error("is not the previous CA, the only one currently trusted for its members: restore that one first")]
     NotFormer,
-    #[error("is the one that it has already; to end the trust in the former one, give no CA")]
+    #[error("is already its current CA; to stop trusting the former one, omit the CA")]
     Present,
     #[error("has the key of {0}'s {1}")]
     KeyOf(Name, Which),
-    #[error("has the same subject as {0}'s {1}, so that TLS could not tell whose certificates are whose")]
+    #[error("has the same subject as {0}'s {1}, so TLS could not tell their certificates apart")]
     SubjectOf(Name, Which),
     #[error("cannot be used: {0}")]
     Openssl(#[from] ErrorStack),

@@ -25,7 +25,7 @@ impl BadChange {
     fn effect(&self) -> String {
         match self.fault {
             CaFault::Present => String::new(),
-            _ => format!("; nobody of {} would be believed by it", self.organisation),
+            _ => format!("; no member of {} could authenticate with it", self.organisation),
         }
     }
 }
@@ -112,7 +112,7 @@ mod tests {
     fn fault(change: &Change, organisations: &[Organisation]) -> String {
         let whole = check_change(change, organisations).err().map(|bad| bad.to_string()).unwrap_or_default();
         let fault = whole.strip_prefix("the CA that it gives Org01 ").unwrap_or(&whole);
-        fault.strip_suffix("; nobody of Org01 would be believed by it").unwrap_or(fault).to_owned()
+        fault.strip_suffix("; no member of Org01 could authenticate with it").unwrap_or(fault).to_owned()
     }
 
     /// A CA certificate with this `keyUsage`.
@@ -169,7 +169,7 @@ mod tests {
         assert_eq!(fault(&change(None), &ledger), "holds no certificate in PEM");
         assert_eq!(fault(&change(Some(ca)), &ledger), "");
         let another = fault(&change(Some(pem(&Authority::new("Org01").certificate))), &ledger);
-        assert!(another.starts_with("is not the one before, by which alone"), "{another}");
+        assert!(another.starts_with("is not the previous CA, the only one"), "{another}");
         assert_eq!(fault(&change(None), &[organisation("Org01", &own)]), "");
     }
 

@@ -121,10 +121,10 @@ fn ca_keys_and_subjects_must_be_distinct() {
         (vec![replacing("Org01", &renamed, &one)], "Org01: former_ca has the key of Org01's ca"),
         (two(&one), "Org02: former_ca has the key of Org01's ca"),
         (two(&renamed), "Org02: former_ca has the key of Org01's ca"),
-        (two(&twin), "Org02: former_ca has the same subject as Org01's ca, so that"),
+        (two(&twin), "Org02: former_ca has the same subject as Org01's ca, so TLS"),
         (
             vec![replacing("Org01", &other, &one), organisation("Org02", &twin)],
-            "Org02: ca has the same subject as Org01's former_ca, so that",
+            "Org02: ca has the same subject as Org01's former_ca, so TLS",
         ),
         (
             vec![Organisation { former_ca: Some("junk".into()), ..organisation("Org01", &one) }],

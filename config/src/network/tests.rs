@@ -43,9 +43,9 @@ fn joining_organisation_has_a_node_and_an_admin() {
 #[test]
 fn network_flags_out_of_bounds_are_refused() {
     let line = |result: Result<Network, ConfigError>| result.err().map(|error| error.to_string());
-    let expected = "nodes from the flag --nodes: 0 is not from 1 to 100; choose one that is";
+    let expected = "nodes from the flag --nodes: 0 is out of range; use a value from 1 to 100";
     assert_eq!(line(local(0, 3401)).as_deref(), Some(expected));
-    let expected = "base-port from the flag --base-port: 65540 is not from 1 to 65533; choose one that is";
+    let expected = "base-port from the flag --base-port: 65540 is out of range; use a value from 1 to 65533";
     assert_eq!(line(local(2, 65_530)).as_deref(), Some(expected));
     assert!(local(100, 3401).is_ok());
 }
@@ -75,21 +75,21 @@ fn network_file_errors_name_the_key() {
             "nodes: [{organisation: C}]",
             "nodes.0.organisation in F: names the organisation C, which is not listed; add it or correct the name",
         ),
-        ("nodes: []", "nodes in F: 0 is not from 1 to 10000; choose one that is"),
+        ("nodes: []", "nodes in F: 0 is out of range; use a value from 1 to 10000"),
         (
             "nodes: [{organisation: A, host: 'a b'}]",
             "nodes.0.host in F: \"a b\" is neither a host name nor an IP address; correct it",
         ),
         (
             "nodes: [{organisation: A, port: 65534}]",
-            "nodes.0.port in F: 65534 is not from 1 to 65533; choose one that is",
+            "nodes.0.port in F: 65534 is out of range; use a value from 1 to 65533",
         ),
-        ("nodes: [{organisation: A, port: 0}]", "nodes.0.port in F: 0 is not from 1 to 65533; choose one that is"),
+        ("nodes: [{organisation: A, port: 0}]", "nodes.0.port in F: 0 is out of range; use a value from 1 to 65533"),
         (
             "nodes: [{organisation: A, port: 5000}, {organisation: B, port: 5002, host: localhost}]",
-            "nodes.1.port in F: port 5002 is that of another node of this host too; give each its own",
+            "nodes.1.port in F: port 5002 is also used by another node of this host; use different ports",
         ),
-        ("nodes: [{organisation: A, name: n}, {organisation: B, name: n}]", "nodes: n in F: stands twice; keep one"),
+        ("nodes: [{organisation: A, name: n}, {organisation: B, name: n}]", "nodes: n in F: appears twice; keep one"),
         (
             "nodes: [{organisation: A}]\nusers: [{name: u, organisation: A, roles: [submitter], gateways: [nix]}]",
             "users.0.gateways in F: names the node nix, which is not listed; add it or correct the name",

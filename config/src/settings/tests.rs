@@ -86,9 +86,9 @@ fn indexed_fields_are_a_list_or_text_with_commas() {
     let variable = [("MINIDLT_INDEXES", "price, ISIN")];
     assert_eq!(read(&fixture, &variable, &Flags::default()).unwrap().indexes, ["price", "ISIN"]);
     for (text, expected) in [
-        ("[a, b, a]", "\"a\" stands twice; keep one"),
-        ("['']", "\"\" is no field to index; write its name, of 1 to 128 bytes, such as ISIN or seller.name"),
-        ("{a: b}", "no list of fields; correct it"),
+        ("[a, b, a]", "\"a\" appears twice; keep one"),
+        ("['']", "\"\" is not a field name; use 1 to 128 bytes, such as ISIN or seller.name"),
+        ("{a: b}", "not a list of fields; correct it"),
     ] {
         fixture.write("node0/config.yaml", format!("{NODE_FILE}indexes: {text}\n"));
         let refused = plain(&fixture).map(|_| ()).expect_err("it must be refused").to_string();
@@ -119,7 +119,7 @@ fn endorse_setting_is_a_word_or_a_list() {
         ("[]", &*format!("\"[]\" is nothing to endorse; {write}")),
         ("[trade]", &*format!("\"trade\" is nothing to endorse; {write}")),
         ("[policy/orderers]", &*format!("\"policy/orderers\" is nothing to endorse; {write}")),
-        (&*long, "1001 is not from 1 to 1000; choose one that is"),
+        (&*long, "1001 is out of range; use a value from 1 to 1000"),
         ("7", "neither a word nor a list of types of records and contracts; correct it"),
     ] {
         let refused = endorses(text).expect_err("it must be refused").to_string();
@@ -168,17 +168,17 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "127.0.0.1:3402",
         "127.0.0.1:0",
-        "peers_listen in D/node0/config.yaml: \"127.0.0.1:0\" has port 0, where nobody could find it; write a port from 1 to 65535",
+        "peers_listen in D/node0/config.yaml: \"127.0.0.1:0\" has port 0; use a port from 1 to 65535",
     ),
     (
         "127.0.0.1:3402",
         "0.0.0.0:3401",
-        "peers_listen in D/node0/config.yaml: port 3401 is that of api_listen too; give each its own",
+        "peers_listen in D/node0/config.yaml: port 3401 is also used by api_listen; use different ports",
     ),
     (
         "health_listen: 127.0.0.1:3403",
         "health_listen: 127.0.0.1:3402",
-        "health_listen in D/node0/config.yaml: port 3402 is that of peers_listen too; give each its own",
+        "health_listen in D/node0/config.yaml: port 3402 is also used by peers_listen; use different ports",
     ),
     (
         "health_listen: 127.0.0.1:3403",
@@ -193,12 +193,12 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "api_listen",
         "log_format: xml\napi_listen",
-        "log_format in D/node0/config.yaml: \"xml\" is no format of the log; use text or json",
+        "log_format in D/node0/config.yaml: \"xml\" is not a log format; use text or json",
     ),
     (
         "api_listen",
         "limits: {sessions: 0}\napi_listen",
-        "limits.sessions in D/node0/config.yaml: 0 is not from 1 to 16384; choose one that is",
+        "limits.sessions in D/node0/config.yaml: 0 is out of range; use a value from 1 to 16384",
     ),
     (
         "api_listen",
@@ -208,12 +208,12 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "api_listen",
         "limits: {requests: 70000}\napi_listen",
-        "limits.requests in D/node0/config.yaml: 70000 is not from 1 to 65536; choose one that is",
+        "limits.requests in D/node0/config.yaml: 70000 is out of range; use a value from 1 to 65536",
     ),
     (
         "api_listen",
         "limits: {subscribers: 0}\napi_listen",
-        "limits.subscribers in D/node0/config.yaml: 0 is not from 1 to 16384; choose one that is",
+        "limits.subscribers in D/node0/config.yaml: 0 is out of range; use a value from 1 to 16384",
     ),
     (
         "api_listen",
@@ -223,12 +223,12 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "api_listen",
         "limits: {mempool: {transactions: 100001}}\napi_listen",
-        "limits.mempool.transactions in D/node0/config.yaml: 100001 is not from 1 to 100000; choose one that is",
+        "limits.mempool.transactions in D/node0/config.yaml: 100001 is out of range; use a value from 1 to 100000",
     ),
     (
         "api_listen",
         "limits: {mempool: {bytes: 1}}\napi_listen",
-        "limits.mempool.bytes in D/node0/config.yaml: 1 is not from 4194304 to 268435456; choose one that is",
+        "limits.mempool.bytes in D/node0/config.yaml: 1 is out of range; use a value from 4194304 to 268435456",
     ),
     (
         "api_listen",
@@ -263,7 +263,7 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "api_listen",
         "key: tls.key\napi_listen",
-        "key in D/node0/config.yaml: D/node0/tls.key is the key for TLS, too; write another one with 'minidlt keygen'",
+        "key in D/node0/config.yaml: D/node0/tls.key is also the TLS key; create a separate one with 'minidlt keygen'",
     ),
     (
         "api_listen",
@@ -283,7 +283,7 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "api_listen",
         "tls: {key: node.key}\napi_listen",
-        "tls.key in D/node0/config.yaml: D/node0/node.key is not the key of the certificate D/node0/tls.crt; use the pair made together",
+        "tls.key in D/node0/config.yaml: D/node0/node.key is not the key of the certificate D/node0/tls.crt; use a matching pair",
     ),
     (
         "peers_listen",
@@ -320,7 +320,7 @@ fn settings_errors_name_the_variable_or_flag() {
         (
             "MINIDLT_LIMITS__SESSIONS",
             "0",
-            "limits.sessions from the environment variable MINIDLT_LIMITS__SESSIONS: 0 is not from 1 to 16384; choose one that is",
+            "limits.sessions from the environment variable MINIDLT_LIMITS__SESSIONS: 0 is out of range; use a value from 1 to 16384",
         ),
         (
             "MINIDLT_LIMITS__SESSIONS",
@@ -355,8 +355,8 @@ fn settings_errors_name_the_variable_or_flag() {
     for (variable, setting) in [("MINIDLT_KEY", "key"), ("MINIDLT_TLS__KEY", "tls.key")] {
         for secret in [&key, &"7f".repeat(32)] {
             let expected = format!(
-                "{setting} from the environment variable {variable}: holds a private key itself, where the path of its file \
-                 is expected; write the path"
+                "{setting} from the environment variable {variable}: holds a private key instead of a path; use the \
+                 path of the key file"
             );
             assert_eq!(line(&fixture, read(&fixture, &[(variable, secret)], &Flags::default())), expected);
         }
@@ -404,9 +404,8 @@ fn settings_error_for_a_missing_node_file() {
 fn key_files_must_be_private_and_of_this_node() {
     let fixture = Fixture::new();
     set_mode(&fixture.path("node0/node.key"), 0o644);
-    let expected = "key by default: D/node0/node.key has mode 0644, so others than its owner can read it; \
-                    run: chmod 600 D/node0/node.key; or, for a secret that root has mounted, give it mode 0440 and \
-                    the group of who uses it";
+    let expected = "key by default: D/node0/node.key has mode 0644, so other users can read it; run: chmod 600 \
+                    D/node0/node.key; or, for a secret mounted by root, give it mode 0440 and the group of this process";
     assert_eq!(line(&fixture, plain(&fixture)), expected);
     set_mode(&fixture.path("node0/node.key"), 0o600);
     set_mode(&fixture.path("node0/tls.key"), 0o604);
@@ -416,8 +415,8 @@ fn key_files_must_be_private_and_of_this_node() {
     let other = generate_key().unwrap();
     fixture.write_private("node0/node.key", &other.pem);
     let expected = format!(
-        "{} has the public key {}, but the genesis gives node0@Org01 the key {}; this is right if the key was \
-         replaced on the ledger since; if not, what it signs is refused",
+        "{} has the public key {}, but the genesis gives node0@Org01 the key {}; unless the key has since \
+         been replaced on the ledger, its signatures will be refused",
         fixture.path("node0/node.key").display(),
         other.public_key,
         fixture.genesis.nodes[0].public_key
@@ -484,8 +483,8 @@ fn certificate_of_an_unknown_ca_is_a_warning() {
     fixture.write_private("node0/tls.key", key.private_key_to_pem_pkcs8().unwrap());
     let said = warning();
     let expected = "D/node0/tls.crt: the CA of Org01 does not vouch for the certificate of node0@Org01 as a server: ";
-    let advice = "; have the organisation issue a new one, or use the right genesis; unless the ledger has another CA \
-                  of Org01 by now than the genesis";
+    let advice = "; have the organisation issue a new one, or use the right genesis; ignore this if the CA of Org01 \
+                  has changed since the genesis";
     assert!(said.starts_with(expected) && said.ends_with(advice), "{said}");
     for (only, other) in [(Purpose::Server, "client"), (Purpose::Client, "server")] {
         fixture.issue("node0", Kind { only_for: Some(only), ..Kind::default() });
@@ -531,7 +530,7 @@ fn genesis_needs_a_valid_ca_for_each_organisation() {
         text.replace(fixture.directory.path().to_str().unwrap(), "D")
     };
     let pem = |certificate: X509| String::from_utf8(certificate.to_pem().unwrap()).unwrap();
-    let tail = "; correct the genesis, the same on every node";
+    let tail = "; correct the genesis on every node";
     assert_eq!(
         refused("junk".to_owned(), false),
         format!("D/genesis.yaml: organisations: Org01: ca holds no certificate in PEM{tail}")
@@ -564,11 +563,11 @@ fn genesis_errors_name_the_file() {
     nowhere.nodes[0].address = "nowhere".to_owned();
     let yaml = |genesis: &Genesis| yaml_serde::to_string(genesis).unwrap();
     let table = [
-        (yaml(&twice), "D/genesis.yaml: nodes: node0@Org01 stands twice; correct the genesis, the same on every node"),
+        (yaml(&twice), "D/genesis.yaml: nodes: node0@Org01 stands twice; correct the genesis on every node"),
         (
             yaml(&nowhere),
-            "D/genesis.yaml: nodes: node0@Org01: address \"nowhere\" is not host:port; correct the genesis, the same \
-             on every node",
+            "D/genesis.yaml: nodes: node0@Org01: address \"nowhere\" is not host:port; correct the genesis on \
+             every node",
         ),
         (format!("network: x\n{text}"), "D/genesis.yaml: duplicate field `network`; correct the YAML"),
         (

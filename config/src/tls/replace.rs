@@ -37,7 +37,7 @@ const PUBLIC_FILE: u32 = 0o644;
 pub enum ReplaceError {
     #[error("{} cannot be written: {error}", path.display())]
     Io { path: PathBuf, error: io::Error },
-    #[error("{} is being renewed by another run; wait for that", .0.display())]
+    #[error("{} is being renewed by another process; wait for it to finish", .0.display())]
     Busy(PathBuf),
     #[error("OpenSSL failed: {0}")]
     Openssl(#[from] ErrorStack),

@@ -135,10 +135,10 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
             "block 6: its certificate: the",
         ),
         (|page| page[0].block.transactions = page[2].block.transactions.clone(), "block 1: its transactions are not"),
-        (|page| page[0].results = failed(), "block 1: its results do not fit"),
+        (|page| page[0].results = failed(), "block 1: its results do not match"),
         (|page| page[2].results = failed(), "block 3: its results are not those"),
-        (Vec::clear, "says that it has block 1, and does not give it"),
-        (|page| page.truncate(1), "says that it has block 2, and does not give it"),
+        (Vec::clear, "reports that it has block 1, but does not return it"),
+        (|page| page.truncate(1), "reports that it has block 2, but does not return it"),
     ];
     let told = Arc::new(Mutex::new(lies[0].0));
     let lie = told.clone();
@@ -197,6 +197,6 @@ fn follower_leaves_a_node_that_lags_and_does_not_call_it_complete() {
     let [archive, nodes @ ..] = [place(&cluster, "archive"), cluster.api(3), cluster.api(0)];
     let words = ["archive", &archive, "--node", &nodes[0], "--node", &nodes[1]];
     let said = refused(&cluster, "trader", &words);
-    assert!(said.contains("is connected with no other node"), "{said}");
+    assert!(said.contains("is not connected to any other node"), "{said}");
     assert_eq!((cluster.height(3), read_all(archive.as_ref())), (0, height));
 }

@@ -134,7 +134,7 @@ fn archive_goes_on_across_a_recovery() {
     commit_one(&cluster, 0, 3);
     let (height, network) = (cluster.wait_agreed(), cluster.genesis().id());
     save(&cluster, 0, &format!("the network was recovered after block {last}, as {network}"));
-    expect(&cluster, None, "verify backup --genesis backup/genesis-0.yaml", 2, "does not carry on");
+    expect(&cluster, None, "verify backup --genesis backup/genesis-0.yaml", 2, "does not continue");
     let [newest, away] = ["backup/genesis-1.yaml", "away.yaml"].map(|name| place(&cluster, name));
     fs::rename(&newest, &away).unwrap();
     expect(&cluster, None, "verify backup", 1, "put back backup/genesis-1.yaml");

@@ -83,7 +83,7 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
         fs::remove_file(&file).unwrap();
         fs::write(file, &sound[..sound.len() - 1]).unwrap();
     }
-    expect(&cluster, None, restore, 1, &format!("{attached}-0.cms: it is cut off, or was changed"));
+    expect(&cluster, None, restore, 1, &format!("{attached}-0.cms: it is truncated or modified"));
     assert!(!cluster.node(0).join("data/ledger").exists(), "nothing is half restored");
     files.into_iter().for_each(|(sound, file)| fs::write(file, sound).unwrap());
     // The record with the attachment, the one with a key, and its secret.
@@ -135,6 +135,6 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     save(&cluster, "partial --skip-missing", 1, &cluster.api(1));
     cluster.lose_private_records(1);
     start_apart(&mut cluster, 1);
-    save(&cluster, "partial --skip-missing", 0, "something is left out");
+    save(&cluster, "partial --skip-missing", 0, "is skipped");
     save(&cluster, "partial", 0, "has all blocks");
 }

@@ -47,6 +47,6 @@ fn restore_can_be_repeated_after_any_disk_fault() {
     let named = changes.iter().rposition(|change| change.call == "rename").expect("the ledger gets its name");
     assert_eq!(restore(Some((named + 1, Fault::Power))).status.code(), None);
     let said = String::from_utf8(again().stderr).expect("text");
-    assert!(said.contains("going on after block "), "{said}");
+    assert!(said.contains("resuming after block "), "{said}");
     run(program(&[]).arg("verify").arg(&node));
 }

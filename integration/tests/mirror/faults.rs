@@ -28,15 +28,15 @@ fn unfit_database_is_refused_in_one_line() {
     for (to, code, part) in [
         (away.as_str(), 1, "is the server running"),
         ("postgresql://analyst:wrong@/ledger", 1, "PGPASSWORD"),
-        ("postgresql:///none", 1, "make it with createdb"),
+        ("postgresql:///none", 1, "create it with createdb"),
         ("postgresql:///postgres", 1, "the role must own the database"),
-        ("postgresql:///ledger?options=-csearch_path%3Dnone", 1, "no schema of its search_path"),
+        ("postgresql:///ledger?options=-csearch_path%3Dnone", 1, "no schema in its search_path"),
         ("postgresql:///latin", 2, "its encoding is LATIN1"),
         ("postgresql:///ledger?sslmode=require", 1, "TLS"),
-        (&format!("mysql://analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "give postgresql://"),
-        (&format!("postgresql:/analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "give postgresql://"),
-        ("network/genesis.yaml", 2, "no database of SQLite"),
-        ("none/ledger.sqlite", 2, "its directory is not there"),
+        (&format!("mysql://analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "specify postgresql://"),
+        (&format!("postgresql:/analyst:{}@localhost/ledger", Postgres::PASSWORD), 2, "specify postgresql://"),
+        ("network/genesis.yaml", 2, "not an SQLite database"),
+        ("none/ledger.sqlite", 2, "its directory does not exist"),
     ] {
         assert_eq!(site.mirror(to, "--once", code, part).lines().count(), 1, "{to}");
     }
@@ -139,7 +139,7 @@ fn edits_by_hand_are_found_and_mended_and_lies_are_not_copied() {
         change_page(path, body, |blocks| blocks.iter_mut().for_each(|one| one.block.transactions.clear()));
     });
     for to in [POSTGRES, SQLITE] {
-        site.mirror(to, &format!("--once --node {forger}"), 1, "gave a false block 1");
+        site.mirror(to, &format!("--once --node {forger}"), 1, "returned an invalid block 1");
         assert_eq!(site.query(to, "select max(height) from ledger_blocks"), "0");
         site.mirror(to, "--once", 0, "has all blocks");
         site.query(to, "create view report as select * from note");

@@ -108,7 +108,7 @@ fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
         ("trader", "submit record.json --propose --private-to Org02".into()),
     ] {
         let (code, said) = minidlt(&cluster, user, &words(&command));
-        assert!(code == 2 && said.contains("is possible from version 3 of the rules on"), "{command}: {said}");
+        assert!(code == 2 && said.contains("requires version 3 of the rules"), "{command}: {said}");
     }
     assert!(done(&cluster, "admin", &["proposals", "withdraw", &id]).contains("does not bind"));
     until_there(&cluster, &[0, 1], &[]);

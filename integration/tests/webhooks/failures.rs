@@ -75,7 +75,7 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
             "receiver away: Failed to connect",
             "receiver broken: it answers 500; event ",
             "receiver busy: it goes on",
-            "receiver endless: it takes events, but its answers are too long",
+            "receiver endless: it accepts events, but its answers are too long",
             "receiver gone: it answers 410",
             "receiver hanging: no answer within 1s",
             "receiver hinting: it answers 103 before its final status",
@@ -123,7 +123,7 @@ fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
     let id = commit_numbers(&cluster, 0..3);
     configure(&cluster, &[("picky", receiver.port, &from)]);
     let mut sender = deliver(&cluster, "trader", &[]);
-    says(&mut sender, &[&format!("it answers 400; event {id}_1 waits")]);
+    says(&mut sender, &[&format!("it answers 400; event {id}_1 is retried")]);
     assert_eq!(sender.interrupt(), Some(130));
 
     configure(&cluster, &[("picky", receiver.port, &format!("{from}, skip: [{id}_1]"))]);
@@ -144,7 +144,7 @@ fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
     fs::copy(cluster.directory.path().join("hooks.yaml.positions"), &positions).unwrap();
     refused(&other, "is not on this network's chain");
     fs::write(&positions, "{").unwrap();
-    refused(&other, "no positions of receivers");
+    refused(&other, "not a valid positions file");
     fs::write(secrets, "whsec_short123").unwrap();
     refused(&other, "24 to 64 bytes in base64");
 }
@@ -156,7 +156,7 @@ fn batch_is_halved_down_to_the_event_that_is_refused() {
     let id = commit_numbers(&cluster, 0..5);
     commit_numbers(&cluster, 5..6);
     configure(&cluster, &[("picky", receiver.port, &format!("{RECORDS}, batch: 10"))]);
-    says(&mut deliver(&cluster, "trader", &[]), &[&format!("it answers 400; event {id}_1 waits")]);
+    says(&mut deliver(&cluster, "trader", &[]), &[&format!("it answers 400; event {id}_1 is retried")]);
     configure(&cluster, &[("picky", receiver.port, &format!("{RECORDS}, batch: 10, skip: [{id}]"))]);
     let _sender = deliver(&cluster, "trader", &[]);
     while number(&receiver.next()["body"][0]) != 5 {}

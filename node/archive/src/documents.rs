@@ -151,7 +151,7 @@ impl DocumentWriter {
                 Err(error) if !error.is(ProblemKind::NotReady) => return Err(error.into()),
                 Err(_) if self.without_lost => {
                     file::write_once(&path.with_extension(LOST), &[])?;
-                    self.session.notices.warn(format_args!("document {:?} of {id} is left out", document.name));
+                    self.session.notices.warn(format_args!("document {:?} of {id} is skipped", document.name));
                 }
                 Err(_) => {
                     saved = Err(ArchiveError::NoDocument { name: document.name.clone(), transaction: *id });

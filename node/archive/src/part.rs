@@ -147,7 +147,7 @@ impl Items {
         let mut bytes = file::read(&path)?;
         let found = bytes.split_off(bytes.len().saturating_sub(CHECKSUM_BYTES));
         if found != checksum(&bytes) {
-            return Err(ArchiveError::damaged(&path, "it is cut off, or was changed"));
+            return Err(ArchiveError::damaged(&path, "it is truncated or modified"));
         }
         let mut items = Self { path, bytes, at: 0 };
         let Version { minidlt_archive: version } = items.next()?;
@@ -157,8 +157,10 @@ impl Items {
         items.at = 0;
         let what = match items.next::<Heading>()? {
             found if found == *expected => return Ok(items),
-            Heading { network, .. } if network != expected.network => format!("it is of another network, {network}"),
-            Heading { first, last, .. } => format!("it has blocks {first} to {last}, not those that its name says"),
+            Heading { network, .. } if network != expected.network => {
+                format!("it belongs to another network, {network}")
+            }
+            Heading { first, last, .. } => format!("it has blocks {first} to {last}, which does not match its name"),
         };
         Err(ArchiveError::damaged(&items.path, what))
     }
@@ -178,7 +180,7 @@ impl Items {
     fn end(&self) -> Result<(), ArchiveError> {
         match self.at == self.bytes.len() {
             true => Ok(()),
-            false => Err(ArchiveError::damaged(&self.path, "it has more than its blocks")),
+            false => Err(ArchiveError::damaged(&self.path, "it has extra data after its blocks")),
         }
     }
 }

@@ -90,15 +90,19 @@ fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
         fs::write(&path, sound).unwrap();
     };
     let mut bytes = fs::read(at(FIRST)).unwrap();
-    refused(at(FIRST), Some(bytes[..bytes.len() / 2].to_vec()), &format!("{FIRST}: it is cut off, or was changed"));
-    refused(at(FIRST), Some(vec![]), &format!("{FIRST}: it is cut off"));
+    refused(at(FIRST), Some(bytes[..bytes.len() / 2].to_vec()), &format!("{FIRST}: it is truncated or modified"));
+    refused(at(FIRST), Some(vec![]), &format!("{FIRST}: it is truncated or modified"));
     *bytes.get_mut(1_000).unwrap() ^= 1;
-    refused(at(FIRST), Some(bytes), &format!("{FIRST}: it is cut off, or was changed"));
+    refused(at(FIRST), Some(bytes), &format!("{FIRST}: it is truncated or modified"));
     refused(at(FIRST), None, "the file with blocks 1 to 10000 is missing");
     refused(at(SECOND), None, "the file with blocks 10001 to 20000 is missing");
-    refused(at(FIRST).with_extension("certificates"), None, "10000.certificates: it is missing; put back");
-    refused(at(FIRST), fs::read(at(SECOND)).ok(), &format!("{FIRST}: it has blocks 10001 to 20000, not those"));
-    refused(at(FIRST), fs::read(foreign.path().join(FIRST)).ok(), &format!("{FIRST}: it is of another network"));
+    refused(at(FIRST).with_extension("certificates"), None, "10000.certificates: it is missing; restore");
+    refused(
+        at(FIRST),
+        fs::read(at(SECOND)).ok(),
+        &format!("{FIRST}: it has blocks 10001 to 20000, which does not match"),
+    );
+    refused(at(FIRST), fs::read(foreign.path().join(FIRST)).ok(), &format!("{FIRST}: it belongs to another network"));
     fs::write(at("segments/000000000001-000000000009.blocks"), "").unwrap();
     let said = count(directory.path(), 1).unwrap_err().to_string();
     assert!(said.contains("000000000009.blocks and ") && said.contains(&format!("{FIRST} overlap")), "{said}");

@@ -178,7 +178,7 @@ impl Export<'_> {
                 // It was destroyed meanwhile.
                 Err(error) if error.is(ProblemKind::NotFound) => {}
                 Err(error) if gives_up && error.is(ProblemKind::NotReady) => {
-                    self.node.notices.warn(format_args!("the private record of transaction {id} is left out: {error}"));
+                    self.node.notices.warn(format_args!("the private record of transaction {id} is skipped: {error}"));
                 }
                 Err(error) => return Err(error),
             }

@@ -14,17 +14,17 @@ use super::{
 /// Why an export cannot write its file.
 #[derive(Debug, Error)]
 pub enum FileError {
-    #[error("{}: there is a file already; remove it, or give another --out", .0.display())]
+    #[error("{}: the file already exists; remove it, or use another --out", .0.display())]
     Exists(PathBuf),
-    #[error("{}: a file came there meanwhile, and is left as it is; move it away, and give the same command again", .0.display())]
+    #[error("{}: another program created this file during the export; move it away, and run the same command again", .0.display())]
     Came(PathBuf),
-    #[error("{}: another export writes there", .0.display())]
+    #[error("{}: another export is writing to this file", .0.display())]
     Busy(PathBuf),
-    #[error("{}: the export that was begun there is of other blocks, fields or format; give the same again, or remove {} and {}", .0.display(), part(.0).display(), state_path(.0).display())]
+    #[error("{}: an unfinished export has different blocks, fields or format; repeat its options, or remove {} and {}", .0.display(), part(.0).display(), state_path(.0).display())]
     Other(PathBuf),
-    #[error("{}: {what}; remove it, and {}, to begin anew", path.display(), part(out).display())]
+    #[error("{}: {what}; remove it and {} to start again", path.display(), part(out).display())]
     Damaged { out: PathBuf, path: PathBuf, what: String },
-    #[error("{}: holds {found} of {expected} {unit}: something else writes there; remove it, and export again", path.display())]
+    #[error("{}: holds {found} of {expected} {unit}: another program is writing to it; remove it, and export again", path.display())]
     NotWhole { path: PathBuf, found: u64, expected: u64, unit: &'static str },
 }
 
@@ -32,29 +32,29 @@ pub enum FileError {
 #[derive(Debug, Error)]
 pub enum ExportError {
     #[error(
-        "block {0} does not name the block before it that was written: this node has another chain than the one before; \
-         ask the same node again, or begin anew"
+        "block {0} does not follow the last exported block: this node has a different chain; use the original node, \
+         or start again"
     )]
     NotLinked(Height),
-    #[error("block {0} came where block {1} was asked for")]
+    #[error("received block {0} instead of block {1}")]
     NotNext(Height, Height),
     #[error("block {0} has a transaction without its result")]
     NoResult(Height),
-    #[error("the node has found something that is no transaction; ask another node")]
+    #[error("the node returned something that is not a transaction; try another node")]
     NoTransaction,
     #[error(
-        "{url} has no block {next} yet, and this export goes on to block {to}: that node is behind; give another --node, or \
-         the same command later"
+        "{url} has no block {next} yet, and this export ends at block {to}: that node is behind; use another --node, \
+         or try again later"
     )]
     Behind { url: String, next: Height, to: Height },
     #[error(
-        "block {height} has a private record of {own}, which {url} does not show: it is a node of {other}; give a --node of \
-         {own}, and the same command goes on"
+        "block {height} has a private record of {own}, which {url} does not show: it is a node of {other}; resume \
+         with a --node of {own}"
     )]
     Hidden { height: Height, own: Name, url: String, other: String },
     #[error(
-        "{url} is catching up or making its index, and knows the blocks only up to {indexed}: it cannot tell yet what --since and \
-         --until mean. Give the same command later, another --node, or heights with --from and --to"
+        "{url} is catching up or indexing, and has only reached block {indexed}: it cannot resolve --since and \
+         --until yet. Try again later, use another --node, or specify heights with --from and --to"
     )]
     NotIndexed { url: String, indexed: Height },
     #[error("--to {to}: the chain ends with block {head}")]

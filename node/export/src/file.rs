@@ -145,7 +145,7 @@ impl Part {
         }
         let length = file.metadata().map_err(failed(&path, "be read"))?.len();
         if length < state.bytes {
-            let what = format!("it tells of {} bytes, and there are {length}", state.bytes);
+            let what = format!("it records {} bytes, but there are {length}", state.bytes);
             return Err(FileError::Damaged { out: out.into(), path: beside, what }.into());
         }
         file.set_len(state.bytes).map_err(failed(&path, "be cut"))?;
@@ -235,7 +235,7 @@ fn read_state(out: &Path, path: &Path) -> Result<State, ExportError> {
     let state: State = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
     match state.version {
         VERSION => Ok(state),
-        other => Err(damaged(format!("it is of version {other}, which this program does not know")).into()),
+        other => Err(damaged(format!("it has version {other}, which this program does not support")).into()),
     }
 }
 
@@ -325,16 +325,16 @@ mod tests {
         File::options().append(true).open(part(&out)).unwrap().write_all(b"{\"a\":2}\n{\"a\"").unwrap();
         let mut again = open(&out, 3).unwrap();
         assert_eq!((again.state.next, again.state.rows), (Height::new(2), 1));
-        assert!(open(&out, 3).err().unwrap().to_string().contains("another export writes there"));
+        assert!(open(&out, 3).err().unwrap().to_string().contains("another export is writing to this file"));
         again.add(b"{\"a\":2}\n{\"a\":3}\n", 2, Height::new(4), Hash::ZERO).unwrap();
         assert!(!out.exists());
         drop(again);
         let other = open(&out, 4).err().unwrap().to_string();
-        assert!(other.contains("is of other blocks, fields or format"), "{other}");
+        assert!(other.contains("has different blocks, fields or format"), "{other}");
         open(&out, 3).unwrap().finish(&[]).unwrap();
         assert_eq!(fs::read_to_string(&out).unwrap(), "{\"a\":1}\n{\"a\":2}\n{\"a\":3}\n");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
-        assert!(open(&out, 3).err().unwrap().to_string().contains("there is a file already"));
+        assert!(open(&out, 3).err().unwrap().to_string().contains("the file already exists"));
     }
 
     #[test]
@@ -359,7 +359,7 @@ mod tests {
             Ok(asked(1))
         });
         let said = opened.err().unwrap().to_string();
-        assert!(said.contains("another export writes there"), "{said}");
+        assert!(said.contains("another export is writing to this file"), "{said}");
         assert_eq!(fs::read_to_string(&out).unwrap(), "1\n");
     }
 
@@ -387,8 +387,8 @@ mod tests {
         let mut under_way = open(&out, 1).unwrap();
         under_way.add(b"1\n", 1, Height::new(2), Hash::ZERO).unwrap();
         fs::write(&out, "another's").unwrap();
-        assert!(under_way.finish(&[]).err().unwrap().to_string().contains("a file came there meanwhile"));
-        assert!(open(&out, 1).err().unwrap().to_string().contains("there is a file already"));
+        assert!(under_way.finish(&[]).err().unwrap().to_string().contains("created this file during the export"));
+        assert!(open(&out, 1).err().unwrap().to_string().contains("the file already exists"));
         assert_eq!(fs::read_to_string(&out).unwrap(), "another's");
         fs::remove_file(&out).unwrap();
         open(&out, 1).unwrap().finish(&[]).unwrap();
@@ -405,6 +405,6 @@ mod tests {
         let said = under_way.finish(&[]).err().unwrap().to_string();
         assert!(said.contains("holds 1 of 2 rows"), "{said}");
         fs::write(part(&out), "1").unwrap();
-        assert!(open(&out, 1).err().unwrap().to_string().contains("it tells of 4 bytes, and there are 1"));
+        assert!(open(&out, 1).err().unwrap().to_string().contains("it records 4 bytes, but there are 1"));
     }
 }

@@ -48,11 +48,11 @@ impl Format {
         let ending = out.extension()?.to_str()?.to_ascii_lowercase();
         let fits = match ending.as_str() {
             "xlsx" => self == Self::Xlsx,
-            "xls" | "ods" => return Some(format!("{} will not be what its ending says; take .xlsx", out.display())),
+            "xls" | "ods" => return Some(format!("{} will not match its extension; use .xlsx", out.display())),
             "csv" => matches!(self, Self::Csv | Self::Spreadsheet),
             _ => true,
         };
-        (!fits).then(|| format!("{} will not be what its ending says; give --format {ending}", out.display()))
+        (!fits).then(|| format!("{} will not match its extension; use --format {ending}", out.display()))
     }
 }
 

@@ -94,7 +94,7 @@ mod tests {
                         7,1,0,5,aa,x@O,trade,ok,1\n7,1,1,5,aa,x@O,trade,ok,2\n";
         assert_eq!(text, expected);
         let said = SearchExport::begin(&out, Format::Csv, fields(), None).err().unwrap().to_string();
-        assert!(said.contains("there is a file already"), "{said}");
+        assert!(said.contains("the file already exists"), "{said}");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 }

@@ -43,7 +43,7 @@ pub enum TooLarge {
         "a sheet of a workbook has at most {MAX_ROWS} rows; export fewer blocks with --from and --to, or --format csv"
     )]
     Rows,
-    #[error("a cell of a workbook has at most {MAX_TEXT} characters, and there is a longer text; give --format csv")]
+    #[error("a text exceeds the limit of {MAX_TEXT} characters for a workbook cell; use --format csv")]
     Text,
 }
 

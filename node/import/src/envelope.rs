@@ -26,7 +26,7 @@ pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), Re
     if value["cancelled"] != true || !has_record(value) {
         return Ok(());
     }
-    let what = "it is an export of a cancelled record, and would be loaded as a live one; remove it from the file";
+    let what = "it is an export of a cancelled record, and would be loaded as an active one; remove it from the file";
     Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
 }
 
@@ -35,8 +35,8 @@ pub fn check_public(Record { place, value }: &Record, file: &str) -> Result<(), 
     if !is_private(value) {
         return Ok(());
     }
-    let what = "it is an export of a private record, and all members would see it for ever; name its holders with \
-                --private-to, or remove it from the file";
+    let what = "it is an export of a private record, and would become permanently visible to all members; specify its \
+         holders with --private-to, or remove it from the file";
     Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
 }
 

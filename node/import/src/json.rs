@@ -189,7 +189,7 @@ impl<R: Read> Values<R> {
             }
             (Position::Start, None) => Err(self.invalid("the file is empty; expected a JSON object or an array")),
             (Position::InArray, Some(b']')) if self.count == 1 => self.close(),
-            (Position::InArray, None) => Err(self.invalid("the file ends within its array")),
+            (Position::InArray, None) => Err(self.invalid("the file ends before the array is closed")),
             (Position::InArray, Some(first)) => self.element(first).map(Some),
             (_, Some(first)) => self.value(first).map(Some),
             (_, None) => Ok(None),
@@ -218,7 +218,7 @@ impl<R: Read> Values<R> {
     fn element(&mut self, first: u8) -> Result<Record, RecordError> {
         let (mut text, mut nesting, mut next) = (Vec::new(), Nesting::default(), Some(first));
         loop {
-            let byte = next.ok_or_else(|| self.invalid("the file ends within its array"))?;
+            let byte = next.ok_or_else(|| self.invalid("the file ends before the array is closed"))?;
             match byte {
                 b',' if nesting.is_outside() => break,
                 b']' if nesting.is_outside() => {
@@ -247,7 +247,7 @@ impl<R: Read> Values<R> {
         match self.visible_byte()? {
             None => Ok(None),
             Some(_) => {
-                Err(self.invalid("there is more after the end of the array; is it JSON lines (--format jsonl)?"))
+                Err(self.invalid("unexpected data after the end of the array; for JSON lines, use --format jsonl"))
             }
         }
     }
@@ -300,7 +300,7 @@ fn value(file: &str, place: Place, text: &[u8]) -> Result<Record, RecordError> {
 }
 
 fn too_long(file: &str, place: Place) -> RecordError {
-    let what = format!("longer than {MAX_VALUE_BYTES} bytes; a record may not be");
+    let what = format!("longer than {MAX_VALUE_BYTES} bytes, the limit for a record");
     RecordError::Invalid { file: file.into(), place, what }
 }
 

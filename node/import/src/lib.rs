@@ -170,28 +170,29 @@ impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Encoding { line, encoding } => {
-                write!(f, "line {line} is not UTF-8, so the file is read as {encoding}; --encoding says another")
+                write!(f, "line {line} is not UTF-8, so the file is read as {encoding}; use --encoding to override this")
             }
-            Self::Title { line, cell } => write!(f, "line {line} is passed over as a title: {cell:?}"),
+            Self::Title { line, cell } => write!(f, "line {line} is skipped as a title: {cell:?}"),
             Self::Heading { line, cell } => {
                 write!(
                     f,
-                    "line {line} is taken as the heading, with {cell:?} as a name; is the heading missing? Then say --names NAME,…"
+                    "line {line} is taken as the heading, with {cell:?} as a name; if the heading is missing, use \
+                     --names NAME,…"
                 )
             }
             Self::FirstRecord { line } => {
-                write!(f, "line {line} is taken as a record; if it is a heading, say --rows {}-", line + 1)
+                write!(f, "line {line} is taken as a record; if it is a heading, use --rows {}-", line + 1)
             }
             Self::Total { line, cell } => {
                 write!(
                     f,
-                    "line {line} is taken as a record; if {cell:?} is a total or a note, remove it, or say --rows"
+                    "line {line} is taken as a record; if {cell:?} is a total or a note, remove it, or use --rows"
                 )
             }
             Self::Text { column, line, cell, why } => {
                 write!(
                     f,
-                    "column {column:?} is text, as line {line} has {cell:?}{why}; --number {} says otherwise",
+                    "column {column:?} is text, as line {line} has {cell:?}{why}; use --number {} to override this",
                     typed(&[column])
                 )
             }
@@ -204,13 +205,14 @@ impl fmt::Display for Note {
             }
             Self::Matched { columns } => {
                 let matched = columns.iter().map(|(heading, field)| format!("{heading:?} is {field:?}"));
-                write!(f, "column {}; --map HEADING=FIELD says otherwise", matched.collect::<Vec<_>>().join(", "))
+                write!(f, "column {}; use --map HEADING=FIELD to override this", matched.collect::<Vec<_>>().join(", "))
             }
             Self::Unknown { columns } => {
                 let headings: Vec<_> = columns.iter().map(|heading| format!("{heading:?}")).collect();
                 write!(
                     f,
-                    "the type has no field for column {}; --map HEADING=FIELD names one, and --map HEADING= leaves a column out",
+                    "the type has no field for column {}; use --map HEADING=FIELD to choose one, or --map HEADING= to \
+                     skip a column",
                     headings.join(", ")
                 )
             }
@@ -277,7 +279,7 @@ pub enum RecordError {
     Io { file: String, reason: io::Error },
     #[error("{file}: {place}: {what}")]
     Invalid { file: String, place: Place, what: String },
-    #[error("{file}: {} of its records are refused; nothing of it was signed", faults.listed.len() as u64 + faults.more)]
+    #[error("{file}: {} of its records are refused; nothing was signed", faults.listed.len() as u64 + faults.more)]
     Several { file: String, faults: Faults },
     #[error("{file}: {what}")]
     Unclear { file: String, what: String },

@@ -18,17 +18,15 @@ const TEXT_CHUNK: usize = 3 * CHUNK + 16;
 /// Why bytes cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TextError {
-    #[error("line {line} is not {encoding} text; save the file as UTF-8, or say --encoding NAME")]
+    #[error("line {line} is not {encoding} text; save the file as UTF-8, or use --encoding NAME")]
     Malformed { encoding: &'static str, line: u64 },
-    #[error(
-        "line {line} is not UTF-8 text; save the file as UTF-8, or say what it is with --encoding (perhaps {likely})"
-    )]
+    #[error("line {line} is not UTF-8 text; save the file as UTF-8, or use --encoding (perhaps {likely})")]
     Unmarked { likely: &'static str, line: u64 },
-    #[error("line {line} is not UTF-8 text, though other lines are; mend it, or say what the file is with --encoding")]
+    #[error("line {line} is not UTF-8 text, though other lines are; fix it, or use --encoding")]
     Mixed { line: u64 },
-    #[error("line {line} is not UTF-8 text, nor any other that can be recognised; save the file as UTF-8")]
+    #[error("line {line} is not UTF-8 text, and its encoding cannot be detected; save the file as UTF-8")]
     Unknown { line: u64 },
-    #[error("line {line} has a NUL, which no text has; is the file what its name says?")]
+    #[error("line {line} has a NUL character, so this is not a text file; check its format and extension")]
     Binary { line: u64 },
 }
 

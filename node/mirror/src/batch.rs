@@ -123,7 +123,7 @@ impl Batch {
         while block.next < block.checked.transactions.len() {
             let at = block.next;
             self.add_transaction((position.height, at), &block, registry)
-                .map_err(|why| format!("ledger_registry does not fit block {}: {why}", position.height))?;
+                .map_err(|why| format!("ledger_registry does not match block {}: {why}", position.height))?;
             block.next += 1;
             if self.is_full() {
                 self.partial = Some((position.height, at));

@@ -11,13 +11,13 @@ pub enum MirrorError {
     #[error("{database}: {fault}")]
     Database { database: String, fault: Fault },
     #[error(
-        "block {0} of the copy is not on this network's chain, which was replaced or has lost blocks; keep the copy if \
-         you need what it has, and make it anew with minidlt mirror --redo-from 0"
+        "block {0} of the copy is not on this network's chain, which was replaced or has lost blocks; back up the \
+         copy if you need it, and rebuild it with minidlt mirror --redo-from 0"
     )]
     OtherChain(Height),
     #[error(
-        "the copy has block {copy}, and the nodes have only {nodes}, up to which all rows are right; ask other nodes, or if \
-         the rest is not the ledger's, run minidlt mirror --redo-from {}", .nodes.next()
+        "the copy has block {copy}, and the nodes have only {nodes}, up to which all rows are correct; try other \
+         nodes or, if the later blocks are not on the ledger, run minidlt mirror --redo-from {}", .nodes.next()
     )]
     Ahead { copy: Height, nodes: Height },
     #[error("the views of record type {0} are not up to date, while its rows are: {1}")]
@@ -44,17 +44,17 @@ pub enum Fault {
         "{0}; the role must own the database, or a schema that PGOPTIONS=-csearch_path=SCHEMA names, and the mirror's tables"
     )]
     Rights(String),
-    #[error("{0}; end the long transaction that another program has there")]
+    #[error("{0}; end the other program's long-running transaction")]
     Locked(String),
     #[error("another mirror writes to it; stop that one, or name another database")]
     Occupied,
-    #[error("it was changed by hand ({0}); minidlt mirror --verify says where, and how to mend it")]
+    #[error("it was changed by hand ({0}); minidlt mirror --verify shows where, and how to fix it")]
     Edited(String),
     #[error("it has a copy of another network, {0}; name another database, schema or file")]
     OtherNetwork(String),
     #[error("its tables have layout {0}, which a newer version of this program has made; use that version")]
     Newer(usize),
-    #[error("there is no copy of a ledger; minidlt mirror makes one")]
+    #[error("there is no copy of a ledger; create one with minidlt mirror")]
     Empty,
     /// It stays so, however long one waits.
     #[error("{0}")]

@@ -182,7 +182,9 @@ impl Contents {
         let lacking = self.lack.map_or(0, |(count, _)| count);
         if lacking > self.lacking {
             let count = counted(lacking, "private record");
-            session.notices.warn(format_args!("no node of yours has the content of {count}; they are asked for again"));
+            session
+                .notices
+                .warn(format_args!("none of your nodes has the content of {count}; they will be requested again"));
         }
         (self.due, self.lacking) = (None, lacking);
         Ok(())
@@ -257,7 +259,11 @@ pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, Ro
         }
     }
     let own = &session.user.identity.organisation;
-    let none = || ClientError::Usage(format!("--private: only nodes of {own} can give them; name one with --node"));
+    let none = || {
+        ClientError::Usage(format!(
+            "--private: only nodes of {own} can provide private records; specify one with --node"
+        ))
+    };
     (rows, (!has_answer).then(|| failure.unwrap_or_else(none)))
 }
 

@@ -178,8 +178,8 @@ pub async fn warn_if_cut_off(operation: &Operation, node: &NodeClient) {
     let entry = node.nodes().await.unwrap_or_default().into_iter().find(|one| one.identity() == asked);
     if entry.is_some_and(|entry| !entry.roles.contains(&NodeRole::Orderer)) {
         say::warn(
-            "this command asks the very node that the change cuts off, which does not learn of it: end it when it waits, and \
-             look through another node what became of it",
+            "this change disconnects the node that this command uses, so it will not report the result: interrupt the \
+             command when it waits, and check the result on another node",
         );
     }
 }

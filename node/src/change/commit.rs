@@ -37,7 +37,7 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 /// Why a submitted change has no effect.
 #[derive(Debug, Error)]
 enum NotDone {
-    #[error("{whom} is not {what}: block {height} has it as failed: {reason}")]
+    #[error("{whom} is not {what}: the transaction failed in block {height}: {reason}")]
     Failed { whom: String, what: &'static str, height: Height, reason: String },
     #[error("{whom} is not {what}: {reason}")]
     Undone { whom: String, what: &'static str, reason: String },
@@ -47,14 +47,14 @@ enum NotDone {
 
 /// The people who must sign, in the node's words.
 #[derive(Debug, Error)]
-#[error("this needs the signature of {0}; with --propose, it waits at the nodes until all have signed")]
+#[error("this needs the signature of {0}; use --propose to collect signatures")]
 pub struct NeedsPeople(pub String);
 
 /// Refuses what the rules in force do not have yet.
 pub fn needs_third_rules(what: &str, in_force: RulesVersion) -> ClientError {
     ClientError::Usage(format!(
-        "{what} is possible from version 3 of the rules on, and version {in_force} is in force; the members can agree on \
-         newer ones (minidlt rules adopt 3)"
+        "{what} requires version 3 of the rules, and version {in_force} is in force; the members can upgrade (minidlt \
+         rules adopt 3)"
     ))
 }
 
@@ -205,7 +205,7 @@ mod tests {
         assert_eq!(described(committed(json!({"status": "ok"}))).unwrap(), "user x@Org01 enrolled in block 7");
         assert_eq!(
             described(committed(json!({"status": "failed", "reason": "it is stale"}))).unwrap_err(),
-            "user x@Org01 is not enrolled: block 7 has it as failed: it is stale"
+            "user x@Org01 is not enrolled: the transaction failed in block 7: it is stale"
         );
         let returned = |result| committed(json!({"status": "returned", "result": result, "events": [], "fuel": 9}));
         assert_eq!(described(returned("[1,\n2]")).unwrap(), "user x@Org01 enrolled in block 7: [1,\\n2]");

@@ -68,7 +68,7 @@ fn every(text: &str) -> Result<Duration, String> {
 }
 
 #[derive(Debug, Error)]
-#[error("interrupted by {0} at block {1}; the same command goes on")]
+#[error("interrupted by {0} at block {1}; run the same command to resume")]
 struct Interruption(Signal, Height);
 
 impl ArchiveCommand {

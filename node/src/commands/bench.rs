@@ -86,7 +86,7 @@ fn node_count(text: &str) -> Result<usize, String> {
 fn measured_time(text: &str) -> Result<Duration, String> {
     let duration = parse_duration(text)?;
     let fits = !duration.is_zero() && duration <= LONGEST;
-    fits.then_some(duration).ok_or_else(|| "expected more than nothing and at most 24h".into())
+    fits.then_some(duration).ok_or_else(|| "expected more than 0 and at most 24h".into())
 }
 
 fn rate(text: &str) -> Result<f64, String> {
@@ -97,7 +97,7 @@ fn rate(text: &str) -> Result<f64, String> {
 /// Errors that must be found before the bench runs, not after it.
 #[derive(Debug, Error)]
 enum Unwritable {
-    #[error("--json {}: there is no directory {}; make it or write elsewhere", file.display(), directory.display())]
+    #[error("--json {}: there is no directory {}; create it or use another path", file.display(), directory.display())]
     NoDirectory { file: PathBuf, directory: PathBuf },
     #[error("--json {}: this is a directory; give a file", .0.display())]
     Directory(PathBuf),
@@ -105,7 +105,7 @@ enum Unwritable {
 
 #[derive(Debug, Error)]
 #[error(
-    "--down {down}: these {nodes} nodes go on without {most} at most; give more --nodes with bft, or a lower --down"
+    "--down {down}: these {nodes} nodes tolerate at most {most} down; use more --nodes with bft, or a lower --down"
 )]
 struct TooManyDown {
     down: usize,

@@ -25,7 +25,7 @@ pub struct CheckConfig {
 }
 
 #[derive(Debug, Error)]
-#[error("{} is a user's directory; the flags in place of a node's config.yaml are for a node's", .0.display())]
+#[error("{} is a user's directory; flags that override config.yaml apply only to nodes", .0.display())]
 struct NodesFlags(PathBuf);
 
 #[derive(Debug, Error)]
@@ -40,7 +40,7 @@ impl CheckConfig {
             }
             let mut user = user::load(&self.path)?;
             if matches!(user.key.try_exists(), Ok(false)) {
-                say::note(format_args!("{} is not there: only a token can sign for this user", user.key.display()));
+                say::note(format_args!("{} does not exist: only a token can sign for this user", user.key.display()));
             } else {
                 user.warnings.extend(user.signing_key()?.1);
             }

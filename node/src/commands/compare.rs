@@ -74,7 +74,7 @@ type NodeHead = (NodeUrl, Result<Head, ClientError>);
 
 /// Two addresses of the same node: comparing it with itself proves nothing.
 #[derive(Debug, Error)]
-#[error("{} and {} are the same node, {node}; give another", urls[0], urls[1])]
+#[error("{} and {} are the same node, {node}; specify different nodes", urls[0], urls[1])]
 struct SameNode {
     node: Identity,
     urls: [NodeUrl; 2],
@@ -371,7 +371,7 @@ mod tests {
             same_node(&asked).map(|same| same.to_string())
         };
         assert_eq!(asked([0, 1]), None);
-        let expected = "https://n0:1 and https://n1:1 are the same node, node7@Org01; give another";
+        let expected = "https://n0:1 and https://n1:1 are the same node, node7@Org01; specify different nodes";
         assert_eq!(asked([7, 7]).as_deref(), Some(expected));
     }
 

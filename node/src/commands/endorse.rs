@@ -110,8 +110,8 @@ impl Endorse {
                 // The key may have been replaced since the genesis, and a machine with a token may reach no node.
                 (Err(error), None) => {
                     say::warn(format_args!(
-                        "the signature may be wrong: it holds for no key in your files, and no node tells your public key \
-                         ({error}); to check it, give --key"
+                        "the signature may be wrong: it matches no key in your files, and no node provided your \
+                         public key ({error}); to check it, use --key"
                     ));
                     return Ok(());
                 }
@@ -135,8 +135,9 @@ impl Endorse {
 
 #[derive(Debug, Error)]
 #[error(
-    "--signature does not hold for this transaction and the key of {signer}, {key}; the file is as before. Have the token \
-     sign what --message writes, with this key. If your key was replaced and no node tells so, give its public key with --key"
+    "--signature is not valid for this transaction and the key of {signer}, {key}; the file is unchanged. Have the \
+     token sign the output of --message with this key. If your key was replaced and no node reports that, specify the \
+     new public key with --key"
 )]
 struct WrongSignature {
     signer: Identity,
@@ -144,7 +145,7 @@ struct WrongSignature {
 }
 
 #[derive(Debug, Error)]
-#[error("nothing is signed, because what it does could not be shown: {0}")]
+#[error("nothing is signed, because the transaction could not be shown: {0}")]
 struct Unseen(io::Error);
 
 /// This is a failure also if the reader left, as `head` does: otherwise it would look as if it was signed.

@@ -66,11 +66,11 @@ pub struct ExportCommand {
 
 #[derive(Debug, Error)]
 enum NotExported {
-    #[error("--columns: only records in CSV have columns of their own: give export records --format csv")]
+    #[error("--columns applies only to records in a table; use export records --format csv")]
     Columns,
-    #[error("--type: only records have a type: give export records")]
+    #[error("--type: only records have a type; use export records")]
     Type,
-    #[error("interrupted by {0}; the same command goes on")]
+    #[error("interrupted by {0}; run the same command to resume")]
     Interrupted(Signal),
 }
 
@@ -94,7 +94,7 @@ impl ExportCommand {
             let (node, status) = session.first_alive().await?;
             let (since, until) = blocks_between(&node, self.since, self.until, status.height).await?;
             if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none()) {
-                say::warn(format_args!("{lack}: export the rest later, or give another --node"));
+                say::warn(format_args!("{lack}: export the rest later, or use another --node"));
             }
             let record_type = match &self.record_type {
                 Some(name) => Some((name.clone(), existing_type(&node, name).await?)),
@@ -134,8 +134,8 @@ impl ExportCommand {
         if !empty.is_empty() {
             let fields = empty.join(", ");
             say::warn(format_args!(
-                "--columns: no exported record has a value for {fields}; write names as the records do, also their capitals, \
-                 and a comma in a name as \\,"
+                "--columns: no exported record has a value for {fields}; names are case-sensitive, and a comma in a \
+                 name is written as \\,"
             ));
         }
         Ok(())

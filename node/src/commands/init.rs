@@ -109,17 +109,17 @@ impl Init {
 
     fn own_members(&self, organisation: &Name) -> Result<(), Failure> {
         if self.consensus.is_some() || self.base_port != DEFAULT_BASE_PORT {
-            let shared = "--consensus and --base-port are for all organisations: write them into the network file";
+            let shared = "--consensus and --base-port apply to all organisations: set them in the network file";
             return Err(ClientError::Usage(shared.to_owned()).into());
         }
         if self.rules.is_some() {
-            let later = "--rules is for all organisations: each gives it to minidlt genesis";
+            let later = "--rules applies to all organisations: each passes it to minidlt genesis";
             return Err(ClientError::Usage(later.to_owned()).into());
         }
         let (network, name, at) = (self.network()?, organisation.clone(), self.dir.clone());
         if let Some(node) = network.nodes.iter().find(|node| node.is_local()) {
             say::warn(format_args!(
-                "{} has the host {} in the network file, where only nodes of the same machine find it",
+                "{} has the host {} in the network file, so only nodes on the same machine can reach it",
                 node.name, node.host
             ));
         }
@@ -146,9 +146,7 @@ impl Init {
     fn join(&self, path: &Path, organisation: &Name) -> Result<(), Failure> {
         let genesis = load_genesis(path)?;
         if genesis.organisations.iter().any(|other| other.name == *organisation) {
-            let known = format!(
-                "{organisation} is an organisation of this network already; give the new one a name of its own"
-            );
+            let known = format!("{organisation} is already an organisation of this network; choose another name");
             return Err(ClientError::Usage(known).into());
         }
         let network = Network::joining(Newcomer {

@@ -57,9 +57,9 @@ pub struct MirrorCommand {
 
 #[derive(Debug, Error)]
 enum MirrorFailure {
-    #[error("interrupted by {0} at block {1}; the same command goes on")]
+    #[error("interrupted by {0} at block {1}; run the same command to resume")]
     Interruption(Signal, Height),
-    #[error("{0} is not what the ledger says; stop its mirror, and start it with --redo-from {1}")]
+    #[error("{0} does not match the ledger; stop its mirror, and start it with --redo-from {1}")]
     Difference(String, Height),
 }
 
@@ -139,6 +139,6 @@ fn report((coverage, trouble): (Coverage, Option<String>)) -> Report {
         gauge("mirror_last_success_timestamp_seconds", "When it last had all that the network had.", seconds),
         gauge("mirror_private_lacking", "Private records that no node of the organisation gave.", lacking),
     ];
-    let catches_up = || complete_at.is_none().then(|| format!("it catches up, and has block {height} of {head}"));
+    let catches_up = || complete_at.is_none().then(|| format!("catching up, at block {height} of {head}"));
     Report { metrics: metrics.concat(), trouble: trouble.or_else(catches_up) }
 }

@@ -131,8 +131,8 @@ impl Enrol {
         };
         if enrol.roles.contains(&NodeRole::Orderer) {
             say::note(
-                "an orderer votes, so the others may have to wait while it does not run: better enrol it as peer, and add the \
-                 role when it has caught up",
+                "an orderer votes, so the network may stall while it is not running: consider enrolling it as a peer, \
+                 and adding the role when it has caught up",
             );
         }
         self.member.author.make(async |_| Ok(Change::EnrolNode(enrol)))

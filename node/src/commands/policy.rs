@@ -89,7 +89,7 @@ impl Set {
         if !is_used(&name) {
             let known = policies::ALL.join(", ");
             say::warn(format_args!(
-                "nothing asks for a policy '{name}', so it has no effect; those with one are {known} and {}",
+                "nothing uses a policy '{name}', so it has no effect; the policies in use are {known} and {}",
                 policies::PURGE
             ));
         }

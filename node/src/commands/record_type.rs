@@ -177,8 +177,10 @@ fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
 fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRecordType, ClientError> {
     let (Some(now), name) = (now, &set.name) else { return Ok(set) };
     if now.keyed.is_some() && set.keyed.is_none() {
-        let what =
-            format!("record type {name} has a key, which it cannot lose; add --keep, or give all of it with --from");
+        let what = format!(
+            "record type {name} has a key, which cannot be removed; add --keep, or specify the whole type with \
+                 --from"
+        );
         return Err(ClientError::Usage(what));
     }
     if set.policy.is_none() && now.policy.is_some() {

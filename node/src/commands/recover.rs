@@ -103,7 +103,7 @@ struct Sign {
 /// Why a successor was not made or signed.
 #[derive(Debug, Error)]
 enum RecoverError {
-    #[error("{}: it is there already; choose another name", .0.display())]
+    #[error("{}: the file already exists; choose another name", .0.display())]
     Exists(PathBuf),
     #[error("{0}; stop its node, or take a backup")]
     InUse(OpenError),
@@ -115,37 +115,38 @@ enum RecoverError {
     Copy { path: PathBuf, error: VerifyError },
     #[error("{}: {error}", path.display())]
     Read { path: PathBuf, error: ReadError },
-    #[error("{}: no block was decided on it, so there is nothing to carry on: begin the network anew", .0.display())]
+    #[error("{}: it has no committed blocks, so there is nothing to recover: create a new network", .0.display())]
     NoBlock(PathBuf),
-    #[error("this network cannot be carried on so: {0}")]
+    #[error("this network cannot be recovered in this way: {0}")]
     RecoveryGenesis(#[from] RecoveryGenesisError),
-    #[error("the successor takes {0} bytes, at most {MAX_GENESIS_BYTES} are accepted")]
+    #[error("the recovery genesis has {0} bytes, and the limit is {MAX_GENESIS_BYTES}")]
     TooLarge(usize),
     #[error("cannot be written as YAML: {0}")]
     Yaml(#[from] yaml_serde::Error),
-    #[error("{}: a genesis that is no successor, and needs no signatures", .0.display())]
+    #[error("{}: not a recovery genesis, so it needs no signatures", .0.display())]
     NoSuccessor(PathBuf),
-    #[error("{user} is of network {found}, the successor carries on {expected}")]
+    #[error("{user} belongs to network {found}, but the recovery genesis continues {expected}")]
     OtherNetwork { user: Identity, found: Hash, expected: Hash },
     #[error(
-        "{}: it has block {found}, and the successor would leave out all after block {last}: sign nothing, and make one of \
-         this copy", path.display()
+        "{}: it has block {found}, and the recovery genesis would discard all blocks after {last}: do not sign; \
+         create a new one from this copy", path.display()
     )]
     Longer { path: PathBuf, found: Height, last: Height },
-    #[error("{}: block {height} of it is another than the successor's: sign nothing, and find out who signed both", path.display())]
+    #[error("{}: its block {height} differs from the one in the recovery genesis: do not sign; find out who signed both \
+         blocks", path.display())]
     Fork { path: PathBuf, height: Height },
-    #[error("{}: the successor is not what this chain led to ({error}): sign nothing, and make one of this copy", path.display())]
+    #[error("{}: the recovery genesis does not match this chain ({error}): do not sign; create a new one from this copy", path.display())]
     Untrue { path: PathBuf, error: Box<RecoveryGenesisError> },
     #[error(
-        "{}: created {}, more than {} s ahead of this machine's clock ({}): sign nothing before both clocks are right",
+        "{}: created {}, more than {} s ahead of this machine's clock ({}): do not sign until both clocks are correct",
         path.display(), rfc3339(*created), CLOCK_WINDOW_MILLIS / 1000, rfc3339(*now)
     )]
     Ahead { path: PathBuf, created: Timestamp, now: Timestamp },
-    #[error("{}: another successor took its place while it was compared: sign that one, if it is the right one", .0.display())]
+    #[error("{}: the file was replaced by another recovery genesis during the check: review it, and sign again", .0.display())]
     Replaced(PathBuf),
     #[error("{}: it cannot be signed while another program has locked its directory: {error}; try again", path.display())]
     Busy { path: PathBuf, error: io::Error },
-    #[error("the signature of {user} is not taken: {error}")]
+    #[error("the signature of {user} is refused: {error}")]
     Refused { user: Identity, error: GenesisError },
 }
 
@@ -233,7 +234,7 @@ impl Sign {
         let (head, last) = (summary.head, &predecessor.last);
         if let Some(fork) = self.from.parent().map(|data| data.join(FORK_FILE)).filter(|fork| fork.exists()) {
             say::warn(format_args!(
-                "{} proves that the chain forked: agree with the others which branch goes on before you sign",
+                "{} proves that the chain forked: agree with the others which branch to continue before you sign",
                 fork.display()
             ));
         }
@@ -293,15 +294,15 @@ fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Resu
     for ((id, anew), before) in anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before)) {
         let advice = match anew.is_ok() {
             // Perhaps it only used other fuel: contracts pay for removed keys, which are not carried over.
-            true => "tell its author, who looks at what it did there, and does not submit it anew",
-            false => "records of the old chain are not at hand there; tell its author, who submits it anew",
+            true => "tell its author to check its effect there, and not to submit it again",
+            false => "records of the old chain are not available there; tell its author to submit it again",
         };
         let said = |outcome: &ExecutionResult| match outcome {
             ExecutionResult::Failed { reason } => format!("failed ({reason})"),
             ExecutionResult::Ok | ExecutionResult::Returned(_) => "took effect".to_owned(),
         };
         say::warn(format_args!(
-            "transaction {id} of the last block {}, and on the successor it {}: {advice}",
+            "transaction {id} of the last block {}, and on the recovered network it {}: {advice}",
             said(before),
             said(anew)
         ));
@@ -325,7 +326,7 @@ fn copy(path: &Path, error: VerifyError) -> RecoverError {
 }
 
 fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
-    let head = "# The genesis of a network that carries on another: all but the signatures is hashed to its id.\n";
+    let head = "# A recovery genesis. The network's id is the hash of everything except the signatures.\n";
     let text = [head, &yaml_serde::to_string(successor).map_err(RecoverError::from)?].concat();
     if text.len() > MAX_GENESIS_BYTES {
         return Err(RecoverError::TooLarge(text.len()).into());

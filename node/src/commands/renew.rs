@@ -71,15 +71,15 @@ enum RenewError {
     NotACa { path: PathBuf, what: &'static str },
     #[error("{}: {error}", dir.display())]
     BadCa { dir: PathBuf, error: BadCa },
-    #[error("what the CA in {} issues is of no use: {unfit}", dir.display())]
+    #[error("the certificate issued by the CA in {} is unusable: {unfit}", dir.display())]
     Useless { dir: PathBuf, unfit: Unfit },
     #[error("{} is not installed: {unfit}", path.display())]
     Unfit { path: PathBuf, unfit: Unfit },
-    #[error("{} holds no certificate whose subject and names could be taken over; have one issued by other means", .0.display())]
+    #[error("{} holds no certificate to copy the subject and names from; have one issued by other means", .0.display())]
     NoCertificate(PathBuf),
     #[error("{0}")]
     Credential(#[from] TlsFault),
-    #[error("there is no request that waits for a certificate: {} is missing; write one with --csr", .0.display())]
+    #[error("there is no pending certificate request: {} is missing; create one with --csr", .0.display())]
     NoRequest(PathBuf),
     #[error(transparent)]
     Replace(#[from] ReplaceError),
@@ -163,7 +163,8 @@ impl Member {
         if issued.ends_with_its_ca() {
             let organisation = &self.files.identity.organisation;
             say::warn(format_args!(
-                "the CA of {organisation} ends then, too: replace it before, with minidlt organisation change-ca"
+                "the CA of {organisation} also expires then: replace it beforehand with minidlt organisation \
+                 change-ca"
             ));
         }
         self.install(&turn, &issued)
@@ -231,7 +232,7 @@ impl Member {
         // This replaces the key of an earlier request, whose certificate is then refused. So it comes last.
         self.files.replace_private(&turn, &self.next_key(), key.private_key_to_pem_pkcs8()?)?;
         say::note(format_args!(
-            "{} is for the authority of {}; when it has issued a certificate: minidlt renew {} --issued FILE",
+            "send {} to the CA of {}; when it has issued a certificate: minidlt renew {} --issued FILE",
             to.display(),
             self.files.identity.organisation,
             typed(&self.files.directory)

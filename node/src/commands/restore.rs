@@ -109,14 +109,13 @@ impl Restore {
         }
         let mut out = say::out();
         if forgot_votes {
-            say::note(
-                "the record of votes that lay there was not of this ledger's last block, as far as anybody knows: removed",
-            );
+            say::note("removed the existing vote log, which is not known to match this ledger's last block");
         }
         if has_other_key(settings) {
             say::warn(format_args!(
-                "as of block {head}, the ledger has another signing key for this node than node.key. Where no node has a later \
-                 block, put that one back, usually node.key.former: the others know no other"
+                "as of block {head}, the ledger has a signing key for this node that differs from node.key. If no \
+                 node has a later block, restore that key, usually from node.key.former: it is the only one that \
+                 peers accept"
             ));
         }
         writeln!(out, "restored {me}: {summary}")?;
@@ -160,7 +159,7 @@ fn begin(
     FormerChain { summary, forgot_votes, chain, fork, votes }: &FormerChain,
 ) -> Result<(), Failure> {
     if *forgot_votes {
-        say::note("the record of votes that lay there was not of the successor, as far as anybody knows: removed");
+        say::note("removed the existing vote log, which is not known to belong to the recovered network");
     }
     writeln!(say::out(), "{} keeps the network before in {}: {summary}", settings.identity, chain.display())?;
     tell_start(settings, node, *votes, fork.as_deref())
@@ -169,7 +168,7 @@ fn begin(
 /// Prints what to do for a node's first start with a recovery genesis.
 fn tell_start(settings: &Settings, node: &Path, votes: bool, fork: Option<&Path>) -> Result<(), Failure> {
     if let Some(fork) = fork {
-        say::note(format!("the proof that the network before forked is now {}", fork.display()));
+        say::note(format!("the proof that the previous network forked is now {}", fork.display()));
     }
     let (mut out, node) = (say::out(), typed(node));
     writeln!(out, "and begins with its successor, {}:", settings.network)?;

@@ -76,16 +76,18 @@ impl Adopt {
             }
             if agreed.version <= version || agreed.version > known {
                 return Err(ClientError::Usage(format!(
-                    "version {version} of the rules is in force, and this node knows them up to version {known}"
+                    "version {version} of the rules is in force, and this node supports up to version {known}"
                 )));
             }
             if before.iter().any(|one| one.version == agreed.version && one.from <= agreed.from) {
-                let known =
-                    format!("version {} is agreed on already; minidlt status tells whom it waits for", agreed.version);
+                let known = format!(
+                    "version {} is already adopted; minidlt status shows which validators it is waiting for",
+                    agreed.version
+                );
                 return Err(ClientError::Usage(known));
             }
-            note("it waits until these validators are connected and know it", &waits_for);
-            note("these nodes cannot follow the ledger any more without a newer program", &left_behind);
+            note("it waits until these validators are connected and support it", &waits_for);
+            note("these nodes must be upgraded to keep following the ledger", &left_behind);
             set(node, agreed, agreed.policy().1).await.map(Some)
         })
     }
@@ -98,11 +100,11 @@ impl Withdraw {
             let RulesStatus { version, agreed, .. } = node.status().await?.rules;
             let mut agreed = agreed.into_iter().filter(|agreed| agreed.version == wanted);
             let Some(first) = agreed.next() else {
-                let why = if wanted <= version { "it is in force, for good" } else { "nobody agreed on it" };
+                let why = if wanted <= version { "it is permanently in force" } else { "it was not adopted" };
                 return Err(ClientError::Usage(format!("there is no consent to version {wanted} to withdraw: {why}")));
             };
             if let Some(other) = agreed.next() {
-                say::note(format_args!("it is also agreed on from height {} on: withdraw that afterwards", other.from));
+                say::note(format_args!("it is also adopted from height {}: withdraw that afterwards", other.from));
             }
             set(node, first, Agreement::withdrawn()).await
         })

@@ -93,7 +93,7 @@ async fn told_to_end(node: &RunningNode, interrupts: &mut Interrupts, hang_up: &
 /// Takes back what `main` has forbidden. The system's settings then decide.
 fn allow_core_dumps() {
     match nix::sys::prctl::set_dumpable(true) {
-        Ok(()) => warn!("core_dumps is on: a dump holds this node's keys, and private records, also purged ones"),
+        Ok(()) => warn!("core_dumps is on: a dump holds this node's keys and private records, including purged ones"),
         Err(error) => warn!(error:%; "core dumps cannot be turned on: {error}"),
     }
 }
@@ -108,7 +108,7 @@ fn raise_descriptors(needed: u64) {
     match raised {
         Ok(limit) if limit >= needed => {}
         Ok(limit) => warn!(
-            "this process may open {limit} files, and its connections may come to {needed}: a flood of them can stop \
+            "this process may open {limit} files, but its connections may need {needed}: a flood of them can stop \
              this node. Raise the hard limit (ulimit -Hn, or LimitNOFILE of its service)"
         ),
         Err(error) => warn!(error:%; "the limit of open files cannot be raised to {needed}: {error}"),

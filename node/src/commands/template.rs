@@ -31,7 +31,7 @@ impl Template {
         let format = match out.extension().and_then(OsStr::to_str).map(str::to_ascii_lowercase).as_deref() {
             Some("xlsx") => Format::Xlsx,
             Some("csv") => Format::Spreadsheet,
-            _ => return Err(ClientError::Usage("--out: give a name that ends in .xlsx or .csv".into()).into()),
+            _ => return Err(ClientError::Usage("--out: the file name must end in .xlsx or .csv".into()).into()),
         };
         block_on(async {
             let fields = fields(&existing_type(&connect.session()?.into_node().await?, &name).await?);

@@ -93,7 +93,7 @@ pub struct Transactions {
 impl Transactions {
     pub fn run(self) -> Result<(), Failure> {
         if !self.columns.is_empty() && self.format == Format::Jsonl {
-            let what = "--columns: lines of JSON have all fields of a record; give --format csv or xlsx, too";
+            let what = "--columns: JSON lines always include all fields; add --format csv or xlsx";
             return Err(ClientError::Usage(what.into()).into());
         }
         self.out.iter().filter_map(|out| self.format.misfit(out)).for_each(say::warn);
@@ -152,7 +152,7 @@ impl Transactions {
             // If a node fails, another one answers, and may have fewer blocks.
             if page.to < reached && !self.newest {
                 let to = page.to;
-                let what = format!("another node answered, which ends with block {to}; give the same command again");
+                let what = format!("another node answered, whose last block is {to}; run the same command again");
                 return Err(Failure::failed(ClientError::Usage(what)));
             }
             reached = page.to;
@@ -173,7 +173,7 @@ impl Transactions {
             match page.next {
                 Some(next) if left > 0 => query.after = Some(next),
                 Some(_) if self.limit.is_none() => {
-                    say::note(format_args!("these are the first {limit}; for more, give --limit, or --out FILE"));
+                    say::note(format_args!("these are the first {limit}; for more, use --limit, or --out FILE"));
                     break;
                 }
                 _ if left == limit => {

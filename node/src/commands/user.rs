@@ -115,7 +115,7 @@ struct SetName {
 /// The directory for a new user is that of another one.
 #[derive(Debug, Error)]
 #[error(
-    "{} is there already, with the key of {owner}. If {owner} was not enrolled, remove this directory and run the \
+    "{} already exists, with the key of {owner}. If {owner} was not enrolled, remove this directory and run the \
      command again; otherwise give {user} another directory",
     directory.display()
 )]
@@ -136,7 +136,7 @@ impl UserCommand {
                 member.change(|change| ChangeUser { roles, gateways, ..change })?;
                 if has_gateways {
                     say::note(format_args!(
-                        "{user} submits at the URLs that its {USER_FILE} has under nodes: keep them in step"
+                        "{user} submits to the URLs under nodes in its {USER_FILE}: update them to match"
                     ));
                 }
                 Ok(())
@@ -226,7 +226,7 @@ fn lay_out(
         );
         let whose = if in_token.is_some() { "the given" } else { "its" };
         say::note(format_args!(
-            "{at} is there already: {whose} key will be enrolled, and {} stays as it is",
+            "{at} already exists: {whose} key will be enrolled, and {} is unchanged",
             file.display()
         ));
         say::note(format_args!("for a certificate: {renewal}"));

@@ -56,15 +56,15 @@ pub struct Verify {
 /// Where no ledger was found.
 #[derive(Debug, Error)]
 enum NoLedger {
-    #[error("--data {}: there is no such directory; give a ledger's, such as network/node0/data/ledger", .0.display())]
+    #[error("--data {}: there is no such directory; specify a ledger directory, such as network/node0/data/ledger", .0.display())]
     Flag(PathBuf),
     #[error(
-        "{} (data_dir in {}) is not there; start the node once, or say with --data where its ledger is",
+        "{} (data_dir in {}) does not exist; start the node once, or specify its ledger with --data",
         ledger.display(), file.display()
     )]
     ByFile { ledger: PathBuf, file: PathBuf },
     #[error(
-        "neither {} nor {} is there; give a node's directory, such as network/node0, or its ledger's with --data",
+        "neither {} nor {} exists; specify a node's directory, such as network/node0, or its ledger with --data",
         file.display(), ledger.display()
     )]
     Neither { ledger: PathBuf, file: PathBuf },
@@ -176,7 +176,7 @@ impl NodePlaces {
         let file = if node.is_file() { node.to_owned() } else { node.join(NODE_FILE) };
         let text = if file.exists() { read_text(&file, MAX_FILE_BYTES)? } else { String::new() };
         let keys = node_keys(&text).map_err(|error| {
-            let what = format!("{error}; correct the YAML, or say with --genesis and --data where they are");
+            let what = format!("{error}; correct the YAML, or specify the paths with --genesis and --data");
             ClientError::Content { path: file.clone(), what }
         })?;
         let directory = file.parent().unwrap_or(Path::new(""));

@@ -13,13 +13,10 @@ pub fn what() -> impl TypedValueParser<Value = What> {
 
 pub fn format() -> impl TypedValueParser<Value = Format> {
     let formats = [
-        ("jsonl", "A line of JSON for each"),
-        ("csv", "CSV for programs, with every text as it is"),
-        (
-            "spreadsheet",
-            "CSV for spreadsheets, which would run some texts as formulas: these get an apostrophe before them",
-        ),
-        ("xlsx", "A workbook for spreadsheets, in which text stays text, and numbers and times are such"),
+        ("jsonl", "One JSON object per line"),
+        ("csv", "CSV for programs, with text unchanged"),
+        ("spreadsheet", "CSV for spreadsheets, with an apostrophe before text that would be run as a formula"),
+        ("xlsx", "An Excel workbook, with typed text, number and date cells"),
     ];
     one_of(formats.map(|(name, help)| PossibleValue::new(name).help(help).aliases((name == "jsonl").then_some("json"))))
 }

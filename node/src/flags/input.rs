@@ -19,7 +19,7 @@ use super::names::{Names, trimmed};
 use crate::say;
 
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "How the file is read")]
+#[command(next_help_heading = "Input format")]
 pub struct InputFlags {
     /// Input format: json (an object, an array or a sequence of objects), jsonl, csv (also with semicolons, tabs or
     /// pipes), xlsx or ods [default: from the file extension]
@@ -69,7 +69,9 @@ impl InputFlags {
     pub fn options(&self, schema: Option<&Value>, allows_private: bool) -> Result<Options, ClientError> {
         let (text, number) = (self.text.concat(), self.number.concat());
         if let Some(both) = text.iter().find(|name| number.contains(name)) {
-            return Err(ClientError::Usage(format!("column {both:?} is named by --text and by --number; say which")));
+            return Err(ClientError::Usage(format!(
+                "column {both:?} is listed in both --text and --number; choose one"
+            )));
         }
         let of = |names: &[String], kind| names.iter().map(move |name| (name.clone(), kind)).collect::<Vec<_>>();
         Ok(Options {
@@ -98,7 +100,7 @@ pub fn look(file: &InputFile, options: &Options) -> Result<Layout, ClientError> 
 pub fn check(file: &InputFile, looked: &Layout, wanted: &Requirements) -> Result<Survey, ClientError> {
     let seen = look_through(file.records(looked)?, file.name(), wanted).map_err(list_faults)?;
     if seen.count == 0 {
-        say::warn(format_args!("{}: there is no record in it", file.name()));
+        say::warn(format_args!("{}: the file contains no records", file.name()));
     }
     Ok(seen)
 }
@@ -139,12 +141,12 @@ fn separator(text: &str) -> Result<u8, String> {
 
 /// A heading may have a `=` of its own.
 fn mapping(text: &str) -> Result<(String, String), String> {
-    let (heading, field) = text.rsplit_once('=').ok_or("expected HEADING=FIELD, or HEADING= to leave a column out")?;
+    let (heading, field) = text.rsplit_once('=').ok_or("expected HEADING=FIELD, or HEADING= to skip a column")?;
     Ok((heading.trim().into(), field.trim().into()))
 }
 
 fn rows(text: &str) -> Result<Rows, String> {
-    let expected = || "expected two lines such as 3-562, or 3- for all from there on".to_owned();
+    let expected = || "expected a range of lines such as 3-562, or 3- to read to the end".to_owned();
     let (first, last) = text.split_once('-').unwrap_or((text, ""));
     let line = |text: &str| text.parse::<u64>().ok().filter(|line| *line > 0).ok_or_else(expected);
     let (first, last) = (line(first)?, if last.is_empty() { None } else { Some(line(last)?) });

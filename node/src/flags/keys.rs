@@ -17,7 +17,7 @@ const HEX_DIGITS: usize = 66;
 /// A private key has 32.
 const SECRET_DIGITS: usize = 64;
 /// What to do if a point in plain hexadecimal is not one of secp256k1.
-const OTHERWISE: &str = "if it is of P-256, give its PEM file, or write 12 for the 02 at its beginning, 13 for 03";
+const OTHERWISE: &str = "if it is a P-256 key, use its PEM file, or replace its leading 02 with 12, or 03 with 13";
 
 /// Reads a public key: in hexadecimal, or from a PEM file. If the file holds a private key, only its public part leaves
 /// this function.
@@ -30,12 +30,13 @@ pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
     if may_be_secret(given) && !path.exists() {
         let what = match given.len() {
             SECRET_DIGITS => {
-                "this has 64 hexadecimal digits. If it is a public key of Ed25519, write 'ed' before it. If it was a private \
-                 key, do not use it any more, for others may read what is typed here; a file with it would have done"
+                "this has 64 hexadecimal digits. If it is an Ed25519 public key, prefix it with 'ed'. If it is a \
+                 private key, stop using it, because others may be able to read the command line; pass private keys \
+                 as files"
             }
             _ => {
-                "this is a private key itself, where the path of a file is expected. Do not use this key any more, for others \
-                 may read what is typed here"
+                "this is a private key, but a file path is expected. Stop using this key, because others may be able \
+                 to read the command line"
             }
         };
         return Err(ClientError::Usage(what.into()));
@@ -48,8 +49,8 @@ pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
     let bytes = read(path, MAX_KEY_FILE_BYTES)?;
     let key = public_key_in(&bytes).map_err(|_| content(no_key(&bytes, path)))?;
     key.ok_or_else(|| {
-        let what = "holds a key of another kind than secp256k1, ed25519 and p256; make one of these kinds, with minidlt keygen or \
-                    in your token";
+        let what = "holds a key that is not secp256k1, ed25519 or p256; create a supported one with minidlt keygen or in \
+             your token";
         content(what.into())
     })
 }
@@ -62,7 +63,7 @@ fn in_hexadecimal(text: &str) -> Result<PublicKey, ClientError> {
         ClientError::Usage(format!("{text} is not a public key{of}"))
     })?;
     if is_plain {
-        say::note(format_args!("{text} is taken for a key of {}; {OTHERWISE}", key.kind()));
+        say::note(format_args!("{text} is read as a {} key; {OTHERWISE}", key.kind()));
     }
     Ok(key)
 }
@@ -76,7 +77,7 @@ fn no_key(bytes: &[u8], path: &Path) -> String {
     let certificate = match (X509::from_der(bytes), X509::from_pem(bytes)) {
         (Ok(_), _) => "DER",
         (_, Ok(_)) => "PEM",
-        _ => return "holds no key in PEM, private or public, that needs no passphrase".into(),
+        _ => return "holds no unencrypted private or public key in PEM".into(),
     };
     format!(
         "is a certificate; write the key in it to a file: openssl x509 -inform {certificate} -in {file} -noout -pubkey \
@@ -99,8 +100,8 @@ pub fn signature(given: &str) -> Result<Signature, ClientError> {
     let text: Vec<u8> = bytes.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect();
     let forms = [Some(bytes), hex::decode(&text).ok(), STANDARD.decode(&text).ok()];
     forms.into_iter().flatten().find_map(|bytes| Signature::read(&bytes).ok()).ok_or_else(|| {
-        let what = "--signature: neither a file nor a text with a signature: 64 bytes or DER, as they are, in hexadecimal or in \
-                    base64";
+        let what = "--signature: not a signature or a file with one; expected 64 bytes or DER, as binary, hexadecimal or \
+             base64";
         ClientError::Usage(what.into())
     })
 }
@@ -161,9 +162,7 @@ mod tests {
                 assert_eq!(signature(&path).unwrap().as_bytes()[..], fixed);
             }
         }
-        assert!(
-            signature("none/there").unwrap_err().to_string().contains("neither a file nor a text with a signature")
-        );
+        assert!(signature("none/there").unwrap_err().to_string().contains("not a signature or a file with one"));
     }
 
     #[test]
@@ -198,17 +197,27 @@ mod tests {
         }
         let other = PKey::from_rsa(Rsa::generate(1_024).unwrap()).unwrap().private_key_to_pem_pkcs8().unwrap();
         let said = public_key(&write("other", &other)).unwrap_err().to_string();
-        assert!(said.ends_with("of another kind than secp256k1, ed25519 and p256; make one of these kinds, with minidlt keygen or in your token"), "{said}");
-        assert!(public_key(&write("none", b"hello")).unwrap_err().to_string().contains("holds no key"));
+        assert!(
+            said.ends_with(
+                "that is not secp256k1, ed25519 or p256; create a supported one with minidlt keygen or in your token"
+            ),
+            "{said}"
+        );
+        assert!(
+            public_key(&write("none", b"hello"))
+                .unwrap_err()
+                .to_string()
+                .contains("holds no unencrypted private or public key")
+        );
         assert!(public_key(&"ff".repeat(33)).unwrap_err().to_string().contains("is not a public key"));
         let private = "7f".repeat(32);
         for private in [&private, &format!("0x{private}"), &format!("{private} ")] {
             let said = public_key(private).unwrap_err().to_string();
-            assert!(said.contains("If it was a private key") && !said.contains("7f7f"), "{said}");
+            assert!(said.contains("If it is a private key") && !said.contains("7f7f"), "{said}");
         }
         let made = minidlt_config::generate_key().unwrap();
         let said = public_key(std::str::from_utf8(&made.pem).unwrap()).unwrap_err().to_string();
-        assert!(said.contains("the path of a file is expected") && !said.contains("-----"), "{said}");
+        assert!(said.contains("a file path is expected") && !said.contains("-----"), "{said}");
         let key = made.public_key.to_string();
         for wrong in ["there/is/none", &key[1..], &format!("{key} "), &format!("0x{key}")] {
             let said = public_key(wrong).unwrap_err().to_string();

@@ -4,7 +4,7 @@ use clap::Args;
 use minidlt_config::Flags;
 
 #[derive(Debug, Default, PartialEq, Eq, Args)]
-#[command(next_help_heading = "In place of what a node's config.yaml says")]
+#[command(next_help_heading = "Overrides for a node's config.yaml")]
 pub struct NodeFlags {
     /// Use this genesis file
     #[arg(long, value_name = "FILE")]

@@ -28,7 +28,7 @@ pub fn lifetime(text: &str) -> Result<Duration, String> {
     let most = Duration::from_millis(max_lifetime_millis(RulesVersion::LATEST));
     let lifetime = parse_duration(text)?;
     let fits = !lifetime.is_zero() && lifetime <= most;
-    fits.then_some(lifetime).ok_or_else(|| "expected more than nothing and at most 90d".into())
+    fits.then_some(lifetime).ok_or_else(|| "expected more than 0 and at most 90d".into())
 }
 
 pub fn record_count(text: &str) -> Result<usize, String> {
@@ -59,7 +59,7 @@ pub fn count(text: &str) -> Result<usize, String> {
 pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
     let (first, latest) = (RulesVersion::FIRST, RulesVersion::LATEST);
     let version = text.parse().ok().map(RulesVersion::new).filter(|version| (first..=latest).contains(version));
-    version.ok_or_else(|| format!("this program knows the versions from {first} to {latest}"))
+    version.ok_or_else(|| format!("this program supports versions {first} to {latest}"))
 }
 
 /// The consensus mode, as an argument.

@@ -19,7 +19,7 @@ use crate::{check, failure::Failure};
 pub struct Source(pub Archive);
 
 #[derive(Debug, Error)]
-#[error("{}: {bad}; put back a sound copy of this file", file.display())]
+#[error("{}: {bad}; restore an intact copy of this file", file.display())]
 struct BadFile {
     file: PathBuf,
     bad: FirstBad,

@@ -22,14 +22,14 @@ use thiserror::Error;
 use crate::{failure::Failure, progress::Meter, say};
 
 #[derive(Debug, Error)]
-#[error("--private-key: only an archive has private records, and this is none")]
+#[error("--private-key: only an archive has private records, and this is not an archive")]
 pub struct NoArchive;
 
 #[derive(Debug, Error)]
 enum NotRestored {
     #[error("{} has no private records{} for this --private-key; they are saved by minidlt archive --private", .0.display(), .1)]
     None(PathBuf, String),
-    #[error("{0} in the archive are not those on the ledger, and were left out: somebody has forged them")]
+    #[error("{0} in the archive do not match the ledger, and were skipped: somebody has forged them")]
     Forged(String),
 }
 

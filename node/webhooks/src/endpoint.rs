@@ -84,7 +84,7 @@ impl Endpoint {
         let answer = answer.map_err(|_| Setback::of(format_args!("no answer within {:?}", self.timeout)))?;
         let mut answer = answer.map_err(|error| match error.to_string() {
             said if said.contains("disconnected") => {
-                Setback::of("it closes the connection without an answer; is its secret ours?")
+                Setback::of("it closes the connection without an answer; check that it has the same secret")
             }
             said if said.contains("wrong version number") => {
                 Setback::of("it does not speak TLS; does its url begin with http://?")

@@ -133,7 +133,7 @@ impl<'a> Feed<'a> {
         let (height, hash, created) =
             (block.position.height, block.position.hash, block.certified.block.header.created);
         if done.is_some_and(|(of, ..)| of != hash) {
-            receiver.reporter.warn(format!("it got events of a block {height} that a recovery has left out"));
+            receiver.reporter.warn(format!("it received events from block {height}, which a recovery has discarded"));
         }
         let done = done.filter(|(of, ..)| *of == hash);
         // A recovery may use heights again.
@@ -239,7 +239,7 @@ impl<'a> Feed<'a> {
                     Err(error) => failure = error,
                 }
             }
-            Err(Setback::of(format_args!("no node gives the receipt of {id}: {failure}")))
+            Err(Setback::of(format_args!("no node provides the receipt of {id}: {failure}")))
         };
         self.receiver.reporter.insist(Work::Blocks, fetch).await
     }

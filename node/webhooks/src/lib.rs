@@ -117,7 +117,7 @@ impl Sender {
                     && let Ok(found) = existing_type(&node, name).await
                 {
                     let again = format!(
-                        "to get past events once that is mended, remove the receiver from {}",
+                        "to get past events once that is fixed, remove the receiver from {}",
                         self.positions.path.display()
                     );
                     for doubt in subscription.doubts(&fields(&found)) {

@@ -69,7 +69,7 @@ impl Positions {
             Err(ClientError::Unreadable { reason, .. }) if reason.kind() == ErrorKind::NotFound => BTreeMap::new(),
             text => serde_json::from_str(&text?).map_err(|error| ClientError::Content {
                 path: path.into(),
-                what: format!("no positions of receivers: {error}; without this file, all events are sent again"),
+                what: format!("not a valid positions file: {error}; without this file, all events are sent again"),
             })?,
         };
         Ok(Self { path: path.into(), bookmarks: watch::Sender::new(bookmarks), _lock: lock })

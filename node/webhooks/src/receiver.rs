@@ -37,7 +37,7 @@ impl Receiver {
     pub fn skips(&self, id: &str) -> bool {
         let is_named = id.split('_').take(1).chain([id]).any(|name| self.settings.skip.contains(name));
         if is_named {
-            self.reporter.note(format_args!("event {id} is skipped, as the settings say"));
+            self.reporter.note(format_args!("event {id} is skipped, as configured"));
         }
         is_named
     }
@@ -68,8 +68,8 @@ impl Receiver {
         let endpoint = self.endpoint.lock().await;
         let explained = |Setback { why, wait }| {
             let why = match events.len() {
-                1 => format!("{why}; event {} waits until it is taken, or is listed in 'skip'", first.id),
-                count => format!("{why}; {count} events wait until they are taken"),
+                1 => format!("{why}; event {} is retried until it is accepted or listed in 'skip'", first.id),
+                count => format!("{why}; {count} events are retried until they are accepted"),
             };
             Setback { why, wait }
         };
@@ -80,7 +80,7 @@ impl Receiver {
         };
         let taken = self.reporter.insist(Work::Sending, post).await;
         if taken == Some(false) {
-            self.reporter.warn("it takes events, but its answers are too long or slow; let it answer 204".into());
+            self.reporter.warn("it accepts events, but its answers are too long or slow; it should answer 204".into());
         }
         taken.is_some()
     }

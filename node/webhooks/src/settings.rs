@@ -93,7 +93,7 @@ fn parse(text: &str, directory: &Path) -> Result<BTreeMap<Name, Settings>, Strin
     // A mapping refuses a name that stands twice, where a map would drop a receiver.
     let File { receivers } = yaml_serde::from_str(text).map_err(|error| error.to_string())?;
     if !(1..=MAX_RECEIVERS).contains(&receivers.len()) {
-        return Err(format!("receivers: from 1 to {MAX_RECEIVERS} are possible"));
+        return Err(format!("receivers: expected 1 to {MAX_RECEIVERS}"));
     }
     let receiver = |(name, settings)| {
         let name: Name = yaml_serde::from_value(name).map_err(|error| format!("receivers: {error}"))?;

@@ -67,7 +67,7 @@ impl TryFrom<Entry> for Subscription {
             ("name", name.is_some() && !is_like(EMITTED)),
         ];
         if let Some((setting, _)) = misplaced.iter().find(|(_, is_misplaced)| *is_misplaced) {
-            return Err(format!("{setting} does not go with {event}; see node/docs/build/webhooks.md"));
+            return Err(format!("{setting} cannot be used with {event}; see node/docs/build/webhooks.md"));
         }
         if conditions.len() > CONDITIONS {
             return Err(format!("where: at most {CONDITIONS} conditions"));

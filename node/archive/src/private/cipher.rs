@@ -52,7 +52,7 @@ pub fn pieces(
     key: &RecipientKey,
 ) -> Result<impl Iterator<Item = Result<Vec<u8>, ArchiveError>>, ArchiveError> {
     let mut file = File::open(path).map_err(ArchiveError::io(path))?;
-    let damaged = || ArchiveError::damaged(path, "it is cut off, or was changed");
+    let damaged = || ArchiveError::damaged(path, "it is truncated or modified");
     Ok(std::iter::from_fn(move || match message(&mut file) {
         Ok(message) if message.is_empty() => None,
         Ok(message) => Some(key.decrypt(&message).ok_or_else(damaged)),

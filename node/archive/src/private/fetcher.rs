@@ -111,7 +111,7 @@ impl Fetcher {
             (Err(error), _) if error.is(ProblemKind::NotFound) => Ok(None),
             (Err(_), Some(failure)) if self.without_lost => Err(failure),
             (Err(error), None) if self.without_lost && is_lacking(&error) => {
-                self.session.notices.warn(format_args!("of private record {record}, something is left out: {error}"));
+                self.session.notices.warn(format_args!("part of private record {record} is skipped: {error}"));
                 Ok(None)
             }
             (answer, _) => answer.map(Some),

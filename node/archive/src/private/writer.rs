@@ -64,8 +64,9 @@ impl PrivateWriter {
         }
         archive.list()?;
         let own = &self.fetcher.session.user.identity.organisation;
-        let mut failure =
-            ClientError::Usage(format!("--private: only nodes of {own} can give them; name one with --node"));
+        let mut failure = ClientError::Usage(format!(
+            "--private: only nodes of {own} can provide private records; specify one with --node"
+        ));
         for node in self.fetcher.session.nodes.clone() {
             let saved = match node.is_own().await {
                 Ok(true) => self.fill_gaps(&node, archive, progress).await,
@@ -147,7 +148,9 @@ impl PrivateWriter {
             }
         }
         for path in folder.missing((from, to))? {
-            session.notices.warn(format_args!("{} is missing, and no node gave it; put back a copy", path.display()));
+            session
+                .notices
+                .warn(format_args!("{} is missing, and no node provided it; restore a copy", path.display()));
         }
         Ok(())
     }

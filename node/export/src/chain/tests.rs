@@ -134,7 +134,7 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
     for to in [None, Some(9)] {
         let said = export(Chain { head: 5, page: 3, text: 0 }, to, &out).unwrap_err();
         assert!(matches!(said, ExportError::Behind { .. }), "{said}");
-        assert!(said.to_string().contains("has no block 6 yet, and this export goes on to block 9"), "{said}");
+        assert!(said.to_string().contains("has no block 6 yet, and this export ends at block 9"), "{said}");
     }
     let whole = export(Chain { head: 12, page: 3, text: 0 }, None, &out).unwrap();
     assert_eq!((whole.rows, whole.asked.to), (9, Height::new(9)));
@@ -183,6 +183,6 @@ fn export_takes_the_longest_page_of_a_node() {
 #[test]
 fn ending_of_another_format_is_warned_of() {
     let misfit = |format: Format, out: &str| format.misfit(out.as_ref());
-    assert!(misfit(Format::Jsonl, "all.XLSX").unwrap().ends_with("give --format xlsx"));
+    assert!(misfit(Format::Jsonl, "all.XLSX").unwrap().ends_with("use --format xlsx"));
     assert_eq!([misfit(Format::Spreadsheet, "all.csv"), misfit(Format::Jsonl, "all")], [None, None]);
 }

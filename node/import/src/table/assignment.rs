@@ -47,11 +47,11 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
     }
     // A table is told of flags for these, which an assignment has not.
     let expected = match shape.moment {
-        Some(Moment::Date) => Some("a date that has one reading, such as 2024-01-31"),
+        Some(Moment::Date) => Some("an unambiguous date, such as 2024-01-31"),
         Some(Moment::DateTime) => Some("a date and a time with its zone, such as 2024-01-31T09:30:00+01:00"),
         Some(Moment::Time) => Some("a time with its zone, such as 09:30:00+01:00"),
         None if shape.is_decimal => Some("a decimal number such as 1250.00"),
-        None => (shape.types == [Type::Number]).then_some("a number that is kept exactly, such as 1234.5"),
+        None => (shape.types == [Type::Number]).then_some("a number that can be stored exactly, such as 1234.5"),
     };
     let column = Column {
         heading: name.into(),
@@ -98,7 +98,7 @@ mod tests {
         let place = json!({"city": "Ulm", "zip": "89073"});
         assert_eq!(record, json!({"code": "007", "kg": 5.5, "lots": ["1", "2"], "place": place, "day": "2024-01-31"}));
         for (name, text, expected) in [
-            ("day", "1/2/2024", "one reading"),
+            ("day", "1/2/2024", "unambiguous date"),
             ("kg", "1,234", "is not a number"),
             ("kilo", "1", "no field \"kilo\""),
             ("lots.a", "1", "not within"),

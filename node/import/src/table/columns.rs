@@ -268,7 +268,7 @@ impl Evidence {
             Some(other) if decimal.is_none() && self.is_of(Decimal::Comma) => (other, ""),
             _ => (first, ""),
         });
-        let respelled = || Some((self.respelled.as_ref()?, ", a number that is spelled in another way above"));
+        let respelled = || Some((self.respelled.as_ref()?, ", a number that is written differently above"));
         let listed = || Some((self.listed.as_ref()?, ", as in a list of clauses or versions"));
         let decider = other.or_else(respelled).or_else(listed);
         let found = match decider {

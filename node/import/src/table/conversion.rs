@@ -148,9 +148,9 @@ impl Column {
             false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
         };
         number.map(Value::Number).ok_or_else(|| match (text.parse::<f64>().is_ok(), is_number(text)) {
-            (true, true) => "a number that is kept exactly; --decimal says what stands before a fraction",
-            (true, false) => "a number that is kept exactly",
-            (false, true) => "a number; --decimal says what stands before a fraction",
+            (true, true) => "a number that can be stored exactly; use --decimal to set the decimal separator",
+            (true, false) => "a number that can be stored exactly",
+            (false, true) => "a number; use --decimal to set the decimal separator",
             (false, false) => "a number",
         })
     }
@@ -167,7 +167,7 @@ impl Column {
             _ if self.is_exported && !self.is_said => None,
             _ => number::decimal_text(&text, self.decimal),
         };
-        plain.map(Value::from).ok_or("a decimal number such as 1250.00; --decimal says what stands before a fraction")
+        plain.map(Value::from).ok_or("a decimal number such as 1250.00; use --decimal to set the decimal separator")
     }
 
     fn list(&self, cell: &Cell, item: &Shape) -> Result<Value, String> {
@@ -182,7 +182,7 @@ impl Column {
             (Cell::Number(_), _) => vec![cell.clone()],
             (_, Some(Decimal::Comma)) if is_one => vec![cell.clone()],
             (_, decimal) if is_one && (decimal.is_none() || number::known(text, decimal).is_some()) => {
-                return Err(self.refusal(text, "clearly one number or several; write 1; 5 or [1.5], or say --decimal"));
+                return Err(self.refusal(text, "clearly one number or several; write 1; 5 or [1.5], or use --decimal"));
             }
             _ => items(text, item).map(|item| Cell::Spelled(item.into())).collect(),
         };

@@ -39,7 +39,7 @@ impl FromStr for DateOrder {
             "dmy" => Ok(Self::Dmy),
             "mdy" => Ok(Self::Mdy),
             "ymd" => Ok(Self::Ymd),
-            _ => Err(format!("{text:?} is no order of day, month and year; say dmy, mdy or ymd")),
+            _ => Err(format!("{text:?} is not a date order; use dmy, mdy or ymd")),
         }
     }
 }
@@ -61,7 +61,7 @@ impl FromStr for Offset {
         };
         let is_utc = ["Z", "UTC", "GMT"].iter().any(|name| text.eq_ignore_ascii_case(name));
         let offset = if is_utc { Some("Z".into()) } else { numeric() };
-        offset.map(Self).ok_or_else(|| format!("{text:?} is no offset from UTC; say one such as +01:00, or Z"))
+        offset.map(Self).ok_or_else(|| format!("{text:?} is not a UTC offset; use one such as +01:00, or Z"))
     }
 }
 
@@ -207,7 +207,7 @@ impl Calendar {
         };
         let offset = || match offset.as_ref().or(self.offset.as_ref()) {
             Some(Offset(offset)) => Ok(offset),
-            None => Err("a time with its zone; say which one with --utc-offset, such as +01:00, or Z for UTC"),
+            None => Err("a time with its zone; set the zone with --utc-offset, such as +01:00, or Z for UTC"),
         };
         let read = match moment {
             Moment::Date if time.contains(|digit| matches!(digit, '1'..='9')) => {
@@ -265,18 +265,21 @@ impl Dates {
         }
         let refused = |(line, cell): &(u64, String), what: &str| Err((*line, cell.clone(), what.to_owned()));
         if let Some(seen) = &self.short_year {
-            return refused(seen, "has a year of two digits; say --dates dmy, --dates mdy or --dates ymd");
+            return refused(seen, "has a two-digit year; use --dates dmy, --dates mdy or --dates ymd");
         }
         for (sign, found) in calendar.found.iter_mut().enumerate() {
             *found = match (&self.day_first[sign], &self.month_first[sign], &self.either[sign]) {
                 (Some(seen), Some((line, cell)), _) => {
-                    let what = format!("has the day first, but {cell:?} in line {line} the month; write all alike");
+                    let what = format!(
+                        "has the day first, but {cell:?} in line {line} has the month first; use one format for all \
+                         dates"
+                    );
                     return refused(seen, &what);
                 }
                 (Some(_), None, _) => Some(DateOrder::Dmy),
                 (None, Some(_), _) => Some(DateOrder::Mdy),
                 (None, None, Some(seen)) => {
-                    let what = "can be read in two ways; say --dates dmy if the day is first, or --dates mdy";
+                    let what = "can be read in two ways; use --dates dmy if the day is first, or --dates mdy";
                     return refused(seen, what);
                 }
                 (None, None, None) => None,

@@ -21,8 +21,8 @@ pub fn check_heading(heading: &Row, evidence: &[Evidence]) -> Result<Option<Note
         .or_else(|| columns().find(|(cell, below)| is_lone_number(cell, heading) && below.has_only_numbers()));
     if let Some((cell, _)) = stranger {
         return Err(format!(
-            "{:?} stands where the name of a column is expected; add a heading, or name the columns with --names \
-             NAME,…; if it is the heading, say --rows {}-",
+            "{:?} appears where a column name is expected; add a heading, or name the columns with --names NAME,…; if \
+             it is the heading, use --rows {}-",
             cell.text(),
             heading.line
         ));
@@ -43,7 +43,7 @@ pub fn check_first_record(first: &Row, names: &[String], evidence: &[Evidence]) 
     let (line, next) = (first.line, first.line + 1);
     match name {
         Some(((cell, _), _)) => Err(format!(
-            "{:?} looks like the name of a column; say where the records begin: --rows {next}- without this line, \
+            "{:?} looks like the name of a column; specify where the records begin: --rows {next}- without this line, \
              --rows {line}- with it",
             cell.text()
         )),

@@ -135,7 +135,7 @@ fn mapped<'a>(headings: &[String], map: &'a [(String, String)]) -> Result<BTreeM
         }
         for (at, _) in headings.iter().enumerate().filter(|(_, one)| fits(one)) {
             if mapped.insert(at, field.as_str()).is_some_and(|other| other != field) {
-                return Err(format!("--map names column {heading:?} twice; say one field for it"));
+                return Err(format!("--map names column {heading:?} twice; map it to one field"));
             }
         }
     }
@@ -157,7 +157,7 @@ fn targets(names: &[&str], headings: &[String], fields: &Fields) -> Result<Vec<T
         };
         let found = found.map_err(|[one, other]| {
             let flag = typed(&[format!("{heading}={one}")]);
-            format!("column {heading:?} fits the fields {one:?} and {other:?}; say which, as in --map {flag}")
+            format!("column {heading:?} matches the fields {one:?} and {other:?}; choose one, as in --map {flag}")
         })?;
         Ok(found.unwrap_or_else(|| Target::unknown(name)))
     };

@@ -245,11 +245,7 @@ impl Layout {
             return None;
         }
         if self.columns.iter().skip(row.cells.len()).any(Column::is_read) {
-            return Some(Err(RecordError::at_line(
-                file,
-                row.line,
-                "it has lost cells since the file was looked through",
-            )));
+            return Some(Err(RecordError::at_line(file, row.line, "it has lost cells since the file was first read")));
         }
         let (mut members, mut refused, mut nulls) = (Value::Object(Map::new()), Vec::new(), Vec::new());
         for (column, cell) in self.columns.iter().zip(row.cells).filter(|(column, _)| column.is_read()) {

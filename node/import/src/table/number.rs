@@ -42,7 +42,7 @@ impl FromStr for Decimal {
         match text {
             "point" | "." => Ok(Self::Point),
             "comma" | "," => Ok(Self::Comma),
-            other => Err(format!("{other:?} is no decimal sign; say point or comma")),
+            other => Err(format!("{other:?} is not a decimal separator; use point or comma")),
         }
     }
 }

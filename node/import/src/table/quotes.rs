@@ -19,7 +19,7 @@ pub enum QuoteError {
     Endless { line: u64 },
     #[error("text follows a closing quotation mark; within a quotation, write the mark twice")]
     Broken { line: u64 },
-    #[error("longer than {MAX_VALUE_BYTES} bytes; a record may not be")]
+    #[error("longer than {MAX_VALUE_BYTES} bytes, the limit for a record")]
     Long { line: u64 },
 }
 

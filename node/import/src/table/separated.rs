@@ -61,7 +61,7 @@ impl Dialect {
             [] => Ok(most_in_first_line(whole_rows)),
             _ => Err(RecordError::Unclear {
                 file: file.into(),
-                what: "its cells could be separated by several characters; say which with --separator".into(),
+                what: "the separator is ambiguous; choose one with --separator".into(),
             }),
         }
     }

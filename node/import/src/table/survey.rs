@@ -121,7 +121,7 @@ impl<'a> Survey<'a> {
         let heading = first.pop_front();
         match (self.options.rows, &heading) {
             (Some((line, _)), found) if found.as_ref().is_none_or(|row| row.line != line) => {
-                Err(self.unclear(format!("--rows: no heading stands at line {line}")))
+                Err(self.unclear(format!("--rows: there is no heading at line {line}")))
             }
             _ => Ok(heading),
         }
@@ -142,10 +142,10 @@ impl<'a> Survey<'a> {
         if !is_heading && last.cells.len() > 1 {
             return Ok(0);
         }
-        let what = "this cell stands alone above a row of more; if it is a title, say --rows";
+        let what = "this is a single cell above a wider row; if it is a title, use --rows";
         let column = match self.separator {
-            Some(b',') => "; if it names the only column, say --separator ';'",
-            Some(_) => "; if it names the only column, say --separator ,",
+            Some(b',') => "; if it names the only column, use --separator ';'",
+            Some(_) => "; if it names the only column, use --separator ,",
             None => "",
         };
         Err(self.at_line(last.line, format!("{what} {}-{column}", next.line)))
@@ -195,12 +195,12 @@ impl<'a> Survey<'a> {
         if let Some(Row { line, .. }) =
             below.filter(|row| !self.is_exported(row) && is_second_heading(row, &self.evidence))
         {
-            let what = "looks like a second heading, such as a row of units; remove it, or say";
+            let what = "looks like a second heading, such as a row of units; remove it, or use";
             let without = format!("--rows {}- {}", line + 1, proposed_names(&self.names, &self.evidence));
             return Err(self.at_line(line, format!("{what} {without} without it, --rows {}- with it", top.line)));
         }
         if let Some(line) = footing {
-            let what = "looks like a total or a note below the table; remove it, or say which rows count:";
+            let what = "looks like a total or a note below the table; remove it, or select the rows:";
             let rows = format!("--rows {0}-{1} without it, --rows {0}- with it", top.line, line - 1);
             return Err(self.at_line(line, format!("{what} {rows}")));
         }
@@ -251,7 +251,7 @@ impl<'a> Survey<'a> {
         let repeated = read.map(|(name, _)| name).find(|name| !seen.insert(name.as_str()));
         let (line, what) = match (repeated, &self.nameless) {
             (Some(name), _) => (top, format!("two columns have the name {name:?}, so one would be lost")),
-            (None, Some(Example { line, text })) => (*line, format!("{text:?} stands in a column without a name")),
+            (None, Some(Example { line, text })) => (*line, format!("{text:?} is in a column without a name")),
             (None, None) => return Ok(()),
         };
         let names = proposed_names(&self.names, &self.evidence);
@@ -260,7 +260,7 @@ impl<'a> Survey<'a> {
         }
         let last = self.options.rows.and_then(|(_, last)| last).map(|last| last.to_string()).unwrap_or_default();
         let what =
-            format!("{what}. If the heading is not line {top}, say --rows. Otherwise, name each column there, or say");
+            format!("{what}. If the heading is not line {top}, use --rows. Otherwise, name each column there, or use");
         Err(self.at_line(line, format!("{what} --rows {}-{last} {names}", top + 1)))
     }
 
@@ -445,7 +445,8 @@ impl<'a> Survey<'a> {
 
     fn two_ways(&self, Fraction { column, seen: Example { line, text }, .. }: &Fraction<'_>) -> RecordError {
         let what = format!(
-            "{text:?} in column {column:?} can be read in two ways; say --decimal point or --decimal comma, or --text {}",
+            "{text:?} in column {column:?} can be read in two ways; use --decimal point or --decimal comma, or --text \
+             {}",
             typed(&[column])
         );
         self.at_line(*line, what)

@@ -83,9 +83,9 @@ fn identifiers_in_tables_stay_text() {
 #[test]
 fn column_type_note_names_the_cell_that_decided() {
     for (text, column, why) in [
-        ("c,qty\n594918104,10\n037833100,20\n", "c", "\"c\" is text, as line 3 has \"037833100\"; --number c"),
+        ("c,qty\n594918104,10\n037833100,20\n", "c", "\"c\" is text, as line 3 has \"037833100\"; use --number c"),
         ("p,c\nA,0.25\nB,0.333333333333333333\n", "c", "as line 3 has \"0.333333333333333333\""),
-        ("c,a\n3.1,x\n3.2,x\n3.10,x\n", "c", "as line 4 has \"3.10\", a number that is spelled in another way above"),
+        ("c,a\n3.1,x\n3.2,x\n3.10,x\n", "c", "as line 4 has \"3.10\", a number that is written differently above"),
         ("c,a\n3.9,x\n3.10,x\n3.11,x\n", "c", "as line 3 has \"3.10\", as in a list of clauses or versions"),
         ("c,a\n1.5e3,x\n7,x\n", "c", "as line 2 has \"1.5e3\""),
         ("c,a\n\"9,200\",x\n\"7,900\",x\n", "c", "as line 2 has \"9,200\""),
@@ -200,11 +200,11 @@ fn table_titles_are_skipped_and_totals_refused() {
     for title in ["Trades,,\n", "Trades\n\n", "Trades,,\nMarch 2026,,\n,,\n"] {
         let (records, notes) = read_with_notes(format!("{title}{table}"), &Options::default()).unwrap();
         assert_eq!(records, read(table));
-        assert!(notes[0].contains("line 1 is passed over as a title: \"Trades\""), "{notes:?}");
+        assert!(notes[0].contains("line 1 is skipped as a title: \"Trades\""), "{notes:?}");
     }
-    assert!(refused(&format!("Trades\n{table}")).contains("line 1: this cell stands alone"));
+    assert!(refused(&format!("Trades\n{table}")).contains("line 1: this is a single cell"));
     let names = "Name\nMüller, Hans\nMeier, Anna\n";
-    assert!(refused(names).ends_with("if it names the only column, say --separator ';'"));
+    assert!(refused(names).ends_with("if it names the only column, use --separator ';'"));
     let options = Options { separator: Some(b';'), ..Options::default() };
     assert_eq!(read_with_notes(names, &options).unwrap().0[0], json!({"Name": "Müller, Hans"}));
     let two = ["Total,,150\nAverage,,75\n", "Source: the exchange,,\nTimes are CET,,\n"];
@@ -268,7 +268,7 @@ fn columns_can_be_named_in_place_of_a_heading() {
         );
         assert_eq!(named(&headed, "day,no,kg", Some((2, None))), Ok((records.clone(), Vec::new())));
     }
-    assert!(named("a,b\nc,d\n", "x,y", None).unwrap().1[0].ends_with("if it is a heading, say --rows 2-"));
+    assert!(named("a,b\nc,d\n", "x,y", None).unwrap().1[0].ends_with("if it is a heading, use --rows 2-"));
 
     // As brokers export them. The refusal has the flags that read the file.
     let broker = "\"Price, net\",,Cur.,Cur.,\n5,EUR,BTC,ETH,\n";
@@ -311,20 +311,20 @@ fn table_without_a_heading_is_refused() {
     }
     assert!(refused("2.3.26;A;1\n3.3.26;B;2\n4.3.26;C;3\nSumme;;6\n").contains("add a heading"));
     let (_, notes) = read_with_notes("A-17,Hamburg\nB-180,Kiel\n", &Options::default()).unwrap();
-    assert!(notes[0].contains("\"A-17\" as a name; is the heading missing?"), "{notes:?}");
+    assert!(notes[0].contains("\"A-17\" as a name; if the heading is missing"), "{notes:?}");
     assert_eq!(read("t,31.01.2026,95%,Q1\nA,5.5,7,8\n").len(), 1);
     assert!(refused("2026-03-02,DEKA,39.1\n2026-03-03,DEKA,39.2\n").contains("add a heading"));
     assert!(refused("1,2\n3,4\n").contains("add a heading"));
-    assert!(refused("Alice,Berlin,30\nBob,Paris,41\n").contains("\"30\" stands where"));
+    assert!(refused("Alice,Berlin,30\nBob,Paris,41\n").contains("\"30\" appears where"));
     assert!(refused("2026-01-02,Rent,-500.50\n").contains("add a heading"));
     assert!(read_with_notes("country,2024\nDE,1\n", &Options::default()).is_ok());
     // Years can be names, and so can dates above amounts.
     let (records, notes) = read_with_notes("country,2023,2024\nDE,1,2\n", &Options::default()).unwrap();
     assert_eq!(records, [json!({"country": "DE", "2023": 1, "2024": 2})]);
-    assert!(notes[0].contains("is the heading missing?"), "{notes:?}");
+    assert!(notes[0].contains("if the heading is missing"), "{notes:?}");
     assert_eq!(read("t,2026-01-31\nA,5.5\n")[0], json!({"t": "A", "2026-01-31": 5.5}));
     let (_, notes) = read_with_notes("DEKA,buy\nVOD,sell\nBMW,buy\n", &Options::default()).unwrap();
-    assert!(notes[0].contains("\"buy\" as a name; is the heading missing?"), "{notes:?}");
+    assert!(notes[0].contains("\"buy\" as a name; if the heading is missing"), "{notes:?}");
 }
 
 #[test]
@@ -335,7 +335,7 @@ fn malformed_table_is_refused_with_the_line() {
     ] {
         assert_eq!(refused(text), said);
     }
-    assert!(refused("a,b,\n1,2,x\n").starts_with("f.csv: line 2: \"x\" stands in a column without a name. "));
+    assert!(refused("a,b,\n1,2,x\n").starts_with("f.csv: line 2: \"x\" is in a column without a name. "));
     assert!(
         refused("a,b,a\n1,2,3\n").starts_with("f.csv: line 1: two columns have the name \"a\", so one would be lost. ")
     );

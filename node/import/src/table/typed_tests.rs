@@ -43,7 +43,7 @@ fn headings_match_fields_by_name_or_title() {
     assert!(said.contains(r#""KG" and "Kg" are both for the field "kg""#) && said.contains("--map 'Kg='"), "{said}");
 
     let two = of_type(json!({"name": {}, "label": {"title": "Name"}}));
-    assert!(read("NAME,b\nx,y\n", &two).unwrap_err().contains(r#""NAME" fits the fields "label" and "name""#));
+    assert!(read("NAME,b\nx,y\n", &two).unwrap_err().contains(r#""NAME" matches the fields "label" and "name""#));
     assert_eq!(read("NAME,name\nx,y\n", &two), Ok(json!([{"label": "x", "name": "y"}])));
     assert_eq!(read("NAME,b\nx,y\n", &mapped(&two, &[("name", "label"), ("b", "")])), Ok(json!([{"label": "x"}])));
 }
@@ -75,10 +75,10 @@ fn dates_are_read_if_their_column_allows_one_reading() {
     assert_eq!(dates(&["2/2/2024", ""], None), Ok(json!(["2024-02-02", null])));
     assert_eq!(dates(&["1/2/2024", "1/2/69"], Some(DateOrder::Mdy)), Ok(json!(["2024-01-02", "1969-01-02"])));
     for (cells, said) in [
-        (["2/2/2024", "1/2/2024"], r#"line 3: "1/2/2024" in column "f" can be read in two ways; say --dates dmy"#),
+        (["2/2/2024", "1/2/2024"], r#"line 3: "1/2/2024" in column "f" can be read in two ways; use --dates dmy"#),
         (["31.01.2024", "1/2/2024"], "two ways"),
-        (["31/1/2024", "1/31/2024"], r#"has the day first, but "1/31/2024" in line 3 the month"#),
-        (["31.01.24", "2024-01-31"], "a year of two digits; say --dates"),
+        (["31/1/2024", "1/31/2024"], r#"has the day first, but "1/31/2024" in line 3 has the month"#),
+        (["31.01.24", "2024-01-31"], "a two-digit year; use --dates"),
         (["2024-02-29", "2023-02-29"], r#"line 3: "2023-02-29" in column "f" is not a date"#),
         (["2024-01-31", "45322"], "is not a date"),
         (["2024-01-31", "2024-01-31 09:30"], "its time would be lost"),

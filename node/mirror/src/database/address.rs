@@ -96,10 +96,10 @@ impl Address {
     /// `url` is without its scheme.
     pub fn parse(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, String> {
         let mut all =
-            parameters(url).ok_or("this is no URL of PostgreSQL; write / ? @ in a password as %2F %3F %40")?;
+            parameters(url).ok_or("this is not a PostgreSQL URL; write / ? @ in a password as %2F %3F %40")?;
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
         if variable("PGSERVICE").is_some() {
-            return Err("PGSERVICE is set, and files of services are not read; unset it".into());
+            return Err("PGSERVICE is set, but service files are not supported; unset it".into());
         }
         for (key, name, harmless) in UNSUPPORTED {
             let (source, value) = all.remove(key).map_or_else(|| (name, variable(name)), |value| (key, Some(value)));

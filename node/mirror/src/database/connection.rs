@@ -70,7 +70,7 @@ impl From<Error> for Fault {
             let said = error.source().map_or_else(|| error.to_string(), |cause| format!("{error}: {cause}"));
             return match said {
                 _ if said.contains("password") => Self::Login(said),
-                _ if said.contains("TLS") => Self::Other(format!("{said}; look at sslmode and sslrootcert")),
+                _ if said.contains("TLS") => Self::Other(format!("{said}; check sslmode and sslrootcert")),
                 _ => Self::Away(said),
             };
         };
@@ -82,7 +82,7 @@ impl From<Error> for Fault {
             SqlState::INSUFFICIENT_PRIVILEGE => Self::Rights(said),
             SqlState::LOCK_NOT_AVAILABLE => Self::Locked(said),
             SqlState::INVALID_PASSWORD | SqlState::INVALID_AUTHORIZATION_SPECIFICATION => Self::Login(said),
-            SqlState::INVALID_CATALOG_NAME => Self::Other(format!("{said}; make it with createdb")),
+            SqlState::INVALID_CATALOG_NAME => Self::Other(format!("{said}; create it with createdb")),
             SqlState::UNIQUE_VIOLATION => Self::Edited(said),
             SqlState::UNDEFINED_TABLE | SqlState::UNDEFINED_COLUMN => Self::lost(&said),
             _ => Self::Other(said),

@@ -33,7 +33,7 @@ impl FromStr for Target {
 
     /// A URL of PostgreSQL, which the variables `PG…` complete, or the path of a file.
     fn from_str(text: &str) -> Result<Self, MirrorError> {
-        let refused = "give postgresql://USER@HOST/DATABASE, or the path of a file for SQLite";
+        let refused = "specify postgresql://USER@HOST/DATABASE, or the path of an SQLite file";
         match text.split_once("://") {
             Some(("postgres" | "postgresql", rest)) => {
                 let address = Address::parse(rest, |name| std::env::var(name).ok());

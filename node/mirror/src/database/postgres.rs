@@ -125,7 +125,7 @@ impl Postgres {
             [_, Some(encoding), _] if encoding != "UTF8" => Err(Fault::Unfit(format!(
                 "its encoding is {encoding}, which cannot hold every text; use createdb --encoding UTF8 --template template0"
             ))),
-            [_, _, None] => Err(Fault::Rights("no schema of its search_path is there".into())),
+            [_, _, None] => Err(Fault::Rights("no schema in its search_path exists".into())),
             _ => Ok(()),
         }
     }

@@ -125,7 +125,7 @@ fn of_file(error: io::Error) -> Fault {
     match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Fault::Full(error.to_string()),
         io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => Fault::ReadOnly(error.to_string()),
-        io::ErrorKind::NotFound => Fault::Unfit("its directory is not there; make that first".into()),
+        io::ErrorKind::NotFound => Fault::Unfit("its directory does not exist; create it first".into()),
         _ => Fault::Other(error.to_string()),
     }
 }
@@ -139,8 +139,8 @@ impl From<Error> for Fault {
             Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied | ErrorCode::CannotOpen) => Self::ReadOnly(said),
             Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => Self::Locked(said),
             Some(ErrorCode::ConstraintViolation) => Self::Edited(said),
-            Some(ErrorCode::NotADatabase) => Self::Unfit("it is no database of SQLite; name another file".into()),
-            Some(ErrorCode::DatabaseCorrupt) => Self::Unfit(format!("{said}; remove the file, and it is made anew")),
+            Some(ErrorCode::NotADatabase) => Self::Unfit("it is not an SQLite database; use another file".into()),
+            Some(ErrorCode::DatabaseCorrupt) => Self::Unfit(format!("{said}; remove the file to rebuild it")),
             _ if said.starts_with("no such ") || said.contains(" has no column ") => Self::lost(&said),
             _ => Self::Other(said),
         }

@@ -98,7 +98,9 @@ async fn version(database: &Database) -> Result<usize, MirrorError> {
     match database.value::<usize>("select layout from ledger_mirror").await? {
         Some(found) if found > STEPS.len() => Err(database.fault(Fault::Newer(found))),
         Some(found @ 1..) => Ok(found),
-        _ => Err(database.fault(Fault::Unfit("ledger_mirror has lost its row; put it back, or begin anew".into()))),
+        _ => {
+            Err(database.fault(Fault::Unfit("ledger_mirror has lost its row; restore it, or start a new copy".into())))
+        }
     }
 }
 

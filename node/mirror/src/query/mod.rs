@@ -140,7 +140,7 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
     let quoted = said.split('"').nth(1);
     let writes = matches!(error, Error::InvalidQuery) || said == "not authorized" || said.starts_with("cannot modify");
     MirrorError::Query(match error {
-        _ if writes => "it can only read: begin with `select` or `with`".into(),
+        _ if writes => "queries are read-only: begin with `select` or `with`".into(),
         Error::MultipleStatement => "give one statement at a time".into(),
         _ if said.starts_with("no such table") && said.contains("_private") => {
             format!("{said}; private records need --private")

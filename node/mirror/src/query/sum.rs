@@ -47,7 +47,7 @@ impl Total {
             _ => value.as_str().ok().filter(is_plain).and_then(|text| text.parse().ok()),
         };
         let number =
-            number.ok_or_else(|| Error::UserFunctionError("a value of a sum or an average is no number".into()))?;
+            number.ok_or_else(|| Error::UserFunctionError("a value in a sum or an average is not a number".into()))?;
         self.sum += if sign < 0 { -number } else { number };
         self.count += sign;
         Ok(())

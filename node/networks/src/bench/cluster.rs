@@ -145,7 +145,7 @@ fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Res
         return Ok(());
     }
     let said = String::from_utf8_lossy(&ended.stderr);
-    let reason = if said.is_empty() { "it is no program of minidlt; give --program one" } else { said.trim() };
+    let reason = if said.is_empty() { "it is not a minidlt executable; check --program" } else { said.trim() };
     Err(failed(io::Error::other(reason)))
 }
 

@@ -19,15 +19,15 @@ pub enum BenchError {
     Init(#[from] LayoutError),
     #[error(transparent)]
     Start(#[from] StartError),
-    #[error("{node} ended by itself ({status}); the end of its log:\n{log}")]
+    #[error("{node} exited unexpectedly ({status}); the end of its log:\n{log}")]
     Ended { node: String, status: String, log: String },
     #[error("{node} was not ready within {seconds} s ({answer}); the end of its log:\n{log}")]
     NotReady { node: String, seconds: u64, answer: String, log: String },
-    #[error("no row of {wanted} free ports was found from {from} on")]
+    #[error("no range of {wanted} free ports was found starting at {from}")]
     NoPorts { wanted: usize, from: u16 },
     #[error("a transaction of the load would not be accepted: {0}; try fewer --records-per-transaction")]
     Transaction(Refusal),
-    #[error("a transaction of the load is signed by nobody, or by who may use no node")]
+    #[error("a transaction of the load has no signer, or its signer has no gateway")]
     Unsigned,
     #[error("the load cannot be prepared: {what}: {reason}")]
     Preparing { what: String, reason: String },
@@ -43,5 +43,5 @@ pub enum BenchError {
 
 /// Says in the message what happened to a throwaway cluster.
 fn ending(throwaway: bool) -> &'static str {
-    if throwaway { "; the cluster was ended and its files removed" } else { "" }
+    if throwaway { "; the cluster was stopped and its files removed" } else { "" }
 }

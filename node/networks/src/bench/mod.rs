@@ -151,7 +151,7 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         measured.reads = series.read(&mut users, &session.nodes, &measured.sent, *records).await?;
     }
     if let Some(complaint) = &measured.complaint {
-        notices.note(format_args!("not all were taken: {complaint}"));
+        notices.note(format_args!("not all were accepted: {complaint}"));
     }
     if measured.ran_out {
         let sent = measured.sent.len();

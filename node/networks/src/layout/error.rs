@@ -15,21 +15,21 @@ use crate::interrupt::Signal;
 
 #[derive(Debug, Error)]
 pub enum LayoutError {
-    #[error("{} is there already and not empty; choose another directory or remove it", .0.display())]
+    #[error("{} already exists and is not empty; choose another directory or remove it", .0.display())]
     Exists(PathBuf),
     #[error(
-        "{} names no directory of its own; give a name below it, such as {}",
+        "{} does not end in a directory name; use a subdirectory, such as {}",
         .0.display(), .0.join("network").display()
     )]
     NoName(PathBuf),
     #[error(
-        "{} is a link or a mount point, which cannot be replaced; give a name below it, such as {}",
+        "{} is a link or a mount point, which cannot be replaced; use a subdirectory, such as {}",
         .0.display(), .0.join("network").display()
     )]
     NotReplaceable(PathBuf),
     #[error("{} is left from an init that was killed, and holds private keys; remove it", .0.display())]
     Leftover(PathBuf),
-    #[error("interrupted by {0}: nothing was laid out, and what was written is removed")]
+    #[error("interrupted by {0}: nothing was created, and partial files were removed")]
     Stopped(Signal),
     #[error("{} cannot be written: {error}", path.display())]
     Io { path: PathBuf, error: io::Error },
@@ -37,25 +37,30 @@ pub enum LayoutError {
     Openssl(#[from] openssl::error::ErrorStack),
     #[error("cannot be written as YAML: {0}")]
     Yaml(#[from] yaml_serde::Error),
-    #[error("this network cannot be: {0}")]
+    #[error("invalid network: {0}")]
     Genesis(#[from] GenesisError),
-    #[error("this network cannot be: {0}")]
+    #[error("invalid network: {0}")]
     Ca(#[from] BadCa),
-    #[error("{} is there already and came of other files; where no node has begun by it, remove genesis.yaml and ca.crt, and run this again", .0.display())]
+    #[error("{} already exists and was created from other files; if no node has started with it, remove genesis.yaml and \
+         ca.crt, and run this again", .0.display())]
     OtherBeginning(PathBuf),
     #[error(
-        "version {rules} of the rules does not know keys of {kind}; give --rules {} or later, or make keys of another kind",
+        "version {rules} of the rules does not support {kind} keys; use --rules {} or later, or another kind of key",
         kind.since()
     )]
     OldRules { rules: RulesVersion, kind: KeyKind },
-    #[error("{0} is no organisation of the network file")]
+    #[error("{0} is not an organisation in the network file")]
     NoOrganisation(Name),
-    #[error("one file an organisation is needed, and that of {0} is missing or given twice")]
+    #[error("one file per organisation is needed, and that of {0} is missing or given twice")]
     Founder(Name),
-    #[error("{0} is in the network file, and its key is not in its organisation's; was it made from the same file?")]
+    #[error(
+        "{0} is in the network file, but its key is not in its organisation's file; was that created from the same \
+         network file?"
+    )]
     NoKey(Identity),
     #[error(
-        "the file of {0} was made more than {seconds} s from now; set the clock that is wrong, there or here",
+        "the timestamp in the file of {0} differs from this clock by more than {seconds} s; correct whichever clock \
+         is wrong",
         seconds = CLOCK_WINDOW_MILLIS / 1000
     )]
     Ahead(Name),

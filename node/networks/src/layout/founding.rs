@@ -37,7 +37,7 @@ pub fn lay_out_own(network: &Network, organisation: &Name, dir: &Path, stop: &St
         nodes: nodes.zip(keys.nodes).collect(),
         users: users.zip(keys.users).collect(),
     };
-    let head = "# For those with whom the network is founded: nothing in here is secret.\n";
+    let head = "# Share this file with the other founders. It contains no secrets.\n";
     let text = [head, &yaml_serde::to_string(&founder)?].concat();
     staging.public(&format!("{organisation}.yaml"), text.as_bytes())?;
     staging.publish()

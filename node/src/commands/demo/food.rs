@@ -110,7 +110,7 @@ pub async fn load(site: &Site) -> Result<(), Failure> {
         };
         let survey = rows.survey(&mut ()).await?;
         if survey.objections.count > 0 {
-            say::note(format_args!("{sheet} differs from the ledger by now, and is not loaded again"));
+            say::note(format_args!("{sheet} now differs from the ledger, and is not loaded again"));
             continue;
         }
         let (mut load, signer) = (Load::new(&rows, survey), Signer::new(&own.user, LIFETIME_MILLIS)?);

@@ -124,7 +124,7 @@ enum Example {
 }
 
 #[derive(Debug, Error)]
-#[error("stop takes --dir alone; see minidlt demo --help")]
+#[error("stop accepts only --dir; see minidlt demo --help")]
 struct StopAlone;
 
 const DEFAULT_NODES: usize = 4;
@@ -265,8 +265,9 @@ impl Demo {
         }
         if let Some(failure) = &shortfall {
             let code = failure.code();
-            let what = if self.run_by.is_some() { "not all records were committed" } else { "not all of it was done" };
-            note(format_args!("{what} (exit code {code}); the nodes run on"));
+            let what =
+                if self.run_by.is_some() { "not all records were committed" } else { "not all steps were completed" };
+            note(format_args!("{what} (exit code {code}); the nodes are still running"));
         }
         writeln!(say::out(), "running; Ctrl-C stops all nodes")?;
         Err(match interrupts.unless_told(cluster.watch()).await {

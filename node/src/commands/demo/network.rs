@@ -58,7 +58,9 @@ pub fn read(site: &Site, wish: &Wish) -> Result<Vec<Place>, DemoError> {
         && asked != first.api.port()
     {
         let own = first.api.port();
-        note(format_args!("the network in {site} keeps its own ports, from {own} on; --base-port is for a new one"));
+        note(format_args!(
+            "the network in {site} keeps its own ports, starting at {own}; --base-port applies only to a new network"
+        ));
     }
     Ok(places)
 }
@@ -155,7 +157,7 @@ mod tests {
         assert_eq!(ports, [3401, 3411, 3421], "it keeps its own");
 
         let wish = Wish { consensus: Some(ConsensusMode::FullConsent), ..Wish::default() };
-        assert!(read(&site, &wish).unwrap_err().to_string().contains(" with another consensus; give another --dir "));
+        assert!(read(&site, &wish).unwrap_err().to_string().contains(" with another consensus; use another --dir "));
         fs::remove_dir_all(site.directory.join("node1")).unwrap();
         let said = read(&site, &Wish::default()).unwrap_err().to_string();
         assert!(said.starts_with(&format!("{site} has 2 of the 3 nodes of its network; ")), "{said}");

@@ -35,7 +35,7 @@ impl Site {
     pub fn stop(&self) {
         self.end(&Process::all(&self.directory));
         for (id, name) in process::started_by_hand(&self.directory) {
-            note(format_args!("{name} runs on, because it was started by hand; to stop it: kill {id}"));
+            note(format_args!("{name} is still running, because it was started manually; to stop it: kill {id}"));
         }
     }
 

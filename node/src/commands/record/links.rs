@@ -23,7 +23,7 @@ pub struct Links {
     #[arg(long, default_value = "both", value_parser = PossibleValuesParser::new([
         PossibleValue::new("out").help("Records that it refers to"),
         PossibleValue::new("in").help("Records that refer to it"),
-        PossibleValue::new("both").help("First the one, then the other"),
+        PossibleValue::new("both").help("Both directions, outgoing first"),
     ]).try_map(|name| serde_json::from_value::<Directions>(name.into())))]
     direction: Directions,
     /// Follow at most this many references in a row [default: no limit]

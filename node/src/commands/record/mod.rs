@@ -79,7 +79,7 @@ pub(super) fn key(text: &str) -> Result<String, String> {
 fn warn_of_other_owners(Record { record_type, name, key, other_owners, .. }: &Record) {
     if !other_owners.is_empty() {
         let others = other_owners.iter().map(|owner| format!("{key}@{owner}")).collect::<Vec<_>>().join(", ");
-        say::warn(format_args!("this is only about {record_type} {name}; the same key has {others}"));
+        say::warn(format_args!("this applies only to {record_type} {name}; the same key is used by {others}"));
     }
 }
 

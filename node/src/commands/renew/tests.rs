@@ -174,7 +174,7 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
         Renew { path: node.clone(), ca: None, days: LEAF_DAYS, csr: csr.cloned(), issued: issued.cloned() }.run()
     };
     let said = run(None, Some(&issued)).unwrap_err().to_string();
-    assert!(said.contains("write one with --csr"), "{said}");
+    assert!(said.contains("create one with --csr"), "{said}");
     run(Some(&request), None).unwrap_or_else(|failure| panic!("{failure}"));
     run(Some(&dir.join("nowhere/node0.csr")), None).expect_err("the request before it still counts");
     let (before, old) = (kept(&node, &dir), ["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap()));

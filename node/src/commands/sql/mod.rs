@@ -100,7 +100,7 @@ impl SqlCommand {
                 Err(MirrorError::Database { fault: Fault::Occupied, .. }) if began.elapsed() < PATIENCE => {
                     if !std::mem::replace(&mut has_told, true) {
                         say::note(format_args!(
-                            "waiting for another command that writes to {}; --offline does not",
+                            "waiting for another command that writes to {}; use --offline to skip the wait",
                             path.display()
                         ));
                     }
@@ -108,7 +108,7 @@ impl SqlCommand {
                 Err(MirrorError::OtherChain(_))
                     if self.copy.is_none() && mirror.coverage().height > Height::GENESIS =>
                 {
-                    progress.note("the chain was replaced, so the copy is made anew");
+                    progress.note("the chain was replaced, so the copy is being rebuilt");
                     mirror.redo_from(Height::GENESIS);
                 }
                 Err(error) => {
@@ -131,7 +131,7 @@ impl SqlCommand {
 fn read_query() -> Result<String, ClientError> {
     let unreadable = |reason| ClientError::Unreadable { path: "standard input".into(), reason };
     match io::read_to_string(io::Read::take(io::stdin(), MAX_QUERY_BYTES + 1)).map_err(unreadable)? {
-        query if query.len() as u64 > MAX_QUERY_BYTES => Err(ClientError::Usage("a query has at most 1 MiB".into())),
+        query if query.len() as u64 > MAX_QUERY_BYTES => Err(ClientError::Usage("a query is limited to 1 MiB".into())),
         query => Ok(query.trim_start_matches('\u{feff}').into()),
     }
 }

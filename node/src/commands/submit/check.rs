@@ -42,7 +42,7 @@ impl Submit {
             Input::File(opened) => opened,
             Input::Stream(_) if self.check => {
                 return Err(ClientError::Usage(
-                    "--check looks at a file; JSON lines from a pipe are signed as they come".into(),
+                    "--check requires a file; JSON lines from a pipe are signed as they arrive".into(),
                 )
                 .into());
             }
@@ -106,7 +106,7 @@ impl Submit {
                 }
                 Ok(Some((found, _))) => {
                     if !found.standing.is_active() {
-                        say::warn(format_args!("record type {name} is {}: no record of it is taken", found.standing));
+                        say::warn(format_args!("record type {name} is {}: its records are refused", found.standing));
                     }
                     Ok(Some(found))
                 }
@@ -117,7 +117,7 @@ impl Submit {
         match found {
             Err(error) if self.out.is_some() => {
                 say::warn(format_args!(
-                    "the records are not held against type {name}, which could not be asked for: {error}"
+                    "the records were not validated against type {name}, which could not be fetched: {error}"
                 ));
                 Ok(None)
             }

@@ -135,10 +135,10 @@ pub enum Per {
 /// Without a unit, somebody who means days would lose his records after seconds.
 fn keep_for(text: &str) -> Result<Duration, String> {
     if text.ends_with(|last: char| last.is_ascii_digit()) {
-        return Err(format!("{text} of what? Say {text}d for days, or {text}h for hours"));
+        return Err(format!("{text} needs a unit: {text}d for days, or {text}h for hours"));
     }
     let time = parse_duration(text)?;
-    if time.is_zero() { Err("expected more than nothing".into()) } else { Ok(time) }
+    if time.is_zero() { Err("expected more than 0".into()) } else { Ok(time) }
 }
 
 impl Submit {
@@ -232,7 +232,10 @@ impl Submit {
             return Ok(None);
         }
         let path = self.openings();
-        say::note(format_args!("salts and values behind the hashes go to {}; keep it safe and secret", path.display()));
+        say::note(format_args!(
+            "the salts and values of hashed fields are saved in {}; keep it safe and secret",
+            path.display()
+        ));
         Hider::new(self.hash.concat(), &path).map(Some)
     }
 }

@@ -119,7 +119,7 @@ impl Submit {
             return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
         }
         if counts == Counts::default() {
-            say::warn(format_args!("{}: there is no record in it", file.name()));
+            say::warn(format_args!("{}: the file contains no records", file.name()));
         }
         let mut load = Load::new(&sheet, survey);
         if let Some(holders) = holders.filter(|_| load.left() > 0 && (asks_others || people.is_none())) {

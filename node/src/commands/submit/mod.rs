@@ -45,7 +45,7 @@ use crate::{
 };
 
 #[derive(Debug, Error)]
-#[error("--receipts {}: this directory cannot be made: {reason}", path.display())]
+#[error("--receipts {}: this directory cannot be created: {reason}", path.display())]
 struct NoDirectory {
     path: PathBuf,
     reason: io::Error,
@@ -214,7 +214,7 @@ async fn one_transaction(source: Source, network: &Hash, flag: &str) -> Result<(
     let first = signed.recv().await.transpose()?;
     let first = first.ok_or_else(|| ClientError::Usage("there is no record".into()))?;
     if signed.recv().await.transpose()?.is_some() {
-        let what = format!("{flag} takes what one transaction holds; see --records-per-transaction");
+        let what = format!("{flag} requires all records to fit in one transaction; see --records-per-transaction");
         return Err(ClientError::Usage(what).into());
     }
     Ok((first.records, Draft::of(first.bytes, network).map_err(Failure::usage)?))

@@ -46,26 +46,24 @@ pub enum ClientError {
     Refused { url: String, problem: Box<Problem>, retry_after: Option<Duration> },
     #[error("{url} answered in a way this version does not understand: {what}")]
     Unexpected { url: String, what: String },
-    #[error("{url} gave a receipt of {id} that proves nothing: {reason}; it is not kept; give another --node")]
+    #[error("{url} returned an invalid receipt for {id}: {reason}; it was discarded; try another --node")]
     BadReceipt { url: String, id: Hash, reason: Box<ReceiptError> },
-    #[error("{url} gave a state proof of {key} that proves nothing: {reason}; it is not kept; give another --node")]
+    #[error("{url} returned an invalid state proof for {key}: {reason}; it was discarded; try another --node")]
     BadStateProof { url: String, key: String, reason: Box<StateProofError> },
-    #[error("{url} gave a proof of {record} that proves nothing: {reason}; it is not kept; give another --node")]
+    #[error("{url} returned an invalid proof for {record}: {reason}; it was discarded; try another --node")]
     BadRecordProof { url: String, record: String, reason: Box<RecordProofError> },
-    #[error("{url} gave a statement that proves nothing: {reason}; it is not kept; give another --node")]
+    #[error("{url} returned an invalid statement: {reason}; it was discarded; try another --node")]
     BadStatement { url: String, reason: Box<StatementError> },
-    #[error("{record} has revision {found}, and not {named}; look at it again; nothing was signed")]
+    #[error("{record} has revision {found}, not {named}; review it again; nothing was signed")]
     OtherRevision { record: String, named: u64, found: u64 },
-    #[error("the record cannot be changed so: {0}")]
+    #[error("the record cannot be changed in this way: {0}")]
     Edit(String),
-    #[error("{url} gave an introduction that proves nothing: {reason}; it is not kept; give another --node")]
+    #[error("{url} returned an invalid membership proof: {reason}; it was discarded; try another --node")]
     BadIntroduction { url: String, reason: Box<MembershipProofError> },
     #[error("no transaction {id} on this ledger; is it the right --node and id? ({refusal})")]
     NoTransaction { id: Hash, refusal: Box<ClientError> },
     /// A node may have taken the transaction, and none says what became of it.
-    #[error(
-        "{error}; transaction {id} may be committed all the same: see with minidlt receipt {id} before you repeat this"
-    )]
+    #[error("{error}; transaction {id} may still be committed: check with minidlt receipt {id} before you repeat this")]
     Undecided { error: Box<ClientError>, id: Hash },
     /// It was rejected, or it expired.
     #[error("transaction {id} is not committed: {reason}")]
@@ -84,21 +82,21 @@ pub enum ClientError {
     #[error("{}: {reason}", path.display())]
     Draft { path: PathBuf, reason: Box<DraftError> },
     #[error(
-        "this machine's clock is {seconds} s ahead of the node's ({url}), which takes nothing signed by it: set the clock \
-         right; nothing was signed"
+        "this machine's clock is {seconds} s ahead of the node's ({url}), which would refuse the transaction: correct \
+         the clock; nothing was signed"
     )]
     Clock { url: String, seconds: i64 },
-    #[error("{url} belongs to network {theirs}, the user's directory to {ours}; give another --node or --as")]
+    #[error("{url} belongs to network {theirs}, the user's directory to {ours}; use another --node or --as")]
     OtherNetwork { url: String, theirs: String, ours: String },
     #[error(
-        "{url} says that the network was recovered after block {height}, and the user's genesis file is from before: \
-         replace it by the members' successor"
+        "{url} says that the network was recovered after block {height}, and the user's genesis file is outdated: \
+         replace it with the recovery genesis"
     )]
     OutdatedGenesis { url: String, height: Height },
-    #[error("{url} still has the genesis file from before the network's recovery; give another --node")]
+    #[error("{url} still has the genesis file from before the network's recovery; try another --node")]
     OutdatedNode { url: String },
     /// A stream cannot go on.
-    #[error("{url}: {why}; what was read before may not be on the ledger any more: build the copy anew, from block 1")]
+    #[error("{url}: {why}; data read earlier may no longer be on the ledger: rebuild the copy from block 1")]
     ChainReplaced { url: String, why: String },
     #[error("none of {tried} nodes answers; the last: {last}")]
     NoneAnswers { tried: usize, last: Box<ClientError> },
@@ -124,7 +122,7 @@ impl ClientError {
 
     #[doc(hidden)]
     pub fn no_node() -> Self {
-        Self::Usage("no node to talk to; give one with --node https://HOST:PORT".into())
+        Self::Usage("no node is configured; specify one with --node https://HOST:PORT".into())
     }
 
     /// The error for `tried` nodes of which none answered. `last` is the error of the last one.
@@ -197,7 +195,7 @@ impl fmt::Display for Remedy {
                 "check the address and --as; if its organisation joined later or changed its CA, trust that as \
                  `ca` in your user.yaml, or with --ca"
             }
-            Self::Report => "somebody answers at this address who should not: tell the node's operator",
+            Self::Report => "an unexpected server answers at this address: tell the node's operator",
             Self::OtherNode => "name a node of a holder with --node",
         })
     }
@@ -210,9 +208,9 @@ pub enum HidingError {
     Fields(String),
     #[error("{place} has no field {field:?} to hide; it was not sent. Check --hash")]
     NoField { place: Place, field: String },
-    #[error("{}: the openings cannot be kept: {reason}. Nothing is sent without them", path.display())]
+    #[error("{}: the salts and values cannot be saved: {reason}. Nothing is sent without them", path.display())]
     Openings { path: PathBuf, reason: io::Error },
-    #[error("no randomness for a salt: {0}")]
+    #[error("cannot generate a random salt: {0}")]
     Random(#[from] ErrorStack),
 }
 

@@ -45,7 +45,9 @@ pub fn read_module(path: &Path) -> Result<ModuleBytes, ClientError> {
         other => other,
     })?;
     if !bytes.starts_with(MAGIC) {
-        return Err(content("no WebAssembly; build the contract with --target wasm32-unknown-unknown".into()));
+        return Err(content(
+            "not a WebAssembly module; build the contract with --target wasm32-unknown-unknown".into(),
+        ));
     }
     contract::accept(&bytes).map_err(|error| content(error.to_string()))?;
     Ok(bytes.into())

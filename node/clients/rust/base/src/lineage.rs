@@ -45,7 +45,7 @@ impl StreamNetwork {
                 return replaced(format!("the network was recovered after block {height}, without the later ones"));
             }
             Err(outdated @ ClientError::OutdatedGenesis { .. }) => {
-                node.notices.warn(format_args!("{outdated}; this stream goes on"));
+                node.notices.warn(format_args!("{outdated}; this stream continues"));
                 let former = status.recoveries.iter().map(|recovery| recovery.before);
                 self.networks = former.chain([status.network.id]).collect();
             }

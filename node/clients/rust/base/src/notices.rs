@@ -26,7 +26,7 @@ impl Display for Notice {
             Self::Note(text) | Self::Warning(text) => f.write_str(text),
             Self::Wait(what) => write!(f, "waiting for {what}"),
             Self::Isolation(url) => {
-                write!(f, "{url} is connected with no other node, so it may not know the last blocks")
+                write!(f, "{url} is not connected to any other node, so it may not have the latest blocks")
             }
         }
     }

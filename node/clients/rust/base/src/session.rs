@@ -74,7 +74,7 @@ impl Session {
     pub async fn into_node(mut self) -> Result<NodeClient, ClientError> {
         let (node, status) = self.first_alive().await?;
         if let Some(lack) = lag(&node, &status) {
-            self.notices.warn(format_args!("{lack}; --node asks another one"));
+            self.notices.warn(format_args!("{lack}; use --node to try another one"));
         }
         // The others come first: they are asked when this node has failed.
         self.nodes.sort_by_key(|other| other.url() == node.url());
@@ -169,8 +169,9 @@ impl Session {
             failed => failed.map(|error| format!("; {error}")).unwrap_or_default(),
         };
         Err(ClientError::Usage(format!(
-            "only nodes of {of} may have this private record, and none of the nodes that were asked has a certificate from \
-             such an organisation's own CA, as the genesis or a proof of the ledger has it; name another with --node{because}"
+            "only nodes of {of} may have this private record, and none of the nodes tried has a certificate from such \
+             an organisation's own CA, according to the genesis or a ledger proof; specify another with \
+             --node{because}"
         )))
     }
 
@@ -207,13 +208,15 @@ impl Session {
         if seconds > CLOCK_WINDOW_S {
             let late = seconds - CLOCK_WINDOW_S;
             self.notices.warn(format_args!(
-                "this machine's clock is {seconds} s ahead of the node's ({url}), which takes what is signed {late} s later"
+                "this machine's clock is {seconds} s ahead of the node's ({url}), which will accept transactions only \
+                 {late} s after signing"
             ));
         }
         if seconds < -CLOCK_WINDOW_S {
             let behind = -seconds;
             self.notices.warn(format_args!(
-                "this machine's clock is {behind} s behind the node's ({url}): what is signed expires so much earlier"
+                "this machine's clock is {behind} s behind the node's ({url}): transactions will expire that much \
+                 earlier"
             ));
         }
         Ok((node, status))

@@ -158,7 +158,7 @@ impl Signer {
         let item = codec::encode(&WithContent { transaction: prepared.bytes, content });
         if item.len() > MAX_BULK_TRANSACTION_BYTES {
             let size = item.len();
-            return Err(refused(&format_args!("it has {size} bytes, of {MAX_BULK_TRANSACTION_BYTES} at most")));
+            return Err(refused(&format_args!("it has {size} bytes, and the limit is {MAX_BULK_TRANSACTION_BYTES}")));
         }
         Ok(Envelope { bytes: item.into(), ..prepared })
     }

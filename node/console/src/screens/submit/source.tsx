@@ -52,7 +52,7 @@ export function DropZone({ batch, hint }: DropZoneProps) {
 }
 
 /** That a heading is the title of its field surprises nobody. */
-const isExpected = (note: string) => note.endsWith("--map HEADING=FIELD says otherwise");
+const isExpected = (note: string) => note.endsWith("--map HEADING=FIELD to override this");
 
 /** Says how the file was read, or why it was not, and lets the person decide what it does not show clearly. */
 export function ReadingNotes({ batch }: { readonly batch: Batch }) {

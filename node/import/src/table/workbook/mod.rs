@@ -47,7 +47,7 @@ pub fn open(source: impl Read, book: Book, named: Option<&str>, file: &str) -> R
     let mut bytes = Vec::new();
     source.take(MAX_BOOK_BYTES + 1).read_to_end(&mut bytes).map_err(|reason| RecordError::io(file, reason))?;
     let sheet = if bytes.len() as u64 > MAX_BOOK_BYTES {
-        Err(Refusal::Unclear(format!("a workbook may have {} MiB; save the sheet as CSV", MAX_BOOK_BYTES >> 20)))
+        Err(Refusal::Unclear(format!("a workbook is limited to {} MiB; save the sheet as CSV", MAX_BOOK_BYTES >> 20)))
     } else {
         archive::checked(bytes).and_then(|bytes| match book {
             Book::Xlsx => xlsx(&bytes, named, file),
@@ -114,7 +114,7 @@ where
     let is_visible = |sheet: &calamine::Sheet| sheet.visible == SheetVisible::Visible;
     let unclear = |why: &str| {
         let names = sheets.iter().map(|sheet| sheet.name.clone() + if is_visible(sheet) { "" } else { " (hidden)" });
-        Err(Refusal::Unclear(format!("{why}say --sheet NAME, of: {}", names.collect::<Vec<_>>().join(", "))))
+        Err(Refusal::Unclear(format!("{why}use --sheet NAME, of: {}", names.collect::<Vec<_>>().join(", "))))
     };
     let is_wanted = |sheet: &&calamine::Sheet| named.map_or(is_visible(sheet), |named| named == sheet.name);
     if sheets.is_empty() {

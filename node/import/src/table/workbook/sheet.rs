@@ -116,7 +116,7 @@ impl Sheet {
         let lacks_result = *data == Data::Empty
             || (self.markup.is_uncomputed && is_placeholder(data) && !self.computed.contains(&at.1));
         if lacks_result && self.formulas.contains(&at) {
-            return Err(format!("a formula has no result that was computed; {}", Note::RECALCULATE));
+            return Err(format!("a formula has no computed result; {}", Note::RECALCULATE));
         }
         Ok(match data {
             Data::Empty => Cell::Text(String::new()),
@@ -127,7 +127,7 @@ impl Sheet {
             Data::Bool(is) => Cell::Bool(*is),
             Data::DateTimeIso(text) => self.with_midnight(time::written_date(text)?, at, self.formats.shown(at, 1.0)),
             Data::DurationIso(text) => Cell::Text(time::written_duration(text).unwrap_or_else(|| text.clone())),
-            Data::Error(error) => return Err(format!("a cell has the error {error}; mend it")),
+            Data::Error(error) => return Err(format!("a cell has the error {error}; fix it")),
         })
     }
 

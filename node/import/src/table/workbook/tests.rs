@@ -101,8 +101,11 @@ fn formula_that_nobody_computed_is_refused() {
         read(&xlsx(settings, "0", &rows.concat()), Book::Xlsx, None)
     };
     let on_load = r#"<calcPr fullCalcOnLoad="1"/>"#;
-    assert!(with(on_load, ["0", "0"]).unwrap_err().starts_with("f: line 2: a formula has no result that was computed"));
-    assert!(with("", ["4", ""]).unwrap_err().starts_with("f: line 3: a formula has no result"), "below all values");
+    assert!(with(on_load, ["0", "0"]).unwrap_err().starts_with("f: line 2: a formula has no computed result"));
+    assert!(
+        with("", ["4", ""]).unwrap_err().starts_with("f: line 3: a formula has no computed result"),
+        "below all values"
+    );
     // The program has computed them itself; or another one has converted the file, and kept its zeros.
     for (settings, results) in [(on_load, ["0", "4"]), ("", ["0", "0"])] {
         let (records, notes) = with(settings, results).unwrap();
@@ -155,7 +158,7 @@ fn workbook_cells_without_a_result_are_refused() {
             crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
         Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["sort"].clone()).collect::<Vec<_>>())
     };
-    assert!(read("formula").unwrap_err().contains("line 2: a formula has no result"));
+    assert!(read("formula").unwrap_err().contains("line 2: a formula has no computed result"));
     assert!(read("day").unwrap_err().contains("line 2: a date is 0"));
     assert_eq!(read("codes").unwrap(), ["04-00-04", "123-45-67"], "as displayed");
 }
@@ -169,7 +172,7 @@ fn rows_that_are_left_out_of_a_workbook_may_have_errors() {
             crate::look(&mut source, "f", Format::Workbook(Book::Xlsx), &options).map_err(|e| e.to_string())?;
         Ok::<_, String>(looked.records(source).map(|record| record.unwrap().value["qty"].clone()).collect::<Vec<_>>())
     };
-    assert!(read(None).unwrap_err().contains("line 4: a formula has no result"));
+    assert!(read(None).unwrap_err().contains("line 4: a formula has no computed result"));
     assert_eq!(read(Some((1, Some(3)))).unwrap(), [100, 50]);
 }
 

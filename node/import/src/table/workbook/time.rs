@@ -34,7 +34,7 @@ fn millis(days: f64) -> Option<i64> {
 
 /// A date, with its time if it is no whole day.
 pub fn date(days: f64, epoch: Epoch) -> Result<String, String> {
-    let outside = || format!("{days} has the format of a date, but is none; correct it, or give it another format");
+    let outside = || format!("{days} is formatted as a date, but is not a valid one; correct it, or change its format");
     let millis = millis(days).ok_or_else(outside)?;
     let day = match (epoch, millis.div_euclid(DAY_MILLIS)) {
         (Epoch::Of1904, day) => day + FIRST_OF_1904,

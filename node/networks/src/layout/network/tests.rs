@@ -365,9 +365,11 @@ fn founding_refuses_bad_files_of_founders() {
     let nameless = Founder { nodes: Default::default(), ..second.clone() };
     assert!(refused(&[first.clone(), nameless]).starts_with("node1@Org02 is in the network file"));
     let stranger = Founder { organisation: "Org03".parse().unwrap(), ..second.clone() };
-    assert!(refused(&[first.clone(), second.clone(), stranger]).starts_with("Org03 is no organisation"));
+    assert!(refused(&[first.clone(), second.clone(), stranger]).starts_with("Org03 is not an organisation"));
     let ahead = Founder { created: now().plus_millis(60_000), ..second.clone() };
-    assert!(refused(&[first.clone(), ahead]).starts_with("the file of Org02 was made more than 30 s from now"));
+    assert!(
+        refused(&[first.clone(), ahead]).starts_with("the file of Org02 differs from this clock by more than 30 s")
+    );
     let borrowed = Founder { ca: first.ca.clone(), ..second };
     assert!(refused(&[first, borrowed]).contains("has the key of Org01's ca"));
     assert!(!directories[0].join("genesis.yaml").exists());

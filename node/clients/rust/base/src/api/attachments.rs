@@ -136,7 +136,7 @@ impl NodeClient {
             if AttachmentFile::read(&path)?.attachment == *attachment {
                 return Ok(path);
             }
-            let what = format!("--save: another {} is there already; give another directory", path.display());
+            let what = format!("--save: a different {} already exists; use another directory", path.display());
             return Err(ClientError::Usage(what));
         }
         // It is removed when it is dropped, and only its owner can read it.

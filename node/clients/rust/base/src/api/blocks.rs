@@ -65,14 +65,14 @@ impl NodeClient {
     pub async fn certified_blocks(&self, query: &CertifiedBlocksQuery) -> Result<Vec<CertifiedBlock>, ClientError> {
         let path = with_query("/v1/certified-blocks", query);
         let page = self.read(async |node| node.answer(node.http()?.get(node.address(&path)), Vec::new()).await).await?;
-        let malformed = |error: CodecError| self.unexpected(&format!("a block that does not read: {error}"));
+        let malformed = |error: CodecError| self.unexpected(&format!("a block that cannot be decoded: {error}"));
         let (mut blocks, mut rest) = (Vec::new(), page.as_slice());
         while !rest.is_empty() {
             let (item, after) = rest.split_at(codec::first_item(rest).map_err(malformed)?);
             let one: CertifiedBlock = codec::decode(item, item.len()).map_err(malformed)?;
             let expected = query.from.max(1).saturating_add(blocks.len() as u64);
             if one.block.header.height.get() != expected {
-                return Err(self.unexpected(&format!("block {} in the place of {expected}", one.block.header.height)));
+                return Err(self.unexpected(&format!("block {} instead of {expected}", one.block.header.height)));
             }
             blocks.push(one);
             rest = after;

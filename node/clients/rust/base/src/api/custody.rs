@@ -33,7 +33,7 @@ impl NodeClient {
         let content = self.within(ANSWER_TIME, self.private(record)).await?.content;
         match check_root(root, &content) {
             Ok(()) => Ok(content),
-            Err(_) => Err(self.unexpected(&format!("a content that is not that of private record {record}"))),
+            Err(_) => Err(self.unexpected(&format!("content that does not match private record {record}"))),
         }
     }
 }

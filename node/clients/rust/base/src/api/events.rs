@@ -239,7 +239,7 @@ impl Events {
         match self.next {
             Some(next) if height < next => return Ok(None),
             Some(next) if height > next && !self.is_of_contract() => {
-                return Err(unexpected(node, &format!("block {height} came where {next} was due")));
+                return Err(unexpected(node, &format!("received block {height} instead of {next}")));
             }
             _ => self.next = Some(height.next()),
         }

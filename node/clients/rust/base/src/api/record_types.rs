@@ -29,7 +29,9 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
             }
         }
         if began.elapsed() > PATIENCE {
-            return Err(unexpected(format!("{key} was changed, and no block has come since; try again later")));
+            return Err(unexpected(format!(
+                "{key} was changed, and no block has been committed since; try again later"
+            )));
         }
         sleep(PAUSE).await;
     }

@@ -86,7 +86,7 @@ impl NodeClient {
         {
             return Ok(*private);
         }
-        Err(ClientError::Usage(format!("transaction {id} is no private record on the ledger")))
+        Err(ClientError::Usage(format!("transaction {id} is not a private record on the ledger")))
     }
 
     /// The secret in a transaction, encrypted to the key with this fingerprint.

@@ -130,7 +130,7 @@ pub fn result_of(outcome: TransactionOutcome) -> Result<(Height, ExecutionResult
         TransactionOutcome::Committed(committed) => Ok((committed.height, committed.result)),
         TransactionOutcome::Dumped(dumped) => Err(dumped.detail),
         TransactionOutcome::Rejected(rejected) => Err(rejected.reason),
-        TransactionOutcome::Pending(_) => Err("the node does not say why".into()),
+        TransactionOutcome::Pending(_) => Err("the node gave no reason".into()),
     }
 }
 #[cfg(test)]

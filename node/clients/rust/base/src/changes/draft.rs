@@ -99,7 +99,7 @@ pub async fn normalise(draft: &mut Draft, node: &NodeClient) -> Result<(), Clien
     draft.signed.endorsements.retain(|Endorsement { endorser, .. }| {
         let is_over = members.get(endorser).is_some_and(|(standing, _)| !standing.is_active());
         if is_over {
-            node.notices.warn(format_args!("{endorser} is not in good standing any more: the signature is left out"));
+            node.notices.warn(format_args!("{endorser} is no longer active: the signature is omitted"));
         }
         !is_over
     });

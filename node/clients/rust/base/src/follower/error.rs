@@ -14,18 +14,18 @@ use crate::error::ClientError;
 pub enum FollowError {
     #[error(transparent)]
     Client(#[from] ClientError),
-    #[error("{url} gave a false block {height}: {flaw}; tell its operator")]
+    #[error("{url} returned an invalid block {height}: {flaw}; tell its operator")]
     BadBlock { url: String, height: Height, flaw: Flaw },
-    #[error("{url} says that it has block {height}, and does not give it")]
+    #[error("{url} reports that it has block {height}, but does not return it")]
     Withheld { url: String, height: Height },
     #[error("{url} does not have block {height} as it was read earlier; its last block is {last}")]
     Behind { url: String, height: Height, last: Height },
     #[error("none of {tried} nodes can be followed; one of them: {one}")]
     NoNode { tried: usize, one: Box<FollowError> },
     /// All blocks of the nodes that answer were handed out, but the network may have more.
-    #[error("{0}; ask other nodes, or again later")]
+    #[error("{0}; try other nodes, or try again later")]
     Incomplete(String),
-    #[error("the results of block {0} wait for the next block, and none comes; minidlt status says why")]
+    #[error("the results of block {0} need the next block, which has not arrived; see minidlt status")]
     Uncertified(Height),
     #[error(
         "{url} says that the network was recovered after block {after}, and its id is now {network}; if your own \
@@ -33,8 +33,8 @@ pub enum FollowError {
     )]
     Outdated { url: String, after: Height, network: Hash },
     #[error(
-        "block {0} as it was read earlier is not on this network's chain: that is another network, or has lost blocks. \
-         Keep what was read, and begin anew"
+        "block {0} as it was read earlier is not on this network's chain: this is another network, or it has lost \
+         blocks. Keep the existing data, and start a new copy"
     )]
     OtherChain(Height),
     #[error("the user's genesis: {0}")]
@@ -54,7 +54,7 @@ pub enum Flaw {
     Transactions,
     #[error("a transaction: {0}")]
     Transaction(Box<Refusal>),
-    #[error("its results do not fit its transactions")]
+    #[error("its results do not match its transactions")]
     Results,
     #[error("its results are not those that the next header certifies")]
     EarlierResults,

@@ -274,7 +274,7 @@ fn page_from(node: &NodeClient, from: Height, has: Height) -> Task<Result<Vec<Ce
 fn warn(session: &Session, last: &mut String, error: impl ToString) {
     let said = error.to_string();
     if *last != said {
-        session.notices.warn(format_args!("{said}; other nodes are asked"));
+        session.notices.warn(format_args!("{said}; trying other nodes"));
         *last = said;
     }
 }

@@ -26,5 +26,5 @@ fn check(text: &str, of: &Name, name: &str, genesis: &Genesis) -> Result<(), Rec
     let proof = RecordProof::from_text(text)?;
     let ids = proof.verify(genesis)?.ids;
     let is_asked = ids.iter().all(|id| id.record_type == *of && (id.key == name || id.name() == name));
-    if is_asked { Ok(()) } else { Err(RecordProofError::Part("it is that of another record")) }
+    if is_asked { Ok(()) } else { Err(RecordProofError::Part("it is for another record")) }
 }

@@ -88,7 +88,7 @@ pub async fn fetch(
     let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
     let bad = |reason| ClientError::BadStatement { url: node.url().to_string(), reason: Box::new(reason) };
     if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
-        return Err(ClientError::Usage(format!("--out: {} is no ordinary file; name one", path.display())));
+        return Err(ClientError::Usage(format!("--out: {} is not a regular file; specify one", path.display())));
     }
     let mut part = NamedTempFile::new_in(path.with_file_name(".")).map_err(failed)?;
     let mut response = node.download(&question.path(of)).await?;

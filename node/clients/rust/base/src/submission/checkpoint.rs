@@ -72,7 +72,7 @@ impl Checkpoint {
     pub fn open(submitted: Submission, notices: Notices) -> Result<Self, ClientError> {
         let Submission { file, header, records, networks, author, openings } = submitted;
         if !header.fits() {
-            return Err(ClientError::Usage("--hash and --attach name more than one submission can have".into()));
+            return Err(ClientError::Usage("--hash and --attach list too many items for one submission".into()));
         }
         let Some(path) = path_for(file, &networks) else { return Ok(Self::default()) };
         let Some(journal) = lock(file, &path, &notices)? else { return Ok(Self::default()) };
@@ -96,9 +96,7 @@ impl Checkpoint {
         if !left.transactions.is_empty() {
             let signed: usize = left.transactions.values().map(|earlier| earlier.records.len()).sum();
             let of = header.records;
-            notices.note(format_args!(
-                "taking up a submission that was interrupted: {signed} of {of} records were signed"
-            ));
+            notices.note(format_args!("resuming an interrupted submission: {signed} of {of} records were signed"));
         }
         is_alike &= left.authors.iter().all(|one| *one == author);
         // The header tells only how many the first run put into each.
@@ -129,8 +127,8 @@ impl Checkpoint {
             if count > 0 {
                 let authors: Vec<String> = self.left.authors.iter().map(ToString::to_string).collect();
                 return refused(format!(
-                    "{} of it went to the ledger before, by {}, with other options or as another user; nothing was sent \
-                     now. Repeat the command as it was then, and it sends the rest",
+                    "{} of it went to the ledger before, by {}, with other options or as another user; nothing was \
+                     sent now. Repeat the original command to send the rest",
                     counted(count as u64, "record"),
                     authors.join(", ")
                 ));
@@ -148,9 +146,9 @@ impl Checkpoint {
             let record = record.map_err(|reason| unusable(&of.file, &of.path, &reason))?;
             let record: String = record.to_json().map(|record| record.to_string()).unwrap_or_default();
             return refused(format!(
-                "{} of it went to the ledger before, and the file does not have the same any more: {}{}; nothing was sent \
-                 now. Undo this change of the file or the options, and repeat the command: it sends the rest. Submit \
-                 another batch, or a correction of what is on the ledger, from another file",
+                "{} of it went to the ledger before, and the file has changed since: {}{}; nothing was sent now. Undo \
+                 the change to the file or the options, and repeat the command to send the rest. Use another file for \
+                 a new batch or for corrections",
                 counted(gone.len() as u64, "record"),
                 record.chars().take(SHOWN).collect::<String>(),
                 if gone.len() > 1 { ", …" } else { "" },
@@ -198,8 +196,9 @@ impl Checkpoint {
     /// Tells the user how to continue after an early end.
     pub fn tell(&self) {
         if self.of.is_some() {
-            self.notices.note("the same command takes it up where it was, and commits nothing twice, also after you have corrected what \
-                 was refused",
+            self.notices.note(
+                "run the same command to resume; nothing is committed twice, even if you correct refused records \
+                 first",
             );
         }
     }
@@ -218,7 +217,7 @@ impl Checkpoint {
         let Some(of) = self.of else { return };
         let finished = Header { finished: Some(now()), ..of.header };
         if let Err(reason) = finished.write(&of.journal) {
-            self.notices.warn(format_args!("that all was submitted could not be kept: {reason}"));
+            self.notices.warn(format_args!("cannot record that the submission is complete: {reason}"));
         }
     }
 }
@@ -229,14 +228,14 @@ fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, Cli
     match open(path) {
         Ok(Some(journal)) => Ok(Some(journal)),
         Ok(None) => {
-            let what = format!("it is being submitted already, by {}; nothing was sent now", holder(path));
+            let what = format!("it is already being submitted by {}; nothing was sent now", holder(path));
             Err(ClientError::Content { path: file.into(), what })
         }
         Err(reason) if was_there => Err(unusable(file, path, &reason)),
         Err(reason) => {
             // The next run would take an empty one for a journal that it cannot use.
             let _is_removed = std::fs::remove_file(path);
-            notices.warn(format_args!("{}: {reason}; if this is interrupted, it cannot be taken up", path.display()));
+            notices.warn(format_args!("{}: {reason}; if this is interrupted, it cannot be resumed", path.display()));
             Ok(None)
         }
     }
@@ -244,8 +243,8 @@ fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, Cli
 
 fn unusable(file: &Path, journal: &Path, reason: &io::Error) -> ClientError {
     let what = format!(
-        "what was sent of it before is noted in {}, which cannot be used: {reason}; nothing was sent now. Make that file \
-         usable again. Or see with minidlt transactions what is on the ledger, and submit the rest from another file",
+        "its earlier progress is recorded in {}, which cannot be used: {reason}; nothing was sent now. Repair that \
+         file, or check with minidlt transactions what is on the ledger and submit the rest from another file",
         journal.display()
     );
     ClientError::Content { path: file.into(), what }
@@ -258,8 +257,8 @@ pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientEr
     let mut old = iter::successors(founding.predecessor.as_ref(), |one| one.genesis.predecessor.as_ref());
     let Some(journal) = old.find_map(|one| interrupted(file, &one.genesis.id())) else { return Ok(()) };
     let what = format!(
-        "a part of it may have been committed on the network that this one carries on, before it was interrupted; nothing \
-         was sent now. Find out there what is missing, and submit that from another file. To submit all, remove {}",
+        "part of it may have been committed by an interrupted run before the network was recovered; nothing was sent \
+         now. Check what is missing, and submit that from another file. To submit everything, remove {}",
         journal.display()
     );
     Err(ClientError::Content { path: file.into(), what })
@@ -281,7 +280,8 @@ fn warn_of(earlier: &Header, header: &Header, file: &Path, are: &str, notices: &
         notices.warn(format_args!("the same records were submitted at {then}; they {are} submitted once more"));
     } else {
         notices.warn(format_args!(
-            "{file} was submitted before, at {then}; the records that it holds now {are} all submitted, also those of then"
+            "{file} was submitted before, at {then}; its current records {are} all submitted, including those sent \
+             earlier"
         ));
     }
 }
@@ -528,7 +528,7 @@ mod tests {
         let records = [json!({"price": 1})];
         let first = open(&file, &records, "", "trader@Org01").unwrap();
         let said = open(&file, &records, "", "trader@Org01").err().expect("refused").to_string();
-        assert!(said.contains("trades.csv: it is being submitted already, by process "), "{said}");
+        assert!(said.contains("trades.csv: it is already being submitted by process "), "{said}");
         assert!(said.contains(&std::process::id().to_string()), "{said}");
         drop(first);
         assert!(open(&file, &records, "", "trader@Org01").is_ok());

@@ -61,7 +61,7 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
     let name = if is_standard { "standard input".into() } else { path.display().to_string() };
     let by_name = || Format::of_extension(path.extension()?.to_str()?);
     let Some(format) = format.or_else(by_name) else {
-        let what = "its name does not tell its format; say --format json, jsonl, csv, xlsx or ods";
+        let what = "cannot determine the format from the file name; use --format json, jsonl, csv, xlsx or ods";
         return Err(ClientError::Usage(format!("{name}: {what}")));
     };
     let failed = |reason| RecordError::Io { file: name.clone(), reason };

@@ -410,7 +410,7 @@ impl<'a> Pipeline<'a> {
         if self.reported <= MAX_REPORTED {
             self.progress.note(text);
         } else if self.reported == MAX_REPORTED + 1 {
-            self.progress.note("… and more of the kind");
+            self.progress.note("… and more like these");
         }
     }
 
@@ -466,7 +466,7 @@ impl<'a> Pipeline<'a> {
             }
         }
         if undecided > MAX_REPORTED {
-            self.progress.note(&format!("… and {} undecided transactions more", undecided - MAX_REPORTED));
+            self.progress.note(&format!("… and {} more undecided transactions", undecided - MAX_REPORTED));
         }
         self.outcome
     }

@@ -153,7 +153,7 @@ fn withdraw_uncommitted(
     transactions.retain(|at| left[at].fate != Fate::Committed);
     if !transactions.is_empty() {
         let records = counted(transactions.iter().map(|at| left[at].records.len()).sum::<usize>(), "record");
-        node.notices.note(format_args!("signed {how}, and signed anew now: {records}"));
+        node.notices.note(format_args!("signed {how}, and now signed again: {records}"));
     }
     checkpoint.withdraw(&transactions)
 }
@@ -198,7 +198,7 @@ async fn wait_until(node: &NodeClient, is_certain: impl Fn(&Status) -> bool, whe
     let mut noted = false;
     while !is_certain(&node.status().await?) {
         if began.elapsed() > PATIENCE {
-            let what = "it is not certain yet whether what was sent before is committed";
+            let what = "it is not yet known whether the records sent earlier are committed";
             return Err(ClientError::Usage(format!("{what}; try again when {when}")));
         }
         if !std::mem::replace(&mut noted, true) {

@@ -161,7 +161,7 @@ mod tests {
         assert!(
             matches!(&error, RecordError::Several { faults, .. } if (faults.listed.len(), faults.more) == (20, 10))
         );
-        assert_eq!(error.to_string(), "trades.csv: 30 of its records are refused; nothing of it was signed");
+        assert_eq!(error.to_string(), "trades.csv: 30 of its records are refused; nothing was signed");
     }
 
     #[test]

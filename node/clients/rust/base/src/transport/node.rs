@@ -189,7 +189,7 @@ impl NodeClient {
         time: Duration,
         request: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, ClientError> {
-        let late = |_| self.unreachable(format_args!("no whole answer within {} s", time.as_secs()));
+        let late = |_| self.unreachable(format_args!("no complete answer within {} s", time.as_secs()));
         timeout(time, request).await.map_err(late)?
     }
 

@@ -172,7 +172,7 @@ fn objection(verified: bool, context: &mut X509StoreContextRef, members: Option<
     let members = members.filter(|_| context.error_depth() == 0)?;
     let checked = context.current_cert().ok_or(Refusal::NoCertificate).and_then(|leaf| members.check(leaf));
     checked.err().map(|refusal| match refusal {
-        Refusal::NotANode(node) => (format!("{node} is no node of your genesis file"), Remedy::LaterNode),
+        Refusal::NotANode(node) => (format!("{node} is not a node in your genesis file"), Remedy::LaterNode),
         // TLS has found that the CA of some organisation stands behind it.
         forged @ (Refusal::OtherAuthority { .. } | Refusal::UnknownOrganisation(_)) => {
             (forged.to_string(), Remedy::Report)
@@ -196,7 +196,7 @@ fn ipv6_of(url: &NodeUrl) -> Option<Ipv6Addr> {
 fn authorities(path: &Path) -> Result<Vec<X509>, ClientError> {
     let authorities = X509::stack_from_pem(&read(path, MAX_CA_BYTES)?).unwrap_or_default();
     if authorities.is_empty() {
-        let what = "holds no PEM certificate; give the network's authorities".into();
+        let what = "holds no PEM certificate; specify the network's CA certificates".into();
         return Err(ClientError::Content { path: path.into(), what });
     }
     Ok(authorities)

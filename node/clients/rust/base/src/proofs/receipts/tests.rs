@@ -61,7 +61,7 @@ fn receipts_are_kept_only_if_they_verify() {
     assert_eq!(fetched, ReceiptCounts { good: 1, bad: 2, missing: 1 });
     let kept: Vec<_> = fs::read_dir(directory.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(kept, [format!("{}.json", good.id).as_str()]);
-    assert!(said.contains(&format!("a receipt of {} that proves nothing: result_inclusion: ", edited.id)), "{said}");
+    assert!(said.contains(&format!("an invalid receipt for {}: result_inclusion: ", edited.id)), "{said}");
 }
 
 #[test]

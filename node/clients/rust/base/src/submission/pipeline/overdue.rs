@@ -142,7 +142,7 @@ impl Pipeline<'_> {
                 let lost = self.waiting.values().filter(|w| w.accepted.is_some_and(|at| at.elapsed() > STALE));
                 let lost: Vec<Hash> = lost.map(|w| w.prepared.id).collect();
                 self.progress
-                    .note(&format!("{} transactions were forgotten by the node; sending them again", lost.len()));
+                    .note(&format!("{} transactions were dropped by the node; sending them again", lost.len()));
                 self.ready.extend(lost);
             }
             Err(error) if error.may_be_this_nodes() => {
@@ -164,7 +164,7 @@ impl Pipeline<'_> {
     /// Says why a node puts off transactions, once for each kind of problem.
     pub(super) fn say_not_yet(&mut self, problem: &Problem) {
         if problem.kind() != self.last_not_yet {
-            self.progress.note(&format!("not taken yet: {problem}; trying again"));
+            self.progress.note(&format!("not accepted yet: {problem}; trying again"));
             self.last_not_yet = problem.kind().into();
         }
     }

@@ -61,8 +61,14 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
             "the CA of Org01 does not vouch for",
             Remedy::Report,
         ),
-        ("a later node", issue(&one, "node9@Org01"), "localhost", "no node of your genesis file", Remedy::LaterNode),
-        ("a user as a server", issue(&one, "trader@Org01"), "localhost", "no node of your genesis", Remedy::LaterNode),
+        ("a later node", issue(&one, "node9@Org01"), "localhost", "not a node in your genesis file", Remedy::LaterNode),
+        (
+            "a user as a server",
+            issue(&one, "trader@Org01"),
+            "localhost",
+            "not a node in your genesis",
+            Remedy::LaterNode,
+        ),
         // Here the reason comes from OpenSSL, in words that differ between versions:
         ("a certificate for clients alone", users_own, "localhost", "", Remedy::LaterCa),
         ("an expired one", expired(&one, "node1@Org01"), "localhost", "", Remedy::Renewal),

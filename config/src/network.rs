@@ -35,7 +35,7 @@ const TRADER: &str = "trader";
 const ADMIN_ROLES: [Role; 6] =
     [Role::Admin, Role::UserInvoker, Role::NodeInvoker, Role::PolicyInvoker, Role::ContractInvoker, Role::Submitter];
 
-/// The network that `minidlt init --network FILE` lays out.
+/// The network that `minidlt init --network FILE` creates.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct NetworkFile {
@@ -44,7 +44,7 @@ struct NetworkFile {
     /// `bft` or `full-consent`. The flag of `init` overrides it.
     consensus: Option<ConsensusMode>,
     /// How many validators must confirm a node's last block before it votes after a start: `any`, `quorum` or `all`.
-    /// With `all`, it waits until all validators are there.
+    /// With `all`, it waits until all validators are connected.
     #[serde(default)]
     synchronise: Synchronise,
     /// The names of the organisations.
@@ -55,8 +55,7 @@ struct NetworkFile {
     /// `auditor`, and the first also a `trader` who may only submit.
     #[serde(default)]
     users: Vec<RawUser>,
-    /// The record types with which the network begins: each name with the path of its type file, from the directory of
-    /// this file.
+    /// The record types with which the network begins: each name with the path of its type file, relative to this file.
     #[serde(default)]
     record_types: BTreeMap<Name, PathBuf>,
 }
@@ -87,8 +86,8 @@ struct RawUser {
     name: Name,
     /// Its organisation.
     organisation: Name,
-    /// Its roles. `admin` alone does not allow to enrol nodes (`nodeinvoker`), or to set policies and record types
-    /// (`policyinvoker`). An admin can take these later, with `minidlt user change`.
+    /// Its roles. `admin` alone does not allow enrolling nodes (`nodeinvoker`), or setting policies and record types
+    /// (`policyinvoker`). An admin can add these roles later, with `minidlt user change`.
     roles: BTreeSet<Role>,
     /// The nodes through which it submits. By default those of its organisation.
     gateways: Option<Vec<Name>>,

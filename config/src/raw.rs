@@ -13,8 +13,8 @@ pub const MAX_FIELD_BYTES: usize = 128;
 /// Longest wait before pruning, in seconds. It begins anew with each start of the node.
 pub const MAX_PRUNE_AFTER_SECONDS: u64 = 86_400;
 
-/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The ports must
-/// differ. A file may have [`crate::files::MAX_FILE_BYTES`], unless its key says otherwise.
+/// `nodeN/config.yaml`. Unknown and repeated keys are refused. Paths are relative to the file. The ports must differ.
+/// Files are limited to [`crate::files::MAX_FILE_BYTES`], unless stated otherwise.
 ///
 /// This is its content after all layers were merged. The comments on the fields are the reference of the manual.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,12 +23,12 @@ pub struct NodeFile {
     pub identity: RawIdentity,
     /// The network's genesis file, up to [`minidlt_protocol::limits::MAX_GENESIS_BYTES`].
     pub genesis: String,
-    /// A file from `minidlt membership-proof`, for a node that knows only former members. It does no harm when it is not
-    /// needed any more. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
+    /// A file from `minidlt membership-proof`, for a node that knows only former members. It can stay in place
+    /// afterwards. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub introduction: Option<String>,
-    /// The signing key, of any kind, as PKCS#8 PEM. Beside it lie `node.key.next`, the key that replaces it, and
-    /// `node.key.former`, the one before.
+    /// The signing key, of any kind, as PKCS#8 PEM. During a rotation, the new key is `node.key.next` and the previous
+    /// one `node.key.former`.
     pub key: String,
     /// The ledger and the vote log (`signer-*.log`). To change it, move the whole directory: without its vote log, a
     /// node does not vote.
@@ -53,22 +53,21 @@ pub struct NodeFile {
     /// `off`, `error`, `warn`, `info`, `debug` or `trace`. `info` also shows connections, catching up, and users whose
     /// certificates were refused.
     pub log_level: String,
-    /// `text`, or `json` for one object a line, with named fields.
+    /// `text`, or `json` for one object per line, with named fields.
     pub log_format: String,
     /// Whether the system may dump the node's memory, with its keys and private records, and debuggers of its user may
     /// read it. With `true`, `ulimit -c` or `LimitCORE=` decides.
     pub core_dumps: RawFlag,
     /// What a node with the role `peer` endorses: `everything` that a policy asks its organisation for, `nothing`, or
     /// up to [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. With a list, it
-    /// also endorses calls that only the call itself asks it for. It never endorses changes of contracts, and always
+    /// also endorses calls that explicitly request its endorsement. It never endorses changes of contracts, and always
     /// holds the private records of its organisation, and all documents.
     pub endorse: RawEndorse,
-    /// Up to [`MAX_INDEXES`] fields of records that the node keeps an index of, such as `[ISIN, seller.name]`, each of
-    /// up to [`MAX_FIELD_BYTES`].
+    /// Up to [`MAX_INDEXES`] record fields to index, such as `[ISIN, seller.name]`, each of up to [`MAX_FIELD_BYTES`].
     pub indexes: RawIndexes,
-    /// For how long a replaced version of the state keeps its whole tree: 1 to [`MAX_PRUNE_AFTER_SECONDS`], or `never`
-    /// to prune nothing. Old values, histories and receipts stay in any case. A proof at the head fails if making it
-    /// takes longer.
+    /// How long the full tree of an old state version is kept: 1 to [`MAX_PRUNE_AFTER_SECONDS`], or `never` to prune
+    /// nothing. Old values, histories and receipts are always kept. A proof at the head fails if making it takes
+    /// longer.
     pub prune_after_seconds: RawSeconds,
     pub private: RawPrivate,
     pub limits: RawLimits,
@@ -79,28 +78,29 @@ pub struct NodeFile {
 pub struct RawSignIn {
     /// IP address and port. Without a certificate it speaks plain HTTP, and must be on loopback.
     pub address: String,
-    /// What people open, such as `https://ledger.example`. Passkeys are bound to its host. Without a certificate, the
+    /// The public URL, such as `https://ledger.example`. Passkeys are bound to its host. Without a certificate, the
     /// default is `http://localhost:PORT`.
     pub url: Option<String>,
-    /// An ordinary server certificate for that host, followed by its intermediate ones, as PEM. A renewed one is taken
-    /// up by itself.
+    /// An ordinary server certificate for that host, followed by its intermediate ones, as PEM. A renewed certificate
+    /// is loaded automatically.
     pub certificate: Option<String>,
     /// Its key, as PEM, not encrypted.
     pub key: Option<String>,
-    /// The company's provider of OpenID Connect. With one, passkeys sign nobody in.
+    /// The company's OpenID Connect provider. Setting it disables sign-in with passkeys.
     pub provider: Option<RawProvider>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawProvider {
-    /// Exactly as the provider writes it. Its certificate must be from a CA of the system, or of `SSL_CERT_FILE`.
+    /// The issuer URL, exactly as the provider publishes it. Its certificate must be from a CA of the system, or of
+    /// `SSL_CERT_FILE`.
     pub issuer: String,
     /// The node's client id there. Its redirect address is `URL/v1/sign-in/callback`.
     pub client: String,
     /// A file with the client's secret, if it has one.
     pub secret_file: Option<String>,
-    /// What programs' bearer tokens have in `aud`. By default the client id.
+    /// The expected `aud` of bearer tokens. By default the client id.
     pub audience: Option<String>,
     /// Another `iss` that bearer tokens may have, such as `https://sts.windows.net/TENANT/` for version 1 tokens of Entra ID.
     pub access_token_issuer: Option<String>,
@@ -140,13 +140,13 @@ pub enum RawIndexes {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivate {
-    /// Who of the node's organisation may read private records at this node: `everybody`, or the users with one of
+    /// Who in the node's organisation may read private records at this node: `everybody`, or the users with one of
     /// these roles, such as `[admin, auditor]`.
     pub readers: RawReaders,
-    /// Whether the log tells who reads which private record.
+    /// Whether to log who reads which private record.
     pub log_reads: RawFlag,
-    /// The certificate that `minidlt archive --private` is given. The secrets that hide the keys of private records
-    /// leave the node only encrypted to it.
+    /// The certificate passed to `minidlt archive --private`. The secrets that hide the keys of private records leave
+    /// the node only encrypted to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_to: Option<String>,
 }
@@ -199,9 +199,9 @@ pub struct RawLimits {
     /// Connections with other nodes, up to [`crate::limits::MAX_SESSIONS`]; at least [`crate::limits::MIN_HANDSHAKES`]
     /// more than the genesis has other nodes.
     pub sessions: u64,
-    /// API requests at the same time, 1 to [`crate::limits::MAX_REQUESTS`]. One caller may use a quarter.
+    /// Concurrent API requests, 1 to [`crate::limits::MAX_REQUESTS`]. One caller may use a quarter.
     pub requests: u64,
-    /// Streams at the same time, 1 to [`crate::limits::MAX_SUBSCRIBERS`]. One caller may use a quarter.
+    /// Concurrent streams, 1 to [`crate::limits::MAX_SUBSCRIBERS`]. One caller may use a quarter.
     pub subscribers: u64,
     pub mempool: RawMempool,
     pub private: RawPrivateLimits,
@@ -210,8 +210,8 @@ pub struct RawLimits {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawMempool {
-    /// Transactions that wait for a block, at most the default. One user may use a quarter, and one organisation three
-    /// quarters of what the others leave free.
+    /// Pending transactions, at most the default. One user may use a quarter, and one organisation three quarters of
+    /// what the others leave free.
     pub transactions: u64,
     /// Their size, from [`crate::limits::MIN_MEMPOOL_BYTES`] to the default, shared in the same way.
     pub bytes: u64,
@@ -220,9 +220,9 @@ pub struct RawMempool {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawPrivateLimits {
-    /// What the private records of one organisation's users may take of this node's disk, with their attachments and
-    /// documents; from [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not endorsed.
-    /// What the ledger says that the node holds always has room.
+    /// The disk quota for one organisation's private records, including attachments and documents; from
+    /// [`crate::limits::MIN_ORGANISATION_BYTES`]. Beyond it, new ones get 429, and are not endorsed. Committed records
+    /// are always stored.
     pub organisation_bytes: u64,
     /// The largest attachment or document, up to [`crate::limits::MAX_ATTACHMENT_BYTES`]. A larger one gets
     /// 413, and is not endorsed.

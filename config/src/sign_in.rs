@@ -25,7 +25,7 @@ use crate::{
 #[derive(Clone)]
 pub struct SignIn {
     pub address: SocketAddr,
-    /// What people open, as browsers write it in the header `Origin`.
+    /// The public URL, as browsers write it in the header `Origin`.
     pub url: String,
     /// Without one, the address is on loopback.
     pub certificate: Option<SiteCertificate>,

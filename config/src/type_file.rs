@@ -29,11 +29,11 @@ const MAX_SCHEMA_TEXT_BYTES: usize = 512 << 10;
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawType {
-    /// The path of a JSON Schema, from the directory of this file; or the schema itself.
+    /// The path of a JSON Schema, relative to this file; or the schema itself.
     schema: yaml_serde::Value,
     /// A list of the fields that make a record's key. Only a new type can get one, and it never changes.
     key: Option<Vec<String>>,
-    /// With `true`, a key is taken for all organisations at once. Otherwise each has its own keys. It never changes.
+    /// With `true`, keys are unique across all organisations. Otherwise each has its own keys. It never changes.
     #[serde(default)]
     common: bool,
     /// Who must sign a new record, besides its author.
@@ -42,20 +42,21 @@ struct RawType {
     amend: Option<Policy>,
     /// Who must sign a cancellation. By default the same as for an amendment.
     cancel: Option<Policy>,
-    /// A list of the fields that no amendment changes.
+    /// A list of the fields that cannot be amended.
     #[serde(default)]
     fixed: Vec<String>,
-    /// Fields that name records by their keys, each with the type of these: `{lots: lot}`.
+    /// Fields that refer to records by key, each with the target type: `{lots: lot}`.
     #[serde(default)]
     references: BTreeMap<String, Name>,
     /// A list of the fields that every node indexes.
     #[serde(default)]
     indexes: Vec<String>,
-    /// With `true`, the ledger keeps a tally of its records, so that statements prove that none is left out. It never ends.
+    /// With `true`, the ledger keeps a tally of its records, so that statements prove that none is missing. It cannot
+    /// be turned off.
     #[serde(default)]
     tally: bool,
-    /// The values that a `field` goes through: `first` lists those of a new record. Each of `steps` has `from` and `to`,
-    /// and may have a `policy` in place of `amend`, `fields` that may change with it, and `documents: true` if it may add
+    /// The workflow of a status `field`: `first` lists its initial values. Each of `steps` has `from` and `to`, and may
+    /// have a `policy` in place of `amend`, `fields` that may change with it, and `documents: true` if it may add
     /// files.
     states: Option<States>,
 }

@@ -110,7 +110,7 @@ fn commands_webhooks_and_sign_in_go_through_the_proxy() {
 
     let (code, said) = minidlt("guessed", HOST, &["status"]);
     assert!(
-        code == Some(1) && said.contains(&format!("the proxy 127.0.0.1:{port} (HTTPS_PROXY): it asks for")),
+        code == Some(1) && said.contains(&format!("the proxy 127.0.0.1:{port} (HTTPS_PROXY): it requires")),
         "{said}"
     );
     assert!(!said.contains("guessed") && !said.contains(&STANDARD.encode("ann:guessed")), "{said}");

@@ -36,53 +36,53 @@ struct Row {
 kinds! {
     /// A parameter or the body is wrong.
     BadRequest("bad-request", 400, "The request is not understood") => "Correct the request: the detail says how.",
-    /// The caller shows no client certificate.
-    CertificateRequired("certificate-required", 401, "Who asks is not known") => "Show that of a member.",
-    /// At the address for signing in: the caller has no session, or no good token.
+    /// The caller presented no client certificate.
+    CertificateRequired("certificate-required", 401, "Who asks is not known") => "Present a member's certificate.",
+    /// The caller has no session or valid token for the sign-in address.
     SignInRequired("sign-in-required", 401, "Nobody is signed in") => "Sign in, or get a new token from the provider.",
-    /// A passkey, a link, an invitation or what the provider said does not count.
-    SignInRefused("sign-in-refused", 403, "The sign-in was refused") => "Begin again, or ask for a new invitation.",
-    /// Who has only signed in asks for a change that is not signed in itself.
+    /// The passkey, link, invitation or provider's response is invalid.
+    SignInRefused("sign-in-refused", 403, "The sign-in was refused") => "Start again, or ask for a new invitation.",
+    /// A signed-in user requested an unsigned change without confirming it.
     ConfirmationRequired("confirmation-required", 403, "The signing key must confirm this")
         => "Send the header `minidlt-confirmation`, or use a certificate.",
-    /// The caller's certificate or roles do not permit it, or a browser asks for a page of another site.
+    /// The caller's certificate or roles do not permit it, or the request comes from another site.
     Forbidden("forbidden", 403, "The caller may not do this")
-        => "See the caller's roles. The setting `api_origins` can name a site.",
+        => "Check the caller's roles, or add the site to `api_origins`.",
     /// This node has no such path, block, transaction or entry.
     NotFound("not-found", 404, "There is no such thing") => "Check the name, and whether the node has the block yet.",
     /// The path exists, but not with this method.
     MethodNotAllowed("method-not-allowed", 405, "The path does not take this method")
-        => "Use one of those in the header `Allow`.",
-    /// The body did not come in time.
-    RequestTimeout("request-timeout", 408, "The request took too long to come") => "Look at the caller's network.",
+        => "Use a method listed in the `Allow` header.",
+    /// The body did not arrive in time.
+    RequestTimeout("request-timeout", 408, "The request took too long to come") => "Check the caller's connection.",
     /// The transaction is committed, but the next block, which certifies its result, is not.
-    ReceiptNotReady("receipt-not-ready", 409, "The receipt is not ready") => "Ask again in a moment.",
-    /// A proof was asked for before the first block, or a statement of a time after the last one.
+    ReceiptNotReady("receipt-not-ready", 409, "The receipt is not ready") => "Try again in a moment.",
+    /// A proof was requested before the first block, or a statement for a time after the last one.
     NothingCertified("nothing-certified", 409, "There is nothing to prove it by yet")
-        => "Ask again when a block is committed.",
-    /// The same work is being done already, or a proposal that is to be ended is submitted.
+        => "Try again when a block is committed.",
+    /// The same work is already in progress, or the proposal to be ended has been submitted.
     Busy("busy", 409, "This is already under way") => "Wait for its outcome.",
     /// The query would have to read too many transactions without an index.
     NotIndexed("not-indexed", 409, "The node has no index for the question")
-        => "Add one of `fields` to the setting `indexes`, ask another node, or ask about fewer blocks.",
+        => "Add one of `fields` to the setting `indexes`, try another node, or search fewer blocks.",
     /// Several organisations have a record with this key, and the caller's has none.
     AmbiguousKey("ambiguous-key", 409, "The key names several records") => "Name the owner, as in `KEY@OWNER`.",
-    /// A backup is never overwritten.
+    /// A backup with this name already exists.
     BackupExists("backup-exists", 409, "There is a backup of this name") => "Choose another name, or remove it.",
-    /// The body is larger, or a sequence longer, than this route takes.
+    /// The body is larger, or a sequence longer, than this route accepts.
     PayloadTooLarge("payload-too-large", 413, "The request is too large") => "Send less at once.",
-    /// The route does not take this content type.
+    /// The route does not accept this content type.
     UnsupportedMediaType("unsupported-media-type", 415, "The content type is not accepted")
         => "Set the header `Content-Type` to one that the detail names.",
     /// The file is not the one that the private record names.
     BadAttachment("bad-attachment", 422, "The attachment was refused")
-        => "It was changed after it was signed for: submit the record anew.",
-    /// A decline, a remark or a replacement is too long, is not signed, or is not for its author to make.
-    BadNote("bad-note", 422, "The note was refused") => "The detail says who may say what.",
-    /// A queried function failed, wrote, trapped or went over a limit.
+        => "The file changed after signing: submit the record again.",
+    /// A decline, a remark or a replacement is too long, is not signed, or is not permitted for its author.
+    BadNote("bad-note", 422, "The note was refused") => "The detail says what is permitted.",
+    /// A queried function failed, wrote, trapped or exceeded a limit.
     ContractFailed("contract-failed", 422, "The contract's function gave no answer")
         => "Check the arguments, or ask the contract's author.",
-    /// A walk along the links of a record would have to read too many records.
+    /// Following the record's links would read too many records.
     TooManyLinks("too-many-links", 422, "The links lead too far for one walk")
         => "Ask with `depth=1`, and again for each record that is found, all as of one `height`.",
     /// The node, or the caller's organisation there, is at a limit that the detail names.
@@ -94,92 +94,96 @@ kinds! {
     CallerShareFull("caller-share-full", 429, "The caller has its whole share in use")
         => "Send fewer requests at once, and read the answers.",
     /// The node failed.
-    Internal("internal", 500, "The node failed; its log says more") => "Ask its operator: the log says more.",
-    /// The node is catching up, is stopping, is overloaded, or is still getting a private record.
+    Internal("internal", 500, "The node failed; its log says more") => "Ask its operator to check the log.",
+    /// The node is catching up, is stopping, is overloaded, or is still fetching a private record.
     NotReady("not-ready", 503, "The node cannot answer now")
-        => "Try another node, or the same again later. `/readyz` and `minidlt status` say more.",
-    /// The node serves as many streams as it may.
+        => "Try another node, or try again later. See `/readyz` and `minidlt status`.",
+    /// The node has reached its limit of streams.
     TooManySubscribers("too-many-subscribers", 503, "No more streams of events")
         => "Try another node, or raise `limits.subscribers`.",
-    /// A holder is still getting the attachments of a record.
+    /// A holder is still fetching the attachments of a record.
     AttachmentsOnTheirWay("attachments-on-their-way", 503, "The attachments are on their way to the holders")
         => "Submit the same transaction again.",
 
-    /// It is not a transaction in its one encoding.
+    /// The transaction is malformed or not canonically encoded.
     MalformedTransaction("malformed-transaction", 400, REFUSED) => "Correct the program that made it.",
-    /// It is larger than a transaction may be.
+    /// The transaction exceeds the size limit.
     OversizedTransaction("oversized-transaction", 413, REFUSED) => "Put fewer or smaller records into it.",
     /// It was signed for another network.
     WrongNetwork("wrong-network", 422, REFUSED) => "Check the genesis that the program uses.",
-    /// Its time is over.
-    ExpiredTransaction("expired-transaction", 422, REFUSED) => "Check the author's clock. Unless it is committed, sign it anew.",
-    /// Its time has not come.
+    /// The transaction has expired.
+    ExpiredTransaction("expired-transaction", 422, REFUSED)
+        => "Check the author's clock. Unless it is committed, sign it again.",
+    /// The transaction is dated in the future.
     FarFutureTransaction("far-future-transaction", 422, REFUSED) => "Check the author's clock, or submit it later.",
-    /// The author's signature does not hold.
+    /// The author's signature is invalid.
     BadSignature("bad-signature", 422, REFUSED) => "Check the key, and what is signed.",
     /// Its ECDSA signature has a high S.
-    HighSSignature("high-s-signature", 422, REFUSED) => "Lower S, or submit it alone: then the node does so.",
-    /// An endorsement does not hold, or is there twice.
-    BadEndorsement("bad-endorsement", 422, REFUSED) => "Have it endorsed anew.",
-    /// The two statements prove no equivocation.
+    HighSSignature("high-s-signature", 422, REFUSED)
+        => "Normalise S, or submit the transaction alone so that the node does it.",
+    /// An endorsement is invalid or duplicated.
+    BadEndorsement("bad-endorsement", 422, REFUSED) => "Have it endorsed again.",
+    /// The two statements do not prove equivocation.
     BadEvidence("bad-evidence", 422, REFUSED) => "Correct the program that made it.",
-    /// Its author is no active member.
+    /// Its author is not an active member.
     UnknownAuthor("unknown-author", 403, REFUSED) => "See `minidlt user show NAME@ORG`.",
-    /// A node signed what only users may.
+    /// A node signed an operation reserved for users.
     NodeAuthor("node-author", 403, REFUSED) => "Sign it as a user.",
     /// Its author is suspended or revoked.
     AuthorStanding("author-standing", 403, REFUSED) => "See `minidlt user show NAME@ORG`.",
     /// Its author lacks the role that it needs.
     RoleMissing("role-missing", 403, REFUSED) => "Ask an admin of the author's organisation.",
-    /// This node is none of the author's gateways.
+    /// This node is not one of the author's gateways.
     GatewayNotPermitted("gateway-not-permitted", 403, REFUSED)
         => "Submit it to one of those in `minidlt user show NAME@ORG`.",
     /// Only members of the organisation that it concerns may do this.
     OtherOrganisation("other-organisation", 403, REFUSED) => "Have one of them sign it.",
     /// Endorsements are missing. The detail names them, and `endorsers` says why peers gave none.
     PolicyNotMet("policy-not-met", 403, REFUSED) => "Get them, or propose the transaction.",
-    /// No policy asks for this endorsement.
-    EndorsementNotNeeded("endorsement-not-needed", 403, REFUSED) => "Leave it out.",
+    /// No policy requires this endorsement.
+    EndorsementNotNeeded("endorsement-not-needed", 403, REFUSED) => "Remove it.",
     /// The key of a signer was replaced since it signed.
-    KeyReplaced("key-replaced", 409, REFUSED) => "Sign it with the present key.",
+    KeyReplaced("key-replaced", 409, REFUSED) => "Sign it with the current key.",
     /// A signature that the transaction needs was withdrawn on the ledger.
     SignatureWithdrawn("signature-withdrawn", 409, REFUSED) => "Make a new transaction.",
     /// The author may not withdraw this signature.
-    WithdrawalNotPermitted("withdrawal-not-permitted", 403, REFUSED) => "Ask the signer, or an admin of that organisation.",
-    /// It is on the ledger. Submitting it again gives its status, and not this problem.
+    WithdrawalNotPermitted("withdrawal-not-permitted", 403, REFUSED)
+        => "Ask the signer, or an admin of that organisation.",
+    /// It is on the ledger. Submitting it again returns its status instead of this error.
     AlreadyCommitted("already-committed", 409, REFUSED) => "Nothing.",
-    /// It waits for a block. Submitting it again gives its status, and not this problem.
+    /// It is waiting for a block. Submitting it again returns its status instead of this error.
     AlreadyPending("already-pending", 409, REFUSED) => "Nothing.",
-    /// Too many transactions wait for a block.
-    MempoolFull("mempool-full", 429, REFUSED) => "Submit more slowly. See whether blocks are committed.",
-    /// Too many transactions of this author or its organisation wait for a block.
+    /// Too many transactions are waiting for a block.
+    MempoolFull("mempool-full", 429, REFUSED) => "Submit more slowly. Check whether blocks are committed.",
+    /// Too many transactions of this author or its organisation are waiting for a block.
     UserShareFull("user-share-full", 429, REFUSED) => "Submit more slowly.",
-    /// Too many transactions wait for the endorsements of peers.
-    CollectingFull("collecting-full", 429, REFUSED) => "Submit more slowly. See whether the peers answer.",
-    /// Too many transactions of this caller wait for the endorsements of peers.
+    /// Too many transactions are waiting for endorsements from peers.
+    CollectingFull("collecting-full", 429, REFUSED) => "Submit more slowly. Check whether the peers answer.",
+    /// Too many transactions of this caller are waiting for endorsements from peers.
     CollectingShareFull("collecting-share-full", 429, REFUSED) => "Submit more slowly.",
     /// There is no such record type.
     UnknownRecordType("unknown-record-type", 422, REFUSED) => "See `minidlt record-type list`.",
-    /// The record type takes no records now.
+    /// The record type is suspended.
     RecordTypeSuspended("record-type-suspended", 409, REFUSED) => "See `minidlt record-type show NAME`.",
-    /// A record does not fit the schema of its type. The detail names the record, the place and the reason.
+    /// A record does not match the schema of its type. The detail names the record, the place and the reason.
     RecordDoesNotFit("record-does-not-fit", 422, REFUSED)
-        => "Correct the record, or compare the program with the type as it is now.",
-    /// Records with a key take the operation `revise`, and only they do.
+        => "Correct the record, or compare the program with the current type.",
+    /// The operation `revise` is required for records with a key, and not allowed for others.
     WrongOperation("wrong-operation", 422, REFUSED) => "See `minidlt record-type show NAME`.",
-    /// A record's key is missing, is too long, would change, or stands twice.
+    /// A record's key is missing, is too long, would change, or appears twice.
     BadRecordKey("bad-record-key", 422, REFUSED) => "Correct the record.",
-    /// There is a record with this key already.
+    /// A record with this key already exists.
     RecordExists("record-exists", 409, REFUSED) => "Compare the two. Amend it, or use another key.",
-    /// The record is cancelled or purged, which is for ever.
+    /// The record is permanently cancelled or purged.
     RecordCancelled("record-cancelled", 409, REFUSED) => "Make a new one with another key.",
-    /// A row would bring back an earlier revision of its record.
-    EarlierRevision("earlier-revision", 409, REFUSED) => "Use a newer sheet, or insist.",
+    /// A row would restore an earlier revision of its record.
+    EarlierRevision("earlier-revision", 409, REFUSED)
+        => "Use a newer sheet, or force the load (`--force`; `insist` in the clients).",
     /// A row would be public, and its organisation holds a private record with its key.
-    HeldPrivately("held-privately", 409, REFUSED) => "Name the holders. To publish it for ever, insist.",
+    HeldPrivately("held-privately", 409, REFUSED) => "Name the holders. To publish it permanently, force the load.",
     /// A row's new key looks like another key, or like one that a spreadsheet has damaged.
-    SuspiciousKey("suspicious-key", 409, REFUSED) => "Correct the key. If it is meant, set accept_keys.",
-    /// An amendment changes a field that the type fixes.
+    SuspiciousKey("suspicious-key", 409, REFUSED) => "Correct the key. If it is intended, set accept_keys.",
+    /// An amendment changes a field that the type declares as fixed.
     FixedField("fixed-field", 422, REFUSED) => "Leave it as it is, or cancel the record and make a new one.",
     /// The type's states do not allow this value, or this step.
     BadStep("bad-step", 422, REFUSED) => "The detail says what they allow.",
@@ -187,23 +191,23 @@ kinds! {
     BadReference("bad-reference", 409, REFUSED) => "Correct it, or submit that record first.",
     /// The key, references, states or indexes of a record type are not accepted.
     BadRecordType("bad-record-type", 422, REFUSED) => "Correct it: the detail says how.",
-    /// The name is taken. No name is given twice.
+    /// The name is taken. Names cannot be reused.
     AlreadyThere("already-there", 409, REFUSED) => "Choose another one.",
     /// There is no such entry or record to change.
-    NotThere("not-there", 409, REFUSED) => "Look at the present state, and sign again.",
+    NotThere("not-there", 409, REFUSED) => "Review the current state, and sign again.",
     /// The change was made for an earlier revision.
-    StaleRevision("stale-revision", 409, REFUSED) => "Look at the present state, and sign again.",
-    /// The member is revoked, which is for ever.
+    StaleRevision("stale-revision", 409, REFUSED) => "Review the current state, and sign again.",
+    /// The member is permanently revoked.
     Revoked("revoked", 409, REFUSED) => "Enrol it under another name.",
     /// It would change nothing.
-    NoChange("no-change", 409, REFUSED) => "Nothing: it is so already.",
+    NoChange("no-change", 409, REFUSED) => "No action is needed.",
     /// Another member has or had this key.
     KeyTaken("key-taken", 409, REFUSED) => "Make a new key.",
     /// Another node has this address.
     AddressTaken("address-taken", 409, REFUSED) => "Choose another one.",
     /// There is no such organisation.
     UnknownOrganisation("unknown-organisation", 422, REFUSED) => "See `minidlt organisation list`.",
-    /// A gateway is no active node of this network.
+    /// A gateway is not an active node of this network.
     UnknownGateway("unknown-gateway", 422, REFUSED) => "See `minidlt node list`.",
     /// A node's address is not `host:port`.
     BadAddress("bad-address", 422, REFUSED) => "Correct it.",
@@ -223,7 +227,7 @@ kinds! {
     NoAdminLeft("no-admin-left", 422, REFUSED) => "Enrol another one first.",
     /// The network would have no validator.
     NoOrdererLeft("no-orderer-left", 422, REFUSED) => "Enrol another one first.",
-    /// The ledger has as many entries of this kind as it may.
+    /// The ledger has reached its limit for entries of this kind.
     TooMany("too-many", 422, REFUSED) => "The detail names the limit.",
     /// There is no such contract.
     UnknownContract("unknown-contract", 422, REFUSED) => "See `minidlt contract list`.",
@@ -234,18 +238,18 @@ kinds! {
     /// The author may not call this contract.
     NotAnInvoker("not-an-invoker", 403, REFUSED) => "See `invokers` in `minidlt contract show NAME`.",
     /// What it approves or withdraws is not proposed any more.
-    NotProposed("not-proposed", 409, REFUSED) => "Look at the present state, and sign again.",
+    NotProposed("not-proposed", 409, REFUSED) => "Review the current state, and sign again.",
     /// The contract's module is not accepted. The detail says why.
     BadModule("bad-module", 422, REFUSED) => "Build it with the SDK, for the host interface.",
     /// An update asks for a migration, and the module has no function `migrate`.
     NoMigration("no-migration", 422, REFUSED) => "Add the function, or leave the migration out.",
-    /// The rules in force do not have this yet.
+    /// The rules in force do not support this yet.
     RulesTooOld("rules-too-old", 409, REFUSED) => "Have the members agree on newer ones: `minidlt rules`.",
     /// An organisation cannot hold the private record. The detail says why.
     UnfitHolder("unfit-holder", 409, REFUSED) => "Name other holders.",
-    /// The author's organisation is none of the holders.
+    /// The author's organisation is not one of the holders.
     AuthorNoHolder("author-no-holder", 403, REFUSED) => "Name it as a holder.",
-    /// This node is not of a holder, or lacks the content.
+    /// This node does not belong to a holder, or lacks the content.
     GatewayNoHolder("gateway-no-holder", 403, REFUSED)
         => "Submit it with its content, to a node of the author's organisation.",
     /// The policy of the record type cannot be met for a private record with these holders.
@@ -253,17 +257,19 @@ kinds! {
     /// The content is not the one that the transaction names, or has another tag or other `needs`.
     BadPrivateContent("bad-private-content", 422, REFUSED) => "Correct the program that made it.",
     /// A holder has not confirmed that it has the content, or people have not agreed to destroy it.
-    PrivateNotHeld("private-not-held", 403, REFUSED) => "See whether the holders' nodes are connected.",
+    PrivateNotHeld("private-not-held", 403, REFUSED) => "Check whether the holders' nodes are connected.",
     /// The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced.
-    PrivateNotHere("private-not-here", 503, REFUSED) => "Try again in a moment. Else see whether any holder has it.",
-    /// A share or purge does not fit its private record.
+    PrivateNotHere("private-not-here", 503, REFUSED)
+        => "Try again in a moment. Otherwise check whether any holder has it.",
+    /// A share or purge does not match its private record.
     BadCustody("bad-custody", 409, REFUSED) => "The detail says why.",
-    /// The private records and documents of the author's organisation take all the room that they may, or the disk is nearly full.
+    /// The private records and documents of the author's organisation have reached their quota, or the disk is nearly
+    /// full.
     PrivateShareFull("private-share-full", 429, REFUSED)
-        => "Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk.",
+        => "Raise `limits.private.organisation_bytes`, have old ones purged, or free disk space.",
     /// The node lacks the attachments that `missing` names.
     AttachmentMissing("attachment-missing", 409, REFUSED) => "Send them, and submit the same transaction again.",
-    /// An attachment, or all of a record together, are larger than this node takes.
+    /// An attachment, or the total of a record's attachments, exceeds this node's limit.
     AttachmentTooLarge("attachment-too-large", 413, REFUSED)
         => "Raise `limits.private.attachment_bytes`, or send less.",
 }

@@ -74,7 +74,7 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
             "receiver good: it has all events",
             "receiver away: Failed to connect",
             "receiver broken: it answers 500; event ",
-            "receiver busy: it goes on",
+            "receiver busy: delivery has resumed",
             "receiver endless: it accepts events, but its answers are too long",
             "receiver gone: it answers 410",
             "receiver hanging: no answer within 1s",

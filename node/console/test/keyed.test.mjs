@@ -104,7 +104,7 @@ describe("records with a key", { skip }, () => {
 
   test("a sheet is loaded again: only what is new, and what differs if the person says so", async () => {
     const page = await drop(LOT, sheet("week1.csv", [HEADING, ...lots(300)]));
-    await page.getByText("say “Date order” dmy").first().waitFor();
+    await page.getByText("use “Date order” dmy").first().waitFor();
     await map(page, "Weight=kg, Remark=");
     await page.getByRole("button", { name: "300 new" }).waitFor();
     await submit(page).click();

@@ -270,14 +270,14 @@ describe("the screen Submit", { skip }, () => {
       await page.getByRole("button", { name: "Read it again" }).click();
     };
     await drop(page, "hidden.xlsx", await readFile(HIDDEN));
-    await page.getByText("to submit a hidden one, say “Sheet” NAME, of: Orders, Rates (hidden)").waitFor();
+    await page.getByText("to submit a hidden one, use “Sheet” NAME, of: Orders, Rates (hidden)").waitFor();
     await choose({ Sheet: "Rates" });
     await page.getByText("line 4 and 1 more are hidden").waitFor();
     await page.getByText('column "discount" is hidden').waitFor();
 
     await drop(page, "broker.csv", '"Price, net",,Fee\n5,EUR,1\n6,USD,2\n');
     const names = String.raw`Price\, net,column 2,Fee`;
-    await page.getByText(`say “Rows” 2- and “Column names” ${names}`).waitFor();
+    await page.getByText(`use “Rows” 2- and “Column names” ${names}`).waitFor();
     await choose({ Rows: "2-", "Column names": names });
     await page.getByText("2 records ready").waitFor();
     await page.getByRole("columnheader", { name: "Price, net" }).waitFor();

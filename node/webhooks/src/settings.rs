@@ -140,9 +140,9 @@ mod tests {
             ("[{event: record}]", "[]", "name at least one"),
             ("event: record", "event: rec", "one of record.created, "),
             ("event: record", "event: record, where: [kg]", "where: kg: write FIELD:OP:VALUE"),
-            ("event: record", "event: private, where: [kg:eq:1]", "where does not go with private"),
-            ("event: record", "event: record.created, changed: kg", "changed does not go with record.created"),
-            ("event: record", "event: record, contract: c", "contract does not go with record"),
+            ("event: record", "event: private, where: [kg:eq:1]", "where cannot be used with private"),
+            ("event: record", "event: record.created, changed: kg", "changed cannot be used with record.created"),
+            ("event: record", "event: record, contract: c", "contract cannot be used with record"),
             ("  erp:", "  erp: {}\n  erp:", "duplicate"),
         ] {
             let error = parse(&good.replace(part, other), Path::new("")).err().expect(other);

@@ -95,7 +95,7 @@ impl Reporter {
     pub fn mend(&self, work: Work) {
         if self.status.send_if_modified(|status| status.troubles.remove(&work).is_some()) {
             self.last_warning.take();
-            self.note("it goes on");
+            self.note("delivery has resumed");
         }
     }
 

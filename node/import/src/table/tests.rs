@@ -273,7 +273,7 @@ fn columns_can_be_named_in_place_of_a_heading() {
     // As brokers export them. The refusal has the flags that read the file.
     let broker = "\"Price, net\",,Cur.,Cur.,\n5,EUR,BTC,ETH,\n";
     assert!(
-        refused(broker).ends_with(r"say --rows 2- --names 'Price\, net,column 2,Cur.,Cur. 4,'"),
+        refused(broker).ends_with(r"use --rows 2- --names 'Price\, net,column 2,Cur.,Cur. 4,'"),
         "{}",
         refused(broker)
     );

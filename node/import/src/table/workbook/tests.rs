@@ -117,7 +117,7 @@ fn formula_that_nobody_computed_is_refused() {
 #[test]
 fn hidden_sheet_is_read_only_by_its_name() {
     let book = xlsx("", "0", "<row><c><v>1</v></c></row>");
-    assert!(read(&book, Book::Xlsx, Some("T")).unwrap_err().ends_with("say --sheet NAME, of: S"));
+    assert!(read(&book, Book::Xlsx, Some("T")).unwrap_err().ends_with("use --sheet NAME, of: S"));
     for (book, bytes) in [
         (Book::Xlsx, &include_bytes!("../samples/hidden.xlsx")[..]),
         (Book::Ods, include_bytes!("../samples/hidden.ods")),
@@ -125,7 +125,7 @@ fn hidden_sheet_is_read_only_by_its_name() {
         let said = read(bytes, book, None).unwrap_err();
         assert_eq!(
             said,
-            "f: no visible sheet has cells; to submit a hidden one, say --sheet NAME, of: Orders, Rates (hidden)"
+            "f: no visible sheet has cells; to submit a hidden one, use --sheet NAME, of: Orders, Rates (hidden)"
         );
         let (records, notes) = read(bytes, book, Some("Rates")).unwrap();
         assert_eq!(records[1], json!({"partner": "Birch", "discount": 0.2, "place": "Kiel"}));

@@ -125,7 +125,7 @@ class AsyncStream(Generic[Frame]):
             if self._was_served and self._next > height + 1:
                 raise ChainReplaced(f"{recovered}, without the later ones; {_ANEW}")
             self._network, self._former = served, {one["before"] for one in recoveries}
-            advice = "this stream goes on; to submit, replace the genesis file by the members' successor"
+            advice = "this stream continues; to submit, install the new genesis file"
             warnings.warn(f"{recovered}: {advice}", RuntimeWarning, stacklevel=5)
         self._was_served = True
 

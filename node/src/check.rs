@@ -1,14 +1,6 @@
 //! Runs the check of a whole chain for a command: shows its progress, and lets it end in order at a signal.
 
-use std::{
-    cell::RefCell,
-    error::Error,
-    ops::ControlFlow,
-    panic,
-    sync::OnceLock,
-    thread,
-    time::{Duration, Instant},
-};
+use std::{cell::RefCell, error::Error, ops::ControlFlow, panic, sync::OnceLock, thread, time::Instant};
 
 use minidlt_actors::{
     fatal,
@@ -18,10 +10,11 @@ use minidlt_client::{Progress as _, block_on};
 use minidlt_networks::interrupt::Interrupts;
 use tokio::sync::oneshot;
 
-use crate::{failure::Failure, progress::Meter, say};
-
-/// The time that is left is told only after so long: the first moments say little about the pace.
-const PACE_KNOWN_AFTER: Duration = Duration::from_secs(2);
+use crate::{
+    failure::Failure,
+    progress::{Meter, time_left},
+    say,
+};
 
 /// The first signal has the work save its checkpoint, or remove its temporary files. A second one ends the process.
 pub fn run<T: Send, E: Error + Send + 'static>(
@@ -90,28 +83,4 @@ fn show(shown: &mut Option<StageMeter>, progress: Progress) {
     let StageMeter { meter, began: (since, from), .. } = shown.get_or_insert_with(begin);
     let left = time_left(since.elapsed(), *from, share).map(|left| format!(", {left} left")).unwrap_or_default();
     meter.update(done >> shift, total >> shift, &format!("{what}{left}"));
-}
-
-/// How long the rest takes, if the shares from `from` to `share` took so long.
-pub fn time_left(took: Duration, from: f64, share: f64) -> Option<String> {
-    let is_known = took >= PACE_KNOWN_AFTER && share > from;
-    is_known.then(|| match (took.as_secs_f64() * (1.0 - share) / (share - from)).ceil() as u64 {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ ..7_200 => format!("{} min", seconds / 60),
-        seconds => format!("{} h {} min", seconds / 3_600, seconds / 60 % 60),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn time_left_follows_the_pace_of_this_run() {
-        let left = |seconds, from, share| time_left(Duration::from_secs(seconds), from, share);
-        assert_eq!(left(10, 0.0, 0.25).unwrap(), "30 s");
-        assert_eq!(left(600, 0.5, 0.75).unwrap(), "10 min", "an earlier run did the first half");
-        assert_eq!(left(3_000, 0.0, 0.25).unwrap(), "2 h 30 min");
-        assert_eq!((left(1, 0.0, 0.25), left(10, 0.5, 0.5)), (None, None));
-    }
 }

@@ -10,7 +10,6 @@ use minidlt_client::Progress;
 use minidlt_wire::BlockIds;
 
 use crate::{
-    check::time_left,
     lines::ids_line,
     say::{self, one_line},
 };
@@ -111,5 +110,32 @@ impl Progress for PacedMeter {
 
     fn finish(&self) {
         self.meter.finish();
+    }
+}
+
+/// The time that is left is told only after so long: the first moments say little about the pace.
+const PACE_KNOWN_AFTER: Duration = Duration::from_secs(2);
+
+/// How long the rest takes, if the shares from `from` to `share` took so long.
+pub fn time_left(took: Duration, from: f64, share: f64) -> Option<String> {
+    let is_known = took >= PACE_KNOWN_AFTER && share > from;
+    is_known.then(|| match (took.as_secs_f64() * (1.0 - share) / (share - from)).ceil() as u64 {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ ..7_200 => format!("{} min", seconds / 60),
+        seconds => format!("{} h {} min", seconds / 3_600, seconds / 60 % 60),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_left_follows_the_pace_of_this_run() {
+        let left = |seconds, from, share| time_left(Duration::from_secs(seconds), from, share);
+        assert_eq!(left(10, 0.0, 0.25).unwrap(), "30 s");
+        assert_eq!(left(600, 0.5, 0.75).unwrap(), "10 min", "an earlier run did the first half");
+        assert_eq!(left(3_000, 0.0, 0.25).unwrap(), "2 h 30 min");
+        assert_eq!((left(1, 0.0, 0.25), left(10, 0.5, 0.5)), (None, None));
     }
 }

@@ -2,6 +2,7 @@
 
 mod recovery;
 mod restart;
+mod succession;
 
 use minidlt_rules::registry::Registry;
 

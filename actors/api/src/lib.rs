@@ -15,7 +15,7 @@ mod console;
 pub mod health;
 mod routes;
 mod server;
-mod sign_in;
+mod sign_in_listener;
 
 use std::{
     io,
@@ -70,8 +70,9 @@ use self::{
         activity::{self, Samples},
         events::Frames,
     },
-    server::{auth, connections::Connections, cors, middleware, problem::Problem, quota::Limit, turns::Turns},
-    sign_in::SignIn,
+    server::{
+        auth, connections::Connections, cors, middleware, problem::Problem, quota::Limit, sign_in::SignIn, turns::Turns,
+    },
 };
 
 pub use minidlt_services::ledger::Ledger;
@@ -343,7 +344,7 @@ pub fn start(
     };
     let second = second.map(open).transpose()?;
     let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), closed));
-    let second = second.map(|(sign_in, listener)| sign_in::listener::serve(state.clone(), sign_in, listener));
+    let second = second.map(|(sign_in, listener)| sign_in_listener::serve(state.clone(), sign_in, listener));
     let second = second.transpose()?;
     actix_web::rt::spawn(activity::observe(state.clone()));
     let connected = state.clone();

@@ -5,7 +5,7 @@ use std::{any::Any, io, net::TcpListener, sync::Arc};
 
 use actix_tls::accept::openssl::TlsStream;
 use actix_web::{
-    App, Error, HttpMessage as _, HttpRequest, HttpResponse, HttpServer, ResponseError as _,
+    App, Error, HttpMessage as _, HttpServer,
     body::{BoxBody, MessageBody},
     dev::{Extensions, Server, ServiceRequest, ServiceResponse},
     http::header,
@@ -18,14 +18,16 @@ use minidlt_services::quota::{Quotas, Source, quota_of};
 use minidlt_storage::panics;
 use minidlt_wire::{SIGN_IN, limits::SIGN_IN_CONNECTIONS};
 
-use super::{SignIn, certificate, expiry, required};
 use crate::{
     State, routes,
     server::{
-        auth::{Caller, Proof, roles},
-        connections, cors, help, middleware,
+        auth::{Caller, Proof},
+        connections, cors,
+        membership::roles,
+        middleware,
         problem::Problem,
         quota,
+        sign_in::{SignIn, certificate, expiry, required, shown},
     },
     tuned,
 };
@@ -110,13 +112,4 @@ async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Re
         proof: Proof::Ticket(ticket),
     }));
     Ok(Some(identity))
-}
-
-/// A refusal as a page if a person will see it, and else as it is.
-pub fn shown(request: &HttpRequest, sign_in: &SignIn, problem: &Problem) -> HttpResponse {
-    let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
-    match accepted.is_some_and(|accepted| accepted.contains("text/html")) {
-        true => help::refusal(problem, &sign_in.settings.url),
-        false => problem.error_response(),
-    }
 }

@@ -12,8 +12,7 @@ use std::{sync::Arc, time::Duration};
 
 use actix::Recipient;
 use minidlt_protocol::{
-    private::{PrivateContent, WithContent},
-    transaction::{Refusal, TransactionBytes},
+    transaction::Refusal,
     types::{Hash, Identity},
 };
 
@@ -24,6 +23,7 @@ use crate::{
         mempool::{Admission, Submit},
     },
     private_records::PrivateRecords,
+    submission::Submission,
 };
 
 pub struct Gateway {
@@ -62,28 +62,5 @@ impl Gateway {
             Admission::LacksEndorsements { lack, .. } => collected.next().unwrap_or_else(|| Err(lack.into())),
         };
         Ok(admissions.into_iter().map(outcome).collect())
-    }
-}
-
-/// A submitted transaction, with the content if it holds a private record.
-pub struct Submission {
-    pub transaction: TransactionBytes,
-    pub content: Option<PrivateContent>,
-}
-
-impl From<TransactionBytes> for Submission {
-    fn from(transaction: TransactionBytes) -> Self {
-        Self { transaction, content: None }
-    }
-}
-
-impl Submission {
-    /// Reads an item of a submission: a signed transaction, or a map of it and the content.
-    pub fn read(bytes: &[u8]) -> Result<Self, Refusal> {
-        match WithContent::read(bytes) {
-            None => Ok(TransactionBytes::from(bytes.to_vec()).into()),
-            Some(Ok(WithContent { transaction, content })) => Ok(Self { transaction, content: Some(content) }),
-            Some(Err(error)) => Err(Refusal::Malformed(error.to_string())),
-        }
     }
 }

@@ -24,7 +24,6 @@ use minidlt_protocol::{
     types::{Hash, Identity},
 };
 use minidlt_services::{
-    gateway::Submission,
     messages::{
         custody::FetchAttachments,
         endorsement::Collect,
@@ -36,6 +35,7 @@ use minidlt_services::{
     },
     metrics::Metrics,
     proposals::{Depth, Inbox},
+    submission::Submission,
 };
 use minidlt_storage::fatal;
 use tokio::sync::watch;

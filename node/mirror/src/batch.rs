@@ -19,15 +19,13 @@ use crate::{
     error::MirrorError,
     layout::{
         BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, HOLDERS, PURGES, RECORDS, REFERENCES, REGISTRY,
-        TRANSACTIONS, Table,
+        TRANSACTIONS,
     },
     links::{self, Referrer},
     private, registry,
-    row::{Cells, Row, bytes_of},
+    row::{Cells, Place, Row, bytes_of, cells_at},
+    table::Table,
 };
-
-/// Where a transaction is: its block, and its position there.
-pub type Place = (Height, usize);
 
 /// Limit: the memory of a batch. It ends with the transaction that reaches this.
 const BATCH_BYTES: usize = 12 << 20;
@@ -276,8 +274,4 @@ fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResul
 
 fn block_cells(Position { network, height, hash }: Position) -> Cells {
     Cells::default().plain(height).plain(network).plain(hash)
-}
-
-pub fn cells_at((height, position): Place) -> Cells {
-    Cells::default().plain(height).plain(position)
 }

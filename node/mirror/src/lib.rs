@@ -11,7 +11,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `layout` | the tables, their versions, and the position |
+//! | `table`, `layout` | the tables, their versions, and the position |
 //! | `row`, `batch`, `registry`, `links` | blocks as rows |
 //! | `feed` | the task that reads blocks while rows are written |
 //! | `database` | PostgreSQL and SQLite behind one set of calls |
@@ -33,6 +33,7 @@ mod private;
 mod query;
 mod registry;
 mod row;
+mod table;
 mod verify;
 mod views;
 

@@ -14,10 +14,9 @@ use minidlt_protocol::{
 use serde_json::{Value, json};
 
 use crate::{
-    batch::{Place, cells_at},
     database::Database,
     error::{Fault, MirrorError},
-    row::Row,
+    row::{Place, Row, cells_at},
 };
 
 /// What a link takes of memory until it is written, roughly.

@@ -16,11 +16,11 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use crate::{
-    batch::{Place, cells_at},
     database::{Database, literal},
     error::MirrorError,
-    layout::{HOLDERS, PRIVATE, PRIVATE_STEP, PURGES, Table},
-    row::{Cells, Row, time_text},
+    layout::{HOLDERS, PRIVATE, PRIVATE_STEP, PURGES},
+    row::{Cells, Place, Row, cells_at, time_text},
+    table::Table,
 };
 
 /// Limit: contents that are written together, and those of them that are asked for at the same time.

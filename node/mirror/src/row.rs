@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use minidlt_client_base::time::rfc3339;
-use minidlt_protocol::types::Timestamp;
+use minidlt_protocol::types::{Height, Timestamp};
 use serde::Serialize;
 
 pub type Row = Vec<Option<String>>;
@@ -87,6 +87,13 @@ fn without_nul(json: &str) -> Option<String> {
 /// What a row takes of memory, roughly.
 pub fn bytes_of(row: &Row) -> usize {
     row.iter().map(|cell| 2 * size_of_val(cell) + cell.as_ref().map_or(0, String::len)).sum()
+}
+
+/// Where a transaction is: its block, and its position there.
+pub type Place = (Height, usize);
+
+pub fn cells_at((height, position): Place) -> Cells {
+    Cells::default().plain(height).plain(position)
 }
 
 #[cfg(test)]

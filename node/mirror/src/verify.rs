@@ -10,13 +10,13 @@ use minidlt_protocol::{
 };
 
 use crate::{
-    batch::Place,
     database::{Access, Database, Dialect, Target, literal},
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, News},
-    layout::{self, BLOCKS, CHAIN, PRIVATE, Table},
+    layout::{self, BLOCKS, CHAIN, PRIVATE},
     private::{holdings, is_held, rows},
-    row::Row,
+    row::{Place, Row},
+    table::Table,
 };
 
 /// Limit: most differences that are named. Then the check ends.

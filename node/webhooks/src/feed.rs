@@ -217,7 +217,9 @@ impl<'a> Feed<'a> {
     async fn record_type(&mut self, name: &Name) -> &(KeyRules, Formats) {
         if !self.types.contains_key(name) {
             let key = EntryKey::RecordType(name.clone());
-            let prove = async || Ok(state::entry_from_any::<RecordType>(self.session, &key).await?);
+            let prove = async || {
+                Ok(state::entry_from_any::<RecordType>(&self.session.nodes, &key, &self.session.user.genesis).await?)
+            };
             let found = self.receiver.reporter.insist(Work::Blocks, prove).await;
             let formats = Formats::of_type(&found);
             self.types.insert(name.clone(), (found.keyed.unwrap_or_default(), formats));

@@ -104,7 +104,12 @@ impl Round<'_> {
         let draft = self.fetch(id).await?.draft;
         let (receiver, node, body) = (self.receiver, self.node, &draft.body);
         if !self.authors.contains_key(&body.author) {
-            let author = state::entry_from_any(self.session, &EntryKey::User(body.author.clone())).await?;
+            let author = state::entry_from_any(
+                &self.session.nodes,
+                &EntryKey::User(body.author.clone()),
+                &self.session.user.genesis,
+            )
+            .await?;
             self.authors.insert(body.author.clone(), author);
         }
         let author = &self.authors[&body.author];

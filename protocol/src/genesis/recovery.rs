@@ -1,9 +1,6 @@
 //! Making and checking a recovery genesis, and carrying a chain on by it.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use minidlt_core::{
     codec,
@@ -12,17 +9,18 @@ use minidlt_core::{
 };
 use minidlt_proofs::{
     certified::CertifiedHeader,
-    genesis::{Consent, Genesis, GenesisError, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError, Roots},
+    genesis::{Consent, Genesis, PREDECESSOR_KEY, Predecessor, RecoveryGenesisError, Roots},
     validator_history::ValidatorSetChange,
 };
 use minidlt_rules::{
     block::Head,
-    governance::{self, Change, ChangeNode, ChangeRefused},
-    registry::{Entry, EntryKey, MemberStatus, Node, PolicyContext, PolicyEntry, Registry},
+    registry::{Entry, MemberStatus, Node, PolicyContext, Registry},
 };
-use minidlt_state::Writes;
 
-use super::restart;
+use super::{
+    restart,
+    succession::{check_last, check_lists, successor, suspend},
+};
 
 /// The end of a chain, read from a node's ledger.
 pub struct ChainEnd {
@@ -52,35 +50,6 @@ pub fn make_recovery_genesis(
 
 fn roots(head: &Head) -> Roots {
     Roots { results_root: head.results_root, state_root: head.state_root }
-}
-
-/// The genesis that begins with this registry.
-pub(super) fn successor(
-    predecessor: Predecessor,
-    registry: Registry,
-    created: Timestamp,
-) -> Result<Genesis, RecoveryGenesisError> {
-    let Genesis { network, consensus, timeouts, synchronise, .. } = &*predecessor.genesis;
-    let policy = |(name, entry): (_, PolicyEntry)| (name, entry.policy);
-    let successor = Genesis {
-        network: network.clone(),
-        created: created.max(predecessor.last.header.created),
-        rules: registry.rules,
-        consensus: *consensus,
-        timeouts: *timeouts,
-        synchronise: *synchronise,
-        organisations: registry.organisations.into_values().collect(),
-        nodes: registry.nodes.into_values().collect(),
-        users: registry.users.into_values().collect(),
-        policies: registry.policies.into_iter().map(policy).collect(),
-        record_types: BTreeMap::new(),
-        predecessor: Some(predecessor.into()),
-    };
-    match super::check_unsigned(&successor) {
-        Ok(()) => Ok(successor),
-        Err(GenesisError::RecoveryGenesis(reason)) => Err(*reason),
-        Err(reason) => Err(reason.into()),
-    }
 }
 
 /// The registry with which the chain goes on after `head`. `registry` is the one that the blocks led to, and stays unless
@@ -116,39 +85,6 @@ pub fn succeed(successor: &Genesis, head: &Head, registry: &Registry) -> Result<
     writes.insert(PREDECESSOR_KEY.into(), Some(codec::encode(&predecessor.origin())));
     registry.unwritten.extend(writes);
     Ok(registry)
-}
-
-/// Suspends the nodes that are gone. Returns their entries.
-pub(super) fn suspend(predecessor: &Predecessor, registry: &mut Registry) -> Result<Writes, RecoveryGenesisError> {
-    let mut writes = Writes::new();
-    for node in &predecessor.without {
-        let orderer = registry.nodes.get(node).filter(|node| node.votes());
-        let revision = orderer.ok_or_else(|| RecoveryGenesisError::NotAnOrderer(node.clone()))?.revision;
-        let change = Change::ChangeNode(ChangeNode {
-            node: node.clone(),
-            revision,
-            public_key: None,
-            former_key: None,
-            roles: None,
-            address: None,
-            standing: Some(MemberStatus::Suspended),
-        });
-        let suspended = governance::apply(&change, registry, predecessor.last.header.created);
-        match suspended {
-            // Members can give the type another policy on the new chain. On the old one, nobody can.
-            Err(ChangeRefused::BadTypePolicy { .. }) if !registry.rules.is_first() => {
-                let lost =
-                    Node { standing: MemberStatus::Suspended, revision: revision + 1, ..registry.nodes[node].clone() };
-                registry.put(Entry::Node(lost));
-            }
-            suspended => {
-                suspended.map_err(|reason| RecoveryGenesisError::Without { node: node.clone(), reason })?;
-            }
-        }
-        let key = EntryKey::Node(node.clone());
-        writes.insert(key.to_bytes(), registry.encoded(&key));
-    }
-    Ok(writes)
 }
 
 /// Makes all checks of a recovery genesis, except whether its signatures meet the policies. Returns the registry
@@ -200,14 +136,6 @@ fn check_continuation(genesis: &Genesis, predecessor: &Predecessor) -> Result<Re
     Ok(registry)
 }
 
-/// Checks that the validators of the network before certified its last block.
-pub(super) fn check_last(predecessor: &Predecessor) -> Result<(), RecoveryGenesisError> {
-    let Predecessor { genesis, voter_changes, last, .. } = predecessor;
-    let height = last.header.height;
-    height.previous().ok_or(RecoveryGenesisError::NoBlock)?;
-    Ok(last.verify("last", &genesis.id(), genesis.follow(voter_changes, height)?.at(height))?)
-}
-
 fn check_settings(genesis: &Genesis, before: &Genesis) -> Result<(), RecoveryGenesisError> {
     let settings = [
         ("network", genesis.network == before.network),
@@ -217,22 +145,6 @@ fn check_settings(genesis: &Genesis, before: &Genesis) -> Result<(), RecoveryGen
     ];
     match settings.into_iter().find(|(_, same)| !same) {
         Some((what, _)) => Err(RecoveryGenesisError::Setting { what }),
-        None => Ok(()),
-    }
-}
-
-/// Checks that the version of the rules and the lists of members and policies are those of the registry.
-pub(super) fn check_lists(genesis: &Genesis, registry: &Registry) -> Result<(), RecoveryGenesisError> {
-    let policies = registry.policies.iter().map(|(name, entry)| (name, &entry.policy));
-    let lists = [
-        ("rules", genesis.rules == registry.rules),
-        ("organisations", genesis.organisations.iter().eq(registry.organisations.values())),
-        ("nodes", genesis.nodes.iter().eq(registry.nodes.values())),
-        ("users", genesis.users.iter().eq(registry.users.values())),
-        ("policies", genesis.policies.iter().eq(policies)),
-    ];
-    match lists.into_iter().find(|(_, same)| !same) {
-        Some((list, _)) => Err(RecoveryGenesisError::List { list }),
         None => Ok(()),
     }
 }

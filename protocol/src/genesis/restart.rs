@@ -33,7 +33,7 @@ use minidlt_rules::{
 };
 use minidlt_state::{Empty, Memory, Writes};
 
-use super::recovery::{check_last, check_lists, successor, suspend};
+use super::succession::{check_last, check_lists, successor, suspend};
 use crate::state::{Execution, execute};
 
 type Changes = BTreeMap<String, Option<Base64>>;

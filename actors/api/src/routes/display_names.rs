@@ -9,7 +9,7 @@ use minidlt_protocol::{
 use minidlt_services::messages::display_names::SetDisplayName;
 use minidlt_wire::{DisplayNames, NamedUser, NewDisplayName, ProblemKind};
 
-use super::submit::is_up_to_date;
+use super::catch_up::is_up_to_date;
 use crate::{
     State,
     server::{audit, auth::By, body, parameters::part, problem::Problem},

@@ -1,15 +1,15 @@
 //! Queries for transactions.
 
-pub mod query;
-
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{state::ExecutionResult, transaction::Operation, types::Hash};
 use minidlt_services::{messages::sync::Progress, private_records::Access};
 use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
 use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
 
-use self::query::{PagedQuery, apply_type};
-use super::records::history::{made_by, made_by_edits};
+use super::{
+    query::{PagedQuery, apply_type},
+    records::history::{made_by, made_by_edits},
+};
 use crate::{
     State,
     server::{

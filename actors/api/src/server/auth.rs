@@ -1,5 +1,5 @@
 //! Authentication and authorisation. The TLS certificate names the member, and the CA of its organisation must have
-//! issued it; or else the caller has signed in ([`crate::sign_in`]). What the member may do is decided only by the registry.
+//! issued it; or else the caller has signed in ([`super::sign_in`]). What the member may do is decided only by the registry.
 
 use std::{
     any::Any,
@@ -16,37 +16,20 @@ use actix_web::{
     rt::net::TcpStream,
 };
 use minidlt_config::{Administrators, authority::Purpose, tls::Validity};
-use minidlt_protocol::{
-    registry::{MemberStatus, Registry, Role},
-    types::Identity,
-};
+use minidlt_protocol::{registry::Role, types::Identity};
 use minidlt_services::{
     messages::sync::Progress,
     tls::{Authority, TlsRefusal},
 };
 use openssl::{ssl::SslRef, x509::X509};
-use thiserror::Error;
 
-use super::{connections, help, problem::Problem};
-use crate::{Api, State, sign_in::Ticket};
-
-/// Why a caller is refused.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum CallerRefusal {
-    #[error(transparent)]
-    Certificate(#[from] TlsRefusal),
-    #[error("{0} is suspended on this ledger; an admin of {organisation} can resume it", organisation = .0.organisation)]
-    Suspended(Identity),
-    #[error("{0} is revoked on this ledger, for ever")]
-    Revoked(Identity),
-}
-
-impl CallerRefusal {
-    /// Whether the caller would be believed if one of its organisation's CAs had issued its certificate.
-    fn is_of_ca(&self) -> bool {
-        matches!(self, Self::Certificate(TlsRefusal::OtherAuthority { .. } | TlsRefusal::UnknownOrganisation(_)))
-    }
-}
+use super::{
+    connections, help,
+    membership::{CallerRefusal, roles},
+    problem::Problem,
+    sign_in::Ticket,
+};
+use crate::{Api, State};
 
 /// Who is at the other end, stored with the connection.
 struct Peer(Result<Arc<Client>, CallerRefusal>);
@@ -106,18 +89,6 @@ fn identify(Api { tls, members, .. }: &Api, ssl: &SslRef) -> Result<Client, Call
     roles(&identity, &members.registry())?;
     let certificate = ssl.peer_certificate().ok_or(TlsRefusal::NoCertificate)?;
     Ok(Client { identity, certificate, checked_by: Mutex::new(authority) })
-}
-
-/// The roles of an active member.
-pub fn roles(identity: &Identity, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
-    let user = registry.users.get(identity);
-    let standing = user.map(|user| user.standing).or_else(|| Some(registry.nodes.get(identity)?.standing));
-    match standing {
-        Some(MemberStatus::Active) => Ok(user.map(|user| user.roles.clone()).unwrap_or_default()),
-        Some(MemberStatus::Suspended) => Err(CallerRefusal::Suspended(identity.clone())),
-        Some(MemberStatus::Revoked) => Err(CallerRefusal::Revoked(identity.clone())),
-        None => Err(TlsRefusal::NotAMember(identity.clone()).into()),
-    }
 }
 
 /// Who is at the other end of the connection by which the request came.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actix::Message;
 use minidlt_protocol::proposals::{NotKept, Proposal};
 
-use crate::{gateway::Submission, proposals::Proposer};
+use crate::{proposals::Proposer, submission::Submission};
 
 /// Has a transaction wait for endorsements, or adds endorsements to one that does. The answer is the proposal with all
 /// that it has now. It is on disk then.

@@ -17,8 +17,8 @@ pub use self::sqlite::Sqlite;
 use self::{address::Address, postgres::Postgres};
 use crate::{
     error::{Fault, MirrorError},
-    layout::Table,
     row::Row,
+    table::Table,
 };
 
 /// Where a copy is. It is shown without a password.

@@ -21,7 +21,7 @@ use super::{
     connection::{Connection, LOGIN_TIME, in_time},
     literal,
 };
-use crate::{error::Fault, layout::Table, row::Row};
+use crate::{error::Fault, row::Row, table::Table};
 
 /// Limit: the time for one statement. Then the server counts as away.
 const STATEMENT_TIME: Duration = Duration::from_secs(1_800);

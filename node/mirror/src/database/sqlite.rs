@@ -11,7 +11,7 @@ use std::{
 use rusqlite::{Connection, Error, ErrorCode, FileControl, MAIN_DB, OpenFlags, params_from_iter, types::ValueRef};
 
 use super::{Access, literal};
-use crate::{error::Fault, layout::Table, row::Row};
+use crate::{error::Fault, row::Row, table::Table};
 
 /// Limit: the wait for another program that writes to the file.
 const BUSY_TIME: Duration = Duration::from_secs(5);

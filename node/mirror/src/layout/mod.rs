@@ -7,30 +7,12 @@ use minidlt_protocol::{genesis::Lineage, types::Height};
 use crate::{
     database::Database,
     error::{Fault, MirrorError},
+    table::Table,
 };
 
 /// Each step makes the next layout, and writes its number to `ledger_mirror`.
 const STEPS: [&str; 1] = [include_str!("1.sql")];
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Table {
-    pub name: &'static str,
-    /// With commas between them, in the order of a row's cells.
-    pub columns: &'static str,
-    /// So many of the first columns tell a row from all others.
-    pub key: usize,
-}
-
-impl Table {
-    const fn new(name: &'static str, key: usize, columns: &'static str) -> Self {
-        Self { name, columns, key }
-    }
-
-    pub fn column_names(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.columns.split(", ")
-    }
-}
 
 pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
 pub const TRANSACTIONS: Table = Table::new(

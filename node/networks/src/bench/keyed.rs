@@ -24,8 +24,8 @@ use serde_json::{Value, json};
 use super::{
     commit::{all_reach, commit, succeed},
     error::BenchError,
-    load::{Fate, Sample},
     plan::{Keyed, TRADER},
+    sample::{Fate, Sample},
     trade::trade,
     users::Users,
 };

@@ -22,8 +22,16 @@ use minidlt_wire::{BlockIds, ItemStatus};
 use tokio::sync::{Notify, Semaphore};
 
 use super::{
-    cluster::Process, counters::Counters, error::BenchError, keyed::Reads, pace::Pace, plan::WARM_UP, process::Usage,
-    progress::Tracker, workload::Workload,
+    cluster::Process,
+    counters::Counters,
+    error::BenchError,
+    keyed::Reads,
+    pace::Pace,
+    plan::WARM_UP,
+    process::Usage,
+    progress::Tracker,
+    sample::{Fate, Sample},
+    workload::Workload,
 };
 
 /// Concurrent requests to all nodes together: a few connections to each.
@@ -62,22 +70,6 @@ pub struct Measurement {
     pub complaint: Option<String>,
     /// All signed transactions were sent before the end, though more were due.
     pub ran_out: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Sample {
-    /// The moment from which its latency counts.
-    pub from: Duration,
-    pub fate: Fate,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Fate {
-    UnderWay,
-    Committed(Duration),
-    Refused,
-    /// The request failed, so it is unknown whether the node accepted the transaction.
-    Unanswered,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -36,6 +36,7 @@ mod plan;
 mod process;
 mod progress;
 mod report;
+mod sample;
 mod statistics;
 mod trade;
 mod users;

@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::{
     counters::Counters,
-    load::{Fate, Measurement, UsageSamples},
+    load::{Measurement, UsageSamples},
     plan::Plan,
+    sample::Fate,
     statistics::{percentile, ratio},
 };
 
@@ -164,10 +165,7 @@ fn rounded(value: f64) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::{
-        load::{BlockSeen, Sample},
-        process::Usage,
-    };
+    use crate::bench::{load::BlockSeen, process::Usage, sample::Sample};
 
     #[test]
     fn report_counts_only_the_measured_time() {

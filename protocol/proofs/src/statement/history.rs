@@ -5,7 +5,7 @@ use serde_bytes::ByteBuf;
 
 use super::{
     Action, Entry, History, OUT_OF_PLACE, Part, Privacy, Record, RecordName, StatementError, Subject, ensure,
-    entry::Selection, verifier::Roots,
+    entry::Selection, roots::Roots,
 };
 use crate::disclosure::DisclosedField;
 use minidlt_core::{

@@ -18,6 +18,7 @@
 mod entry;
 mod history;
 mod period;
+mod roots;
 mod summary;
 mod verifier;
 mod writer;

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::{
     Action, Entry, Neighbour, OUT_OF_PLACE, Part, Period, Privacy, Record, StatementError, Subject, ensure,
-    entry::Selection, verifier::Roots,
+    entry::Selection, roots::Roots,
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{

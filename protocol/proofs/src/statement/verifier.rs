@@ -3,50 +3,14 @@
 use std::mem;
 
 use super::{
-    Anchor, Counts, Entry, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap, StatementError, Subject,
-    Summary, certified_by, ensure, history::HistoryCheck, may_disclose, period::PeriodCheck,
+    Counts, Entry, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap, StatementError, Subject, Summary,
+    ensure, history::HistoryCheck, may_disclose, period::PeriodCheck, roots::Roots,
 };
-use crate::{
-    genesis::Genesis,
-    proven::ProvenEntry,
-    record_proof::records_root,
-    state_proof::{STATE_PROOF_VERSION, StateProof, StateProofError},
-};
+use crate::genesis::Genesis;
 use minidlt_core::{
     codec::{self, CodecError},
-    types::{Hash, Name},
+    types::Name,
 };
-use minidlt_rules::keyed::Moment;
-
-/// What a sound [`Anchor`] certifies.
-#[derive(Clone, Copy)]
-pub(super) struct Roots {
-    network: Hash,
-    pub moment: Moment,
-    state: Hash,
-    pub records: Hash,
-}
-
-impl Roots {
-    fn of(
-        Anchor { network, voter_changes, header, records }: Anchor,
-        genesis: &Genesis,
-    ) -> Result<Self, StatementError> {
-        let (moment, state) = (certified_by(&header), header.header.state_root);
-        let proof =
-            StateProof { minidlt_state_proof: STATE_PROOF_VERSION, network, voter_changes, proven: records, header };
-        proof.verify(genesis)?;
-        let records = records_root(&proof.proven).ok_or(StatementError::Part("records: it is another entry"))?;
-        Ok(Self { network, moment, state, records })
-    }
-
-    /// The value that the state has under this key.
-    pub fn value<'a>(&self, key: &str, proven: &'a ProvenEntry) -> Result<Option<&'a [u8]>, StatementError> {
-        ensure(proven.key == key, "an entry of the state is that of another type, organisation or record")?;
-        proven.verify(&self.state).map_err(StateProofError::from)?;
-        Ok(proven.value.as_ref().map(|value| value.0.as_slice()))
-    }
-}
 
 enum Check {
     Period(PeriodCheck),

@@ -6,35 +6,9 @@ use super::{
     number::{scaled, text_of_units},
     read::within,
     write::{text_of, write_fields, write_list, write_string},
-    Json, Reader,
+    FromJson, Json, Reader, ToJson,
 };
 use crate::failure::Result;
-
-/// A type that can be read from JSON. [`object!`](crate::object) implements it for structs.
-pub trait FromJson: Sized {
-    /// Reads the value, or returns what is wrong with it.
-    ///
-    /// The reader cannot go back. If a value may have one of several types, read it as [`Json`], look at it, and
-    /// convert it with [`to`](Json::to).
-    fn read_json(reader: &mut Reader<'_>) -> Result<Self>;
-
-    /// The value of a missing field. `None` if the field is required.
-    fn missing() -> Option<Self> {
-        None
-    }
-}
-
-/// A type that can be written as JSON. [`object!`](crate::object) implements it for structs.
-pub trait ToJson {
-    /// Appends the value as JSON text, without white space and with ordered names.
-    fn write_json(&self, text: &mut String);
-
-    /// Converts the value to [`Json`]. Panics if [`write_json`](Self::write_json) writes invalid JSON, or nests deeper
-    /// than the reader allows.
-    fn to_json(&self) -> Json {
-        Json::read(&text_of(self)).expect("what is written as JSON is JSON")
-    }
-}
 
 /// Reads an object into one `Option` for each field, and keeps the first unknown name.
 #[doc(hidden)]

@@ -9,15 +9,15 @@ use alloc::{string::String, vec::Vec};
 
 #[doc(hidden)]
 pub use convert::{field_name, in_order};
-pub use convert::{FromJson, ToJson};
 pub use number::Number;
 pub(crate) use number::{scaled, text_of_units};
 #[doc(hidden)]
 pub use read::taken;
-pub use read::{read, Reader};
+pub use read::{read, FromJson, Reader};
 pub(crate) use write::text_of;
 #[doc(hidden)]
 pub use write::write_name;
+pub use write::ToJson;
 
 use crate::failure::Result;
 

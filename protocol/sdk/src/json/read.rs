@@ -7,11 +7,25 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{number, write::escaped, FromJson, Json, Number, Object};
+use super::{number, write::escaped, Json, Number, Object};
 use crate::{
     failure::{Failure, Result},
     scan::find,
 };
+
+/// A type that can be read from JSON. [`object!`](crate::object) implements it for structs.
+pub trait FromJson: Sized {
+    /// Reads the value, or returns what is wrong with it.
+    ///
+    /// The reader cannot go back. If a value may have one of several types, read it as [`Json`], look at it, and
+    /// convert it with [`to`](Json::to).
+    fn read_json(reader: &mut Reader<'_>) -> Result<Self>;
+
+    /// The value of a missing field. `None` if the field is required.
+    fn missing() -> Option<Self> {
+        None
+    }
+}
 
 /// Deepest nesting of lists and objects: 32 in values on the ledger, and the levels that a record has around its
 /// contents.

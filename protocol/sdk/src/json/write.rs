@@ -2,13 +2,25 @@
 
 use alloc::string::String;
 
-use super::{Json, ToJson};
+use super::Json;
 use crate::scan::{escape, Eight, Marks};
 
 /// The first size of a text. It is enough for most, because growing a text costs more fuel than the memory does.
 const ROOM_BYTES: usize = 256;
 
 const HEX: &[u8; 16] = b"0123456789abcdef";
+
+/// A type that can be written as JSON. [`object!`](crate::object) implements it for structs.
+pub trait ToJson {
+    /// Appends the value as JSON text, without white space and with ordered names.
+    fn write_json(&self, text: &mut String);
+
+    /// Converts the value to [`Json`]. Panics if [`write_json`](Self::write_json) writes invalid JSON, or nests deeper
+    /// than the reader allows.
+    fn to_json(&self) -> Json {
+        Json::read(&text_of(self)).expect("what is written as JSON is JSON")
+    }
+}
 
 /// Writes a value as JSON text.
 pub(crate) fn text_of(value: &(impl ToJson + ?Sized)) -> String {

@@ -59,8 +59,8 @@ use self::{
 use crate::{
     State, blocking,
     routes::{
+        query::{apply_type, with_conditions},
         records::{no_type, type_named},
-        search::query::{apply_type, with_conditions},
     },
     server::{
         auth::{By, Caller},

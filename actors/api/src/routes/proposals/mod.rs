@@ -15,12 +15,12 @@ use minidlt_protocol::{
     types::Hash,
 };
 use minidlt_services::{
-    gateway::Submission,
     messages::{
         mempool::{FindPending, PoolStatus},
         proposals::Propose,
     },
     proposals::Proposer,
+    submission::Submission,
 };
 use minidlt_wire::{
     CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, WithdrawnProposal, WithdrawnTag,
@@ -28,7 +28,7 @@ use minidlt_wire::{
 };
 
 use self::view::Viewer;
-use super::{attachments, signed, submit::is_up_to_date};
+use super::{attachments, catch_up::is_up_to_date, signed};
 use crate::{
     State, blocking,
     server::{

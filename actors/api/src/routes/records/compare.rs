@@ -33,8 +33,8 @@ use super::{
 use crate::{
     State, blocking,
     routes::{
+        catch_up::is_up_to_date,
         prepare::{Turn, with_json},
-        submit::is_up_to_date,
     },
     server::{
         auth::By,

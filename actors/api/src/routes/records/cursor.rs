@@ -14,7 +14,7 @@ use openssl::sha::sha256;
 use super::moment;
 use crate::{
     State,
-    routes::search::query::{DIGEST_BYTES, digest},
+    routes::query::{DIGEST_BYTES, digest},
     server::{
         parameters::{query, wrong},
         problem::Problem,

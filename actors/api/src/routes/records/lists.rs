@@ -14,7 +14,7 @@ use minidlt_wire::{
 use super::{Target, cursor::Pages, references::Names, type_named};
 use crate::{
     State,
-    routes::search::query::{apply_type, with_conditions},
+    routes::query::{apply_type, with_conditions},
     server::{
         auth::By,
         json::encode,

@@ -19,13 +19,13 @@ use crate::{
         body,
         parameters::part,
         problem::Problem,
-    },
-    sign_in::{
-        SignIn, after, digest,
-        logins::{Credential, INVITATION_TIME, Invitation, Logins},
-        refused,
-        sessions::{Holder, Session},
-        token,
+        sign_in::{
+            SignIn, after, digest,
+            logins::{Credential, INVITATION_TIME, Invitation, Logins},
+            refused,
+            sessions::{Holder, Session},
+            token,
+        },
     },
 };
 

@@ -13,13 +13,13 @@ use crate::{
         auth::{By, Proof},
         body,
         problem::Problem,
-    },
-    sign_in::{
-        SignIn, Ticket,
-        logins::{Credential, Login, Logins},
-        passkey, refused,
-        sessions::Holder,
-        token,
+        sign_in::{
+            SignIn, Ticket,
+            logins::{Credential, Login, Logins},
+            passkey, refused,
+            sessions::Holder,
+            token,
+        },
     },
 };
 

@@ -19,7 +19,7 @@ use minidlt_wire::{
 use serde::{Deserialize, de::DeserializeOwned};
 use tokio::time::timeout;
 
-use super::submit::is_up_to_date;
+use super::catch_up::is_up_to_date;
 use crate::{
     State, blocking,
     server::{
@@ -28,15 +28,15 @@ use crate::{
         body,
         parameters::{self, Query},
         problem::Problem,
-    },
-    sign_in::{
-        SESSION_COOKIE, SignIn, Ticket, after, digest,
-        listener::shown,
-        logins::{Credential, Login, Logins},
-        passkey,
-        provider::{Provider, error_text},
-        refused,
-        sessions::{Holder, SESSION_TIME, Session},
+        sign_in::{
+            SESSION_COOKIE, SignIn, Ticket, after, digest,
+            logins::{Credential, Login, Logins},
+            passkey,
+            provider::{Provider, error_text},
+            refused,
+            sessions::{Holder, SESSION_TIME, Session},
+            shown,
+        },
     },
 };
 

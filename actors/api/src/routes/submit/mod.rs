@@ -19,22 +19,21 @@ use minidlt_protocol::{
 };
 use minidlt_services::{
     ServiceError,
-    gateway::Submission,
     messages::{
         endorsement::NotTaken,
         mempool::{FindPending, PoolStatus},
-        sync::Progress,
     },
     metrics,
+    submission::Submission,
 };
 use minidlt_storage::ledger::reader::Inclusion;
 use minidlt_wire::{
     CBOR, CBOR_SEQUENCE, ItemStatus, JSON, RefusedTransaction, SequenceStatus, SubmitQuery,
     limits::{EXPLANATION_BYTES, WAITED_TRANSACTIONS},
 };
-use tokio::time::timeout;
 
 use super::{
+    catch_up::is_up_to_date,
     contracts::calls,
     signed::{from_json, lowered},
     transactions, wait,
@@ -49,9 +48,6 @@ use crate::{
         quota::{self, Reservation},
     },
 };
-
-/// How long after its start a node may take to learn from others whether it is behind.
-const COMPARED_WITHIN: Duration = Duration::from_secs(2);
 
 /// The encodings of submitted transactions.
 #[derive(Clone, Copy)]
@@ -116,24 +112,6 @@ pub async fn post(
         response.extensions_mut().insert(room);
     }
     Ok(response)
-}
-
-/// A node that is behind would judge by old members and rules, and would notice each commit much later than others. One
-/// that has just started does not know yet whether it is behind, so this waits until it does.
-pub async fn is_up_to_date(state: &State) -> Result<(), Problem> {
-    let left = COMPARED_WITHIN.saturating_sub(state.started.elapsed());
-    if !left.is_zero() {
-        let mut progress = state.api.progress.clone();
-        // Without the others, it takes transactions all the same.
-        let _compared = timeout(left, progress.wait_for(|now| *now != Progress::Unknown)).await.is_ok();
-    }
-    match *state.api.progress.borrow() {
-        Progress::Behind { height, others } => Err(Problem::not_ready(format!(
-            "this node is catching up: it has block {height}, and others have block {others}; try another node, or try \
-             again later"
-        ))),
-        Progress::Unknown | Progress::CaughtUp => Ok(()),
-    }
 }
 
 /// Simulates an invocation. Nothing is submitted.

@@ -9,11 +9,10 @@
 //! Each request goes this whole way. So a suspension, a new key or an enrolment counts at once, and a login that was only
 //! asked for is worth nothing.
 
-mod certificate;
+pub mod certificate;
 pub mod challenges;
 mod claims;
-mod expiry;
-pub mod listener;
+pub mod expiry;
 pub mod logins;
 pub mod passkey;
 pub mod provider;
@@ -25,7 +24,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use actix_web::{HttpRequest, http::header};
+use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use minidlt_protocol::{
     crypto::{Domain, PublicKey, Signature, Statement},
@@ -42,7 +41,7 @@ use self::{
     provider::Provider,
     sessions::{Holder, Session, Sessions},
 };
-use crate::server::{auth::roles, problem::Problem};
+use crate::server::{help, membership::roles, problem::Problem};
 
 pub struct SignIn {
     pub settings: minidlt_config::SignIn,
@@ -272,4 +271,13 @@ fn encode(bytes: &[u8]) -> String {
 
 fn decode(text: &str) -> Option<Vec<u8>> {
     URL_SAFE_NO_PAD.decode(text).ok()
+}
+
+/// A refusal as a page if a person will see it, and else as it is.
+pub fn shown(request: &HttpRequest, sign_in: &SignIn, problem: &Problem) -> HttpResponse {
+    let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
+    match accepted.is_some_and(|accepted| accepted.contains("text/html")) {
+        true => help::refusal(problem, &sign_in.settings.url),
+        false => problem.error_response(),
+    }
 }

@@ -1,5 +1,7 @@
 //! A user's connections to its nodes, and the choice among them.
 
+mod sign_in;
+
 use std::{path::Path, rc::Rc, time::Duration};
 
 use futures_util::{FutureExt as _, future::join_all};

@@ -1,19 +1,16 @@
 //! Documents: files that belong to public records. Any node gives them, and none is trusted.
 
-use std::{
-    path::{Path, PathBuf},
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
-use minidlt_protocol::{private::Attachment, receipt::Receipt, transaction::Operation, types::Hash};
+use minidlt_protocol::transaction::Operation;
 use minidlt_wire::ProblemKind;
 use tokio::time::sleep;
 
 use super::attachments::AttachmentFile;
-use crate::{error::ClientError, proofs::receipts, session::Session, transport::node::NodeClient};
+use crate::{error::ClientError, transport::node::NodeClient};
 
 /// Limit: how long nodes are asked for a document, or for its receipt, while they are still getting it.
-const PATIENCE: Duration = Duration::from_secs(15);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(300);
 
 /// Names these files as the documents of an operation's records, or of its only edit.
@@ -26,31 +23,6 @@ pub fn attach(operation: &mut Operation, files: &[AttachmentFile]) -> Result<(),
     };
     *documents = AttachmentFile::named(files);
     Ok(())
-}
-
-impl Session {
-    /// The documents of a committed transaction as its author signed them, by its receipt.
-    pub async fn documents(&self, id: &Hash) -> Result<Vec<Attachment>, ClientError> {
-        let (node, genesis) = (self.clone().into_node().await?, &self.user.genesis);
-        let text = receipts::fetch(&node, id, genesis, receipts::Expectation::Nothing, PATIENCE).await;
-        let text = text.map_err(|error| receipts::not_found(error, id))?;
-        let bad = |reason| ClientError::BadReceipt { url: node.url().to_string(), id: *id, reason: Box::new(reason) };
-        let receipt = Receipt::from_text(&text).map_err(bad)?;
-        if !receipt.result.is_ok() {
-            return Err(ClientError::Usage(format!("transaction {id} failed, so no node keeps documents of it")));
-        }
-        Ok(receipt.verify(genesis).map_err(bad)?.documents().map(|content| content.attachments).unwrap_or_default())
-    }
-
-    /// Writes a document to a new file in this directory, if it has this size and digest. Returns the file's path.
-    pub async fn save_document(
-        &self,
-        id: &Hash,
-        document: &Attachment,
-        directory: &Path,
-    ) -> Result<PathBuf, ClientError> {
-        from_any(&self.nodes, async |node: &NodeClient| node.fetch_attachment(id, document, directory).await).await
-    }
 }
 
 /// Asks one node after another for a document. The error is `not-ready` only if each says that it lacks it.

@@ -16,8 +16,9 @@ pub mod proposals;
 pub mod record_types;
 mod records;
 mod retry;
-mod sign_in;
 pub mod simulation;
+#[doc(hidden)]
+pub mod state_proofs;
 pub mod status;
 pub mod transactions;
 

@@ -10,9 +10,9 @@ use minidlt_protocol::{
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::state_proofs;
 use crate::{
     error::ClientError,
-    proofs::state,
     transport::{
         claims::{Claim, claims_of},
         node::{Asker, NodeClient},
@@ -78,7 +78,7 @@ pub fn drop_contents_of(block: &mut Value) -> bool {
 
 /// The claims that a node proves for an organisation. None, if it has no sound proof.
 pub async fn proven(node: &NodeClient, organisation: &Name, genesis: &Genesis) -> Result<Vec<Claim>, ClientError> {
-    match state::entry::<Organisation>(node, &EntryKey::Organisation(organisation.clone()), genesis).await {
+    match state_proofs::entry::<Organisation>(node, &EntryKey::Organisation(organisation.clone()), genesis).await {
         Err(error) if error.is_transient() => Err(error),
         entry => Ok(entry.iter().flat_map(claims_of).collect()),
     }

@@ -17,7 +17,6 @@ use thiserror::Error;
 
 use crate::{
     error::ClientError,
-    session::Session,
     transport::{
         node::NodeClient,
         url::{key_path, with_query},
@@ -99,10 +98,14 @@ pub async fn entry<T: DeserializeOwned>(
 
 /// The same from the first node that has it.
 #[doc(hidden)]
-pub async fn entry_from_any<T: DeserializeOwned>(session: &Session, key: &EntryKey) -> Result<T, ClientError> {
+pub async fn entry_from_any<T: DeserializeOwned>(
+    nodes: &[NodeClient],
+    key: &EntryKey,
+    genesis: &Genesis,
+) -> Result<T, ClientError> {
     let mut last = ClientError::no_node();
-    for node in &session.nodes {
-        match entry(node, key, &session.user.genesis).await {
+    for node in nodes {
+        match entry(node, key, genesis).await {
             Ok(found) => return Ok(found),
             Err(error) => last = error,
         }

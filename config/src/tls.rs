@@ -26,7 +26,7 @@ use thiserror::Error;
 
 pub use self::{
     replace::{ReplaceError, Turn},
-    validity::{Lapse, Validity, WARNING_DAYS},
+    validity::{ExpiryNotice, Validity, WARNING_DAYS},
 };
 use crate::{
     authority::{Authority, Purpose, Refusal, Which, subject},
@@ -213,12 +213,12 @@ impl Tls {
     }
 
     /// The message about the end of validity, if it is near or past.
-    pub fn lapse(&self) -> Result<Option<Lapse>, Problem> {
+    pub fn lapse(&self) -> Result<Option<ExpiryNotice>, Problem> {
         self.lapse_with(&self.files.renewal())
     }
 
     /// The same with this command to renew it.
-    pub(crate) fn lapse_with(&self, renewal: &str) -> Result<Option<Lapse>, Problem> {
+    pub(crate) fn lapse_with(&self, renewal: &str) -> Result<Option<ExpiryNotice>, Problem> {
         let (path, when) = (|| self.files.certificate.display(), self.certificate.not_after());
         Ok(self.validity()?.lapse(|days| match days {
             Some(days) => format!("{} expires on {when}, in {days} days; renew it: {renewal}", path()),

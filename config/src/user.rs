@@ -24,7 +24,7 @@ use crate::{
     files::{MAX_FILE_BYTES, parse_yaml, read_text},
     genesis::read_genesis,
     keys::{check_apart, doubt_key, read_signing_key},
-    tls::{Lapse, Tls, TlsFiles, USER},
+    tls::{ExpiryNotice, Tls, TlsFiles, USER},
 };
 
 /// The name of the user file in the user's directory.
@@ -184,8 +184,8 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
     }
     let lapse = match tls.lapse_with(&renewal).map_err(|problem| wrong("tls.certificate", problem))? {
         // A node waits for a renewed certificate. A client can do nothing without a valid one.
-        Some(Lapse::Over(_)) => return Err(wrong("tls.certificate", tls.expired(renewal))),
-        Some(Lapse::Soon(warning)) => Some(warning),
+        Some(ExpiryNotice::Over(_)) => return Err(wrong("tls.certificate", tls.expired(renewal))),
+        Some(ExpiryNotice::Soon(warning)) => Some(warning),
         None => None,
     };
     let warnings = lapse.into_iter().chain(tls.doubts(&authority, USER)).collect();

@@ -64,7 +64,7 @@ pub use http::{Answer, curl};
 pub use line::{Delivery, Line, Route};
 pub use load::{Load, Plan};
 pub use memory::{Fate, Memory, Place};
-pub use net::{Link, Links, Net, PacketCounts, Passage, WayIn, alone};
+pub use net::{Link, LinkState, Links, Net, PacketCounts, WayIn, alone};
 pub use postgres::Postgres;
 pub use process::{
     PATIENCE, binary, command, ended, not_run, output_within, processes_of, program, program_at, root, run, signal,

@@ -22,7 +22,7 @@ use minidlt_protocol::{
 
 use crate::{
     Cluster, now,
-    peer::{Credentials, Stream, Voice, content_of, frame, try_tls},
+    peer::{Credentials, PeerSigner, Stream, content_of, frame, try_tls},
 };
 
 /// Interval of the heartbeats. A node ends a session after two seconds without any data.
@@ -37,7 +37,7 @@ pub struct Route {
     to: usize,
     port: u16,
     credentials: Credentials,
-    voice: Voice,
+    voice: PeerSigner,
     network: Hash,
 }
 
@@ -47,7 +47,7 @@ impl Route {
             to,
             port: cluster.peers_port(to),
             credentials: Credentials::of(&cluster.node(me)),
-            voice: Voice::of(cluster, me, to),
+            voice: PeerSigner::of(cluster, me, to),
             network: cluster.genesis().id(),
         })
     }

@@ -97,7 +97,7 @@ struct Gateway {
     leave_alone_until: Instant,
 }
 
-struct Unsure {
+struct UnconfirmedSubmission {
     id: String,
     bytes: Vec<u8>,
     ask_at: Instant,
@@ -112,7 +112,7 @@ struct Submitter {
     shared: Arc<Counters>,
     gateways: Vec<Gateway>,
     next_gateway: usize,
-    unsure: VecDeque<Unsure>,
+    unsure: VecDeque<UnconfirmedSubmission>,
     memory: Memory,
 }
 
@@ -171,7 +171,7 @@ impl Submitter {
         let nonce = made * self.plan.clients as u64 + self.number as u64;
         let body = self.author.body(nonce, &json!({ "client": self.number, "number": made }));
         let (id, bytes) = (self.author.id(&body), self.author.sign(&body));
-        self.submit(Unsure { id, bytes, ask_at: Instant::now() });
+        self.submit(UnconfirmedSubmission { id, bytes, ask_at: Instant::now() });
         true
     }
 
@@ -182,7 +182,7 @@ impl Submitter {
         due.map(|unsure| self.submit(unsure)).is_some()
     }
 
-    fn submit(&mut self, unsure: Unsure) {
+    fn submit(&mut self, unsure: UnconfirmedSubmission) {
         let now = Instant::now();
         let gateways = (0..self.gateways.len()).map(|i| (self.next_gateway + i) % self.gateways.len());
         let awake = gateways.clone().find(|i| self.gateways[*i].leave_alone_until <= now);
@@ -200,7 +200,7 @@ impl Submitter {
         if fate.is_known() {
             self.shared.known.fetch_add(1, Ordering::Relaxed);
         } else {
-            self.unsure.push_back(Unsure { ask_at: Instant::now() + ASK_AGAIN, ..unsure });
+            self.unsure.push_back(UnconfirmedSubmission { ask_at: Instant::now() + ASK_AGAIN, ..unsure });
         }
     }
 }

@@ -191,13 +191,13 @@ pub fn closed(mut stream: impl Read, since: Instant) -> Duration {
 }
 
 /// Signs messages as node `me` to node `to`.
-pub struct Voice {
+pub struct PeerSigner {
     me: Identity,
     to: Identity,
     key: SecretKey,
 }
 
-impl Voice {
+impl PeerSigner {
     /// Reads the key of `node`, to sign messages to node `to`.
     pub fn of(cluster: &Cluster, node: usize, to: usize) -> Self {
         let nodes = cluster.genesis().nodes;

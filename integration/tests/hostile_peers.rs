@@ -11,7 +11,7 @@ use std::{
 
 use minidlt_integration::{
     Author, CBOR, Cluster, Mode, Samples, counted,
-    peer::{Credentials, Stream, Voice, client, client_hello, closed, connect, tls},
+    peer::{Credentials, PeerSigner, Stream, client, client_hello, closed, connect, tls},
     until,
 };
 use openssl::ssl::{SslStream, SslVersion};
@@ -118,7 +118,7 @@ fn hostile_connections_are_closed_in_time_and_counted() {
     let late = "the handshake was not done in time";
     let not_a_node = "which is not an enrolled node";
     let newest = SslVersion::TLS1_3;
-    let voice = Voice::of(&attack.cluster, IMPERSONATED, VICTIM);
+    let voice = PeerSigner::of(&attack.cluster, IMPERSONATED, VICTIM);
     let credentials = |cluster: &Cluster| Credentials::of(&cluster.node(0));
 
     attack.refused("garbage", "tls", "TLS failed", |cluster| plain(cluster, &[0xff; 4096]));
@@ -164,7 +164,7 @@ fn hostile_connections_are_closed_in_time_and_counted() {
 
 /// Completes the handshake with the key of node 0, so there is a session. Then announces a frame of more than 16 MiB,
 /// and the node ends the session without reading it.
-fn a_session_ends_with_an_oversized_frame(attack: &mut Attack, voice: &Voice) {
+fn a_session_ends_with_an_oversized_frame(attack: &mut Attack, voice: &PeerSigner) {
     let network = attack.cluster.genesis().id();
     let oversized = (16_u32 << 20) + 1;
     let line = [CONNECTION_ENDED, "a frame of 16777217 bytes was announced"];

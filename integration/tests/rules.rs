@@ -6,7 +6,7 @@ use std::{fs, io::Write as _, time::Instant};
 use minidlt_integration::{
     Cluster, Mode,
     commands::{agree, done, minidlt},
-    peer::{Credentials, Voice, closed, tls},
+    peer::{Credentials, PeerSigner, closed, tls},
     program, run, until,
 };
 use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
@@ -173,7 +173,7 @@ fn node_stops_when_most_ledgers_have_rules_that_it_does_not_know() {
     let say = |cluster: &Cluster, node: usize| {
         let network = cluster.genesis().id();
         let mut stream = tls(cluster.peers_port(OLD), &Credentials::of(&cluster.node(node)));
-        let alive = Voice::of(cluster, node, OLD).alive_under(UNKNOWN, &stream, &network);
+        let alive = PeerSigner::of(cluster, node, OLD).alive_under(UNKNOWN, &stream, &network);
         stream.write_all(&alive).expect("it listens");
         closed(stream, Instant::now());
     };

@@ -35,6 +35,8 @@ use minidlt_rules::{
 
 pub use minidlt_engine::{CommittedTransaction, RecordReader};
 pub use minidlt_rules::result::{ExecutionResult, ResultLeaf};
+/// The name in release 0.3.0.
+pub use minidlt_state::StateRow as Row;
 pub use minidlt_state::*;
 
 /// The result of executing a block.
@@ -242,7 +244,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         Ok(())
     }
 
-    fn write(&mut self, written: Result<Option<Row>, impl ToString>) -> ExecutionResult {
+    fn write(&mut self, written: Result<Option<StateRow>, impl ToString>) -> ExecutionResult {
         match written {
             Ok(row) => {
                 self.writes.extend(row);

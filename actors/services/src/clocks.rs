@@ -47,7 +47,7 @@ struct PeerClock {
 /// The two middle ones of the validators' clocks, in milliseconds ahead of this node's own. They are the same if the
 /// number of known clocks is odd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Middle {
+pub struct Medians {
     pub slower: i64,
     pub faster: i64,
 }
@@ -105,7 +105,7 @@ impl Clocks {
 
     /// The middle of the validators' clocks. This node's own clock counts as that of a validator. `None` if not more
     /// than two thirds are known: fewer could be lying.
-    pub fn middle<'a>(&self, validators: impl ExactSizeIterator<Item = &'a Identity>) -> Option<Middle> {
+    pub fn middle<'a>(&self, validators: impl ExactSizeIterator<Item = &'a Identity>) -> Option<Medians> {
         self.middle_at(validators, clock::now(), Instant::now())
     }
 
@@ -114,7 +114,7 @@ impl Clocks {
         validators: impl ExactSizeIterator<Item = &'a Identity>,
         now: Timestamp,
         at: Instant,
-    ) -> Option<Middle> {
+    ) -> Option<Medians> {
         let (own, count) = (self.against_monotonic(now, at), validators.len());
         let all = self.measured.lock().unwrap_or_else(PoisonError::into_inner);
         let is_fresh = |one: &&PeerClock| at.saturating_duration_since(one.heard) < FORGOTTEN_AFTER;
@@ -125,7 +125,7 @@ impl Clocks {
         });
         let mut known: Vec<i64> = [0].into_iter().chain(others.map(|theirs| theirs - own)).collect();
         known.sort_unstable();
-        let middle = Middle { slower: known[(known.len() - 1) / 2], faster: known[known.len() / 2] };
+        let middle = Medians { slower: known[(known.len() - 1) / 2], faster: known[known.len() / 2] };
         (3 * known.len() > 2 * count).then_some(middle)
     }
 }
@@ -181,7 +181,7 @@ mod tests {
         fn middle(&self, validators: &[&str]) -> Option<(i64, i64)> {
             let names: Vec<Identity> = validators.iter().map(|name| name.parse().unwrap()).collect();
             let middle = self.clocks.middle_at(names.iter(), self.time(self.own_ahead), self.at());
-            middle.map(|Middle { slower, faster }| (slower, faster))
+            middle.map(|Medians { slower, faster }| (slower, faster))
         }
     }
 

@@ -14,7 +14,7 @@ use minidlt_wire::Disk;
 
 use crate::{
     blocking,
-    log_limit::Trouble,
+    log_limit::RepeatedErrorLog,
     metrics::{Metrics, set},
 };
 
@@ -33,7 +33,7 @@ const ADD_UP_EVERY: Duration = Duration::from_secs(30);
 pub struct DiskWatch {
     directory: PathBuf,
     metrics: Arc<Metrics>,
-    trouble: Trouble,
+    trouble: RepeatedErrorLog,
     add_up_at: Instant,
 }
 
@@ -44,7 +44,7 @@ impl DiskWatch {
         if let Ok(space) = disk::space(&directory) {
             record(&metrics, space);
         }
-        Self { directory, metrics, trouble: Trouble::new(1), add_up_at: Instant::now() }
+        Self { directory, metrics, trouble: RepeatedErrorLog::new(1), add_up_at: Instant::now() }
     }
 
     /// Runs until the node ends.

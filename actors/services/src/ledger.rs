@@ -10,7 +10,7 @@ use minidlt_protocol::{
     membership::MembershipProof,
     receipt::Receipt,
     record_proof::RecordProof,
-    state::{ExecutionResult, Row},
+    state::{ExecutionResult, StateRow},
     state_proof::StateProof,
     statement::CertifiedHead,
     transaction::TransactionBytes,
@@ -67,7 +67,7 @@ pub trait Ledger: Send + Sync + 'static {
     fn value_at(&self, key: &[u8], height: Height) -> Result<Option<Vec<u8>>, ReadError>;
     /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value after a block. The
     /// value is `None` if there was none then.
-    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<Row>, ReadError>;
+    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError>;
     /// The tables of the state, from which records with a key are read.
     fn state(&self) -> SharedReader;
     /// The end of a block that exists.
@@ -167,7 +167,7 @@ impl Ledger for Reader {
         self.value_at(key, height)
     }
 
-    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<Row>, ReadError> {
+    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError> {
         self.range_at(from, to, limit, height)
     }
 

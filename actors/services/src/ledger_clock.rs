@@ -6,7 +6,7 @@
 
 use minidlt_protocol::{limits::CLOCK_WINDOW_MILLIS, types::Timestamp};
 
-use crate::clocks::{Middle, TOLERATED_MILLIS};
+use crate::clocks::{Medians, TOLERATED_MILLIS};
 
 /// Limit: how far the time of a proposed block may be ahead, or the node does not vote for it. While it does not know
 /// the clocks of more than two thirds of the validators: [`CLOCK_WINDOW_MILLIS`].
@@ -22,10 +22,10 @@ pub struct LedgerClock {
 }
 
 impl LedgerClock {
-    pub(crate) fn new(own: Timestamp, middle: Option<Middle>) -> Self {
+    pub(crate) fn new(own: Timestamp, middle: Option<Medians>) -> Self {
         let at = |ahead: i64| Timestamp::from_millis(own.millis().saturating_add_signed(ahead));
         // Soon after its start, a node knows no other clock.
-        let Some(Middle { slower, faster }) = middle else {
+        let Some(Medians { slower, faster }) = middle else {
             return Self { now: own, latest: own.plus_millis(CLOCK_WINDOW_MILLIS) };
         };
         // Between the two, nobody knows who is right.
@@ -44,7 +44,7 @@ mod tests {
     fn ledger_time_is_that_of_most_clocks() {
         let own = Timestamp::from_millis(1_000_000);
         let at = |slower, faster| {
-            let clock = LedgerClock::new(own, Some(Middle { slower, faster }));
+            let clock = LedgerClock::new(own, Some(Medians { slower, faster }));
             [clock.now, clock.latest].map(|time| time.millis().cast_signed() - 1_000_000)
         };
         assert_eq!(at(-900, -900), [0, 5_000], "messages take some time");

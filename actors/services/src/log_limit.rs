@@ -57,7 +57,7 @@ impl ToValue for HeldBack {
 /// Limits the lines about a trouble that lasts, such as a node that is down: each reason is logged at first, and then
 /// once an hour.
 #[derive(Debug)]
-pub struct Trouble {
+pub struct RepeatedErrorLog {
     /// How often each reason is logged at first.
     lines: u32,
     /// When the trouble began, and when it was noticed last.
@@ -70,7 +70,7 @@ pub struct Trouble {
 #[derive(Debug, PartialEq, Eq)]
 pub struct TroubleAge(Duration);
 
-impl Trouble {
+impl RepeatedErrorLog {
     pub fn new(lines: u32) -> Self {
         Self { lines, lasts: None, logged: BTreeMap::new() }
     }
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn lasting_trouble_is_logged_once_for_each_reason_and_then_hourly() {
-        let (began, mut trouble, mut lines) = (Instant::now(), Trouble::new(1), Vec::new());
+        let (began, mut trouble, mut lines) = (Instant::now(), RepeatedErrorLog::new(1), Vec::new());
         // Every half second for three hours. After ten minutes, the reason changes.
         for half_seconds in 0..3 * 7_200 {
             let now = began + Duration::from_millis(500 * half_seconds);

@@ -25,10 +25,10 @@ pub struct MemberOverlay {
     publisher: Arc<watch::Sender<Arc<Entries>>>,
     latest: watch::Receiver<Arc<Entries>>,
     /// The registry that was built last. It is kept because every message needs it.
-    over: Arc<Mutex<Option<Over>>>,
+    over: Arc<Mutex<Option<Overlaid>>>,
 }
 
-struct Over {
+struct Overlaid {
     own: Arc<Registry>,
     entries: Arc<Entries>,
     registry: Arc<Registry>,
@@ -76,7 +76,7 @@ impl MemberOverlay {
             return over.registry.clone();
         }
         let registry = Arc::new(put_over(&own, &entries, head));
-        *lock() = Some(Over { own, entries, registry: registry.clone() });
+        *lock() = Some(Overlaid { own, entries, registry: registry.clone() });
         registry
     }
 

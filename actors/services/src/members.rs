@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::{
     clock,
-    clocks::{Clocks, Middle},
+    clocks::{Clocks, Medians},
     cpu_shares::CpuShares,
     ledger_clock::LedgerClock,
     member_overlay::MemberOverlay,
@@ -105,7 +105,7 @@ impl Members {
         Some(Timestamp::from_millis(clock::now().millis().saturating_add_signed(middle.slower)))
     }
 
-    fn middle(&self) -> Option<Middle> {
+    fn middle(&self) -> Option<Medians> {
         let validators = self.validators();
         self.clocks.middle(validators.as_slice().iter().map(|voter| &voter.identity))
     }

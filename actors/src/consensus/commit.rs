@@ -19,8 +19,9 @@ use minidlt_services::{
 use minidlt_storage::fatal;
 
 use super::{
-    Consensus, FetchedReply, SEAL_AFTER, accusation,
+    Consensus, FetchedReply, SEAL_AFTER,
     bodies::{Bodies, Body},
+    own_evidence,
 };
 
 /// The age up to which a block's evidence against this node is logged.
@@ -58,7 +59,7 @@ impl Consensus {
         self.show_height(head.height);
         // A node that catches up need not hear of troubles that are long over.
         if clock::now().millis().saturating_sub(head.created.millis()) < RECENT_MILLIS
-            && let Some(warning) = accusation::warning(&self.me, &committed.block)
+            && let Some(warning) = own_evidence::warning(&self.me, &committed.block)
         {
             error!(height = head.height.get(); "{warning}");
         }

@@ -21,10 +21,10 @@
 //! | `NeedBody` | The Mempool assembles the block. It is checked and logged. `Body` follows. | `validation` |
 //! | `Decided` | The Store commits the block. The next height follows. | `commit` |
 
-pub mod accusation;
 mod bodies;
 mod commit;
 mod next_height;
+pub mod own_evidence;
 mod pause;
 mod proposer;
 mod rules;
@@ -72,12 +72,12 @@ use tokio::sync::{oneshot, watch::Receiver};
 pub use self::signer_link::SignerLinks;
 use self::{
     bodies::{Bodies, Body},
-    next_height::Early,
+    next_height::EarlyMessages,
     pause::Pause,
     proposer::EmptyBlock,
     rules::Attempts,
     signer_link::{Log, LogRecord, SignerClient},
-    watch::{PATIENCE, Watch},
+    watch::{SLOW_ROUND, Watch},
 };
 
 /// Limit: how long a block with transactions waits for another block, before an empty one is proposed.
@@ -141,7 +141,7 @@ pub struct Consensus {
     /// For whom the height waited that is being committed.
     stalls: Vec<Stall>,
     bodies: Bodies,
-    early: Early,
+    early: EarlyMessages,
     /// The vote log of the height that a crash interrupted. If the ledger is behind that height, it is kept until this
     /// node gets there. Without it, the node would not know on which block it is locked.
     interrupted: Option<(Height, Vec<Vec<u8>>)>,
@@ -193,7 +193,7 @@ impl Consensus {
             look: None,
             stalls: Vec::new(),
             bodies: Bodies::default(),
-            early: Early::default(),
+            early: EarlyMessages::default(),
             interrupted: Some(log),
             log: Log::new(),
             fetched: None,
@@ -372,7 +372,7 @@ impl Consensus {
     }
 
     fn look_later(&mut self, ctx: &mut Context<Self>) {
-        let look = ctx.run_later(PATIENCE, |actor, ctx| {
+        let look = ctx.run_later(SLOW_ROUND, |actor, ctx| {
             if let (Some(core), Some(watch)) = (&actor.core, &mut actor.watch) {
                 watch.look(core.missing(watch.round()), clock::now());
                 actor.look_later(ctx);

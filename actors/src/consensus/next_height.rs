@@ -15,7 +15,7 @@ const MAX_PER_SENDER: usize = 32;
 const MAX_BODIES_PER_SENDER: usize = 2;
 
 #[derive(Default)]
-pub struct Early {
+pub struct EarlyMessages {
     height: Height,
     messages: BTreeMap<Identity, Vec<CheckedConsensus>>,
 }
@@ -28,7 +28,7 @@ pub fn height_of(content: &CheckedConsensus) -> Height {
     }
 }
 
-impl Early {
+impl EarlyMessages {
     /// Keeps a message of the height after `current`. Blocks of heights further ahead will be fetched.
     pub fn keep(&mut self, current: Height, sender: &Identity, content: CheckedConsensus) {
         let height = height_of(&content);
@@ -118,7 +118,7 @@ pub mod tests {
 
     #[test]
     fn early_messages_are_limited_for_each_sender() {
-        let (mut early, now) = (Early::default(), Height::new(4));
+        let (mut early, now) = (EarlyMessages::default(), Height::new(4));
         for round in 0..1_000 {
             early.keep(now, &who("byzantine"), vote(5, round));
             early.keep(now, &who("byzantine"), vote(6, round));
@@ -132,7 +132,7 @@ pub mod tests {
 
     #[test]
     fn early_blocks_leave_room_for_votes() {
-        let (mut early, now) = (Early::default(), Height::new(4));
+        let (mut early, now) = (EarlyMessages::default(), Height::new(4));
         (0..10).for_each(|at| early.keep(now, &who("byzantine"), body(5, at)));
         early.keep(now, &who("byzantine"), vote(5, 0));
         assert_eq!(early.take(Height::new(5)).len(), MAX_BODIES_PER_SENDER + 1);
@@ -140,7 +140,7 @@ pub mod tests {
 
     #[test]
     fn early_messages_of_decided_heights_are_dropped() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         early.keep(Height::new(4), &who("a"), vote(5, 0));
         early.forget_up_to(Height::new(4));
         assert!(early.begins(Height::new(5)));
@@ -150,7 +150,7 @@ pub mod tests {
 
     #[test]
     fn early_block_without_a_signed_message_begins_no_height() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         early.keep(Height::new(4), &who("byzantine"), body(5, 0));
         assert!(!early.begins(Height::new(5)));
         early.keep(Height::new(4), &who("honest"), vote(5, 0));

@@ -1,7 +1,7 @@
 //! Records for which validators a height waits, and since when. The Mempool gets this when the height ends. If a
 //! transaction expired meanwhile, it can tell which validators were missing.
 //!
-//! A round that is decided within [`PATIENCE`] leaves no record. A longer round is checked each time that this much
+//! A round that is decided within [`SLOW_ROUND`] leaves no record. A longer round is checked each time that this much
 //! time has passed, and once more when it ends without a decision, unless it ended at once. So validators that are only
 //! slower than a quorum are not named, and the cost does not grow with the number of votes or transactions.
 
@@ -11,9 +11,9 @@ use minidlt_protocol::types::{Identity, Round, Timestamp};
 use minidlt_services::messages::mempool::Stall;
 
 /// Limit: how long a round runs before it counts as waiting for somebody, and the time between two checks after that.
-pub const PATIENCE: Duration = Duration::from_millis(1_500);
+pub const SLOW_ROUND: Duration = Duration::from_millis(1_500);
 /// A proposer without transactions waits for `SEAL_AFTER` before it proposes. Nobody is missing then.
-const _: () = assert!(PATIENCE.as_millis() >= 2 * super::SEAL_AFTER.as_millis());
+const _: () = assert!(SLOW_ROUND.as_millis() >= 2 * super::SEAL_AFTER.as_millis());
 /// A round that fails sooner has waited for nobody: its proposer was known to be absent.
 const AT_ONCE_MILLIS: u64 = 250;
 /// Limit: most changes of the missing validators that are kept for a height. The oldest are forgotten: transactions

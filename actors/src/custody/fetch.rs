@@ -25,14 +25,14 @@ use tokio::sync::oneshot;
 
 use super::{
     Custody,
-    worker::{PIECES_AT_ONCE, Trouble},
+    worker::{DiskError, PIECES_AT_ONCE},
 };
 
 /// Limit: most attachments of new records that are fetched at a time; from the nodes of one organisation, a quarter.
 /// Besides, half as many that this node has lost. Others are asked for again later.
 const MAX_FETCHES: usize = 8;
 /// Limit: the time for all pieces that were asked for. Then another node is asked.
-const PATIENCE: Duration = Duration::from_secs(10);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit: a node is asked again after this time without a piece, for a message may be lost.
 const SILENCE: Duration = Duration::from_secs(2);
 
@@ -98,7 +98,7 @@ enum WriteOutcome {
     Refused(AttachmentError),
 }
 
-fn write(mut incoming: Box<IncomingAttachment>, pieces: &[Vec<u8>], bytes: u64) -> Result<WriteOutcome, Trouble> {
+fn write(mut incoming: Box<IncomingAttachment>, pieces: &[Vec<u8>], bytes: u64) -> Result<WriteOutcome, DiskError> {
     let written = pieces.iter().try_for_each(|piece| incoming.write(piece));
     let written = match written {
         Ok(()) if incoming.bytes() < bytes => return Ok(WriteOutcome::Partly(incoming)),
@@ -169,7 +169,7 @@ impl Custody {
     fn watch(&self, id: ContentId, number: u64, ctx: &mut Context<Self>) {
         ctx.run_later(SILENCE, move |actor, ctx| {
             let Some(fetch) = actor.under_way(&id, number) else { return };
-            if fetch.is_asked() && fetch.since.elapsed() >= PATIENCE {
+            if fetch.is_asked() && fetch.since.elapsed() >= FETCH_TIMEOUT {
                 log::debug!(
                     peer:% = fetch.from, transaction:% = id.record;
                     "{} is too slow with an attachment of private record {}", fetch.from, id.record

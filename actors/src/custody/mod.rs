@@ -48,7 +48,7 @@ use self::{
     fetch::Fetches,
     worker::{Asks, ContentCounts, SearchProgress, Worker},
 };
-pub use self::{refill::Refill, vault::open_vault, worker::Trouble};
+pub use self::{refill::Refill, vault::open_vault, worker::DiskError};
 
 /// Limit: the time until another node is asked for a private record.
 const ASK_AGAIN: Duration = Duration::from_secs(3);
@@ -127,7 +127,7 @@ impl Custody {
     fn blocking<T, W>(&self, work: W) -> impl Future<Output = T> + use<T, W>
     where
         T: Send + 'static,
-        W: FnOnce(&Worker) -> Result<T, Trouble> + Send + 'static,
+        W: FnOnce(&Worker) -> Result<T, DiskError> + Send + 'static,
     {
         let worker = self.worker();
         let done = spawn_blocking(move || work(&worker));

@@ -11,14 +11,14 @@ use minidlt_storage::{ledger::reader::Reader, vault::IncomingAttachment};
 
 use super::{
     vault::open_vault,
-    worker::{Trouble, Worker},
+    worker::{DiskError, Worker},
 };
 
 pub struct Refill(Worker);
 
 impl Refill {
     /// Opens the node's vault, and searches its ledger. `searched` is told how far that has come.
-    pub fn open(settings: &Settings, reader: Reader, mut searched: impl FnMut(Height)) -> Result<Self, Trouble> {
+    pub fn open(settings: &Settings, reader: Reader, mut searched: impl FnMut(Height)) -> Result<Self, DiskError> {
         let (organisation, head) = (settings.identity.organisation.clone(), reader.head());
         let vault = open_vault(&settings.data_dir, &organisation, &reader, settings.limits.private)?;
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
@@ -36,18 +36,18 @@ impl Refill {
 
     /// Keeps the contents that are lacking and have their root on the ledger. Returns how many it kept, and how many
     /// are false.
-    pub fn keep(&self, contents: Vec<(Hash, PrivateContent)>) -> Result<(usize, usize), Trouble> {
+    pub fn keep(&self, contents: Vec<(Hash, PrivateContent)>) -> Result<(usize, usize), DiskError> {
         self.0.keep(contents).map(|counts| (counts.good, counts.bad))
     }
 
     /// Begins to take an attachment, by its leaf. `None` if it is not lacking, or the disk is full.
-    pub fn receive(&self, content: &ContentId, leaf: &Hash) -> Result<Option<IncomingAttachment>, Trouble> {
+    pub fn receive(&self, content: &ContentId, leaf: &Hash) -> Result<Option<IncomingAttachment>, DiskError> {
         let wanted = self.0.vault.missing(content)?.into_iter().find(|wanted| wanted.id.root == *leaf);
         Ok(wanted.map(|wanted| self.0.vault.receive(wanted)).transpose()?.flatten())
     }
 
     /// How many contents and attachments the ledger gives to the organisation, and the vault lacks.
-    pub fn lacking(&self) -> Result<usize, Trouble> {
+    pub fn lacking(&self) -> Result<usize, DiskError> {
         Ok(self.0.vault.count_lacking(usize::MAX)?)
     }
 }

@@ -32,7 +32,7 @@ pub const PIECES_AT_ONCE: u64 = 16;
 
 /// The disk fails. Then the node stops: it could not keep what it promises to hold.
 #[derive(Debug, Error)]
-pub enum Trouble {
+pub enum DiskError {
     #[error(transparent)]
     Ledger(#[from] ReadError),
     #[error("the contents of private records: {0}")]
@@ -87,20 +87,20 @@ pub struct ContentCounts {
 }
 
 impl Worker {
-    fn block_at(&self, height: Height) -> Result<Option<Hash>, Trouble> {
+    fn block_at(&self, height: Height) -> Result<Option<Hash>, DiskError> {
         let network = self.reader.lineage().network_at(height);
         Ok(self.reader.outline(height)?.map(|block| block.header.hash(&network)))
     }
 
     /// From which height on the ledger is to be searched.
-    pub fn begin(&self) -> Result<Height, Trouble> {
+    pub fn begin(&self) -> Result<Height, DiskError> {
         let (reached, block) = self.vault.reached()?;
         // A restored ledger may be shorter, or have other blocks.
         let is_there = reached <= self.reader.head().height && (block.is_none() || block == self.block_at(reached)?);
         Ok(if is_there { reached } else { Height::GENESIS })
     }
 
-    pub fn search(&self, from: Height, written: Height, head: &Head) -> Result<SearchProgress, Trouble> {
+    pub fn search(&self, from: Height, written: Height, head: &Head) -> Result<SearchProgress, DiskError> {
         let mut reached = from;
         let mut events = Vec::new();
         if self.reader.registry().rules < PrivateRecord::SINCE {
@@ -131,7 +131,7 @@ impl Worker {
     }
 
     /// Forgets contents whose time is over. `ledger` is the time of the last block that was searched.
-    pub fn forget(&self, ledger: Timestamp) -> Result<(), Trouble> {
+    pub fn forget(&self, ledger: Timestamp) -> Result<(), DiskError> {
         // One wrong clock may have moved the ledger's time. Then at least this node's own must agree.
         let now = self.members.agreed_time().unwrap_or_else(|| ledger.min(clock::now()));
         self.vault.forget_expired(ledger, now)?;
@@ -139,7 +139,7 @@ impl Worker {
     }
 
     /// What a block says about private records, as far as this organisation is concerned.
-    fn events_of(&self, height: Height, head: &Head) -> Result<Vec<Event>, Trouble> {
+    fn events_of(&self, height: Height, head: &Head) -> Result<Vec<Event>, DiskError> {
         let mut events = Vec::new();
         if let Some(block) = self.reader.recent(height) {
             for transaction in &block.transactions {
@@ -159,7 +159,7 @@ impl Worker {
         Ok(events)
     }
 
-    fn event_of(&self, id: impl FnOnce() -> Hash, kind: Kind<'_>, head: &Head) -> Result<Vec<Event>, Trouble> {
+    fn event_of(&self, id: impl FnOnce() -> Hash, kind: Kind<'_>, head: &Head) -> Result<Vec<Event>, DiskError> {
         match kind {
             Kind::Private(private) => Ok(match self.held(id(), private, head) {
                 // No purge would find the content of one that lost a race.
@@ -178,14 +178,14 @@ impl Worker {
         &self,
         id: impl FnOnce() -> Hash,
         content: Option<PrivateContent>,
-    ) -> Result<Option<Event>, Trouble> {
+    ) -> Result<Option<Event>, DiskError> {
         let Some(root) = content.and_then(|content| content.root().ok()) else { return Ok(None) };
         let record = id();
         let held = Event::Held { id: ContentId { record, root }, until: None };
         Ok(Some(if self.has_failed(&record)? { Event::Purged(record) } else { held }))
     }
 
-    fn has_failed(&self, id: &Hash) -> Result<bool, Trouble> {
+    fn has_failed(&self, id: &Hash) -> Result<bool, DiskError> {
         Ok(self.reader.locate(id)?.is_none_or(|located| !located.outcome.is_ok()))
     }
 
@@ -196,7 +196,7 @@ impl Worker {
     }
 
     /// Changes that failed say nothing.
-    fn changed(&self, id: Hash, change: &CustodyChange, head: &Head) -> Result<Vec<Event>, Trouble> {
+    fn changed(&self, id: Hash, change: &CustodyChange, head: &Head) -> Result<Vec<Event>, DiskError> {
         let has_failed = self.has_failed(&id)?;
         let committed = self.committed(change.record())?.filter(|_| !has_failed);
         let Some(CommittedRecord { private, .. }) = committed else { return Ok(vec![]) };
@@ -222,7 +222,7 @@ impl Worker {
     }
 
     /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
-    fn is_countersigned(&self, id: &Hash) -> Result<bool, Trouble> {
+    fn is_countersigned(&self, id: &Hash) -> Result<bool, DiskError> {
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(false) };
         let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let registry = self.reader.registry();
@@ -231,7 +231,7 @@ impl Worker {
     }
 
     /// The private record of a committed transaction, or its documents.
-    fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, Trouble> {
+    fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, DiskError> {
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(None) };
         let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let (documents, by) = (body.documents(|| *id), body.author.organisation);
@@ -251,7 +251,7 @@ impl Worker {
         connected: &BTreeSet<Identity>,
         after: Option<ContentId>,
         rounds: usize,
-    ) -> Result<Asks, Trouble> {
+    ) -> Result<Asks, DiskError> {
         let mut lacking = self.vault.lacking(after.as_ref(), MAX_PROPOSED)?;
         let begins_again = lacking.is_empty() && after.is_some();
         if begins_again {
@@ -289,14 +289,14 @@ impl Worker {
     }
 
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
-    fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, Trouble> {
+    fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, DiskError> {
         // Nodes of this organisation may have what it holds, however it came to hold it.
         let is_named = *organisation == self.organisation || committed.private.holders.contains(organisation);
         Ok(committed.is_public || is_named || self.vault.shared_with(record)?.contains(organisation))
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.
-    pub fn find_for(&self, organisation: &Name, ids: &[Hash]) -> Result<Vec<(Hash, PrivateContent)>, Trouble> {
+    pub fn find_for(&self, organisation: &Name, ids: &[Hash]) -> Result<Vec<(Hash, PrivateContent)>, DiskError> {
         let (mut found, mut bytes) = (Vec::new(), 0);
         for id in ids {
             let Some(committed) = self.committed(id)? else { continue };
@@ -316,7 +316,7 @@ impl Worker {
 
     /// Some pieces of an attachment, from this number on, if nodes of this organisation may have them: because the ledger
     /// says so, or because they are asked to endorse the record.
-    pub fn pieces_for(&self, organisation: &Name, id: &ContentId, from: u64) -> Result<Vec<(u64, Vec<u8>)>, Trouble> {
+    pub fn pieces_for(&self, organisation: &Name, id: &ContentId, from: u64) -> Result<Vec<(u64, Vec<u8>)>, DiskError> {
         let may_have = match self.committed(&id.record)? {
             Some(committed) => self.may_have(organisation, &id.record, &committed)?,
             None => *organisation == self.organisation || self.vault.is_document(id)?,
@@ -334,7 +334,7 @@ impl Worker {
     }
 
     /// Keeps the contents that are lacking and have the root on the ledger.
-    pub fn keep(&self, got: Vec<(Hash, PrivateContent)>) -> Result<ContentCounts, Trouble> {
+    pub fn keep(&self, got: Vec<(Hash, PrivateContent)>) -> Result<ContentCounts, DiskError> {
         let (mut fitting, mut bad) = (Vec::new(), 0);
         for (record, content) in got {
             match self.committed(&record)?.filter(|one| check_root(&one.private.root, &content).is_ok()) {

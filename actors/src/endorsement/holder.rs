@@ -25,7 +25,7 @@ use crate::verifier::refuse_on_panic;
 
 /// Limit: how long an endorsement waits for attachments. The gateway waits a little longer for the answer. What takes
 /// more time goes on, and the author submits the record again.
-const PATIENCE: Duration = Duration::from_millis(800);
+const ATTACHMENT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// A transaction, the content that its endorsers must hold, and that content if it came with it.
 pub type HoldRequest = (ContentId, SharedTransaction, Option<PrivateContent>);
@@ -45,7 +45,7 @@ pub fn find_record(reader: Reader) -> FindRecord {
 
 /// Where contents are kept, and who fetches their attachments.
 #[derive(Clone)]
-pub struct Keeper {
+pub struct ContentStore {
     pub vault: Arc<Vault>,
     pub find_record: FindRecord,
     /// It has the revisions of private records with a key.
@@ -53,7 +53,7 @@ pub struct Keeper {
     pub custody: Recipient<FetchAttachments>,
 }
 
-impl Keeper {
+impl ContentStore {
     /// Checks a change of custody against the record. Without this, the author of a share could have a record sent to
     /// an organisation that may not have it.
     pub fn check_custody(&self, transaction: &Transaction) -> Result<(), Refusal> {
@@ -75,7 +75,7 @@ impl Keeper {
             if result.as_ref().is_err_and(is_attachment_missing) {
                 let fetched = self.custody.send(FetchAttachments { id, from: gateway.clone() });
                 // Others that came with it do not wait.
-                let patience = if is_alone { PATIENCE } else { Duration::ZERO };
+                let patience = if is_alone { ATTACHMENT_TIMEOUT } else { Duration::ZERO };
                 result = match timeout(patience, fetched).await {
                     Ok(Ok(false)) => {
                         let (vault, by) = (self.vault.clone(), transaction.author.organisation.clone());

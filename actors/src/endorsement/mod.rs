@@ -49,7 +49,7 @@ use tokio::sync::Semaphore;
 
 use crate::{check_queue::CheckQueue, mailbox::answer_of};
 use collector::{Collections, TakenBack};
-pub use holder::{Keeper, find_record};
+pub use holder::{ContentStore, find_record};
 use outbox::Outbox;
 
 /// The other actors that Endorsement uses, and who is enrolled.
@@ -62,7 +62,7 @@ pub struct Links {
     pub sign: Recipient<SignEndorsements>,
     pub mempool: Recipient<SubmitEndorsed>,
     pub members: Members,
-    pub keeper: Keeper,
+    pub keeper: ContentStore,
 }
 
 /// Time limits. Tests set shorter ones if they would have to wait.

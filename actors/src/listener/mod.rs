@@ -44,7 +44,7 @@ use minidlt_storage::{fatal, panics};
 use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
 
 use crate::session::{
-    Rank, Session, SessionEnded, Surroundings,
+    Rank, Session, SessionContext, SessionEnded,
     disconnect::DisconnectReason,
     handshake::{Connection, Handshaker},
     queue::Part,
@@ -327,7 +327,7 @@ impl Listener {
             };
         }
         let Settings { limits, metrics, .. } = &self.settings;
-        let surroundings = Surroundings {
+        let surroundings = SessionContext {
             routes,
             metrics: metrics.clone(),
             ended: ctx.address().recipient(),

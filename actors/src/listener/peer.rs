@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use minidlt_protocol::{registry::Node, types::Identity};
 use minidlt_services::{
-    log_limit::{OneLine, Trouble, TroubleAge},
+    log_limit::{OneLine, RepeatedErrorLog, TroubleAge},
     messages::network::{Peer, PeerState},
 };
 
@@ -27,7 +27,7 @@ pub struct PeerEntry {
     /// How the last session or attempt ended, if there is no session now.
     last_error: Option<String>,
     turned_away: bool,
-    trouble: Trouble,
+    trouble: RepeatedErrorLog,
 }
 
 impl PeerEntry {
@@ -41,7 +41,7 @@ impl PeerEntry {
             attempts_failed: 0,
             last_error: None,
             turned_away: false,
-            trouble: Trouble::new(1),
+            trouble: RepeatedErrorLog::new(1),
         }
     }
 
@@ -68,7 +68,7 @@ impl PeerEntry {
             self.failures = 0;
         }
         if self.since.elapsed() >= GOOD {
-            self.trouble = Trouble::new(1);
+            self.trouble = RepeatedErrorLog::new(1);
         }
         true
     }

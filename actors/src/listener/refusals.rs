@@ -9,7 +9,7 @@ use std::{
 };
 
 use minidlt_services::{
-    log_limit::{LogLimit, OneLine, Trouble},
+    log_limit::{LogLimit, OneLine, RepeatedErrorLog},
     metrics::{Metrics, count},
     quota::Source,
 };
@@ -27,7 +27,7 @@ pub struct Refusals {
     log: BTreeMap<&'static str, LogLimit>,
     /// By the source and a hash of the reason's text, which may name one of several nodes behind an address. `None` is the
     /// system, which could not accept a connection.
-    sources: BTreeMap<(Option<Source>, u64), Trouble>,
+    sources: BTreeMap<(Option<Source>, u64), RepeatedErrorLog>,
 }
 
 impl Refusals {
@@ -46,7 +46,7 @@ impl Refusals {
         let (source, text) = (who.map(|address| Source::from(address.ip())), OneLine(why).to_string());
         let mut hasher = DefaultHasher::new();
         text.hash(&mut hasher);
-        let trouble = self.sources.entry((source, hasher.finish())).or_insert_with(|| Trouble::new(LINES));
+        let trouble = self.sources.entry((source, hasher.finish())).or_insert_with(|| RepeatedErrorLog::new(LINES));
         let Some(lasting) = trouble.notice(kind, now) else { return };
         let Some(more) = self.log.entry(kind).or_default().allow() else { return };
         trouble.logged(kind, now);

@@ -96,7 +96,7 @@ pub struct Rank {
 
 /// What a session needs besides its connection.
 #[derive(Clone)]
-pub struct Surroundings {
+pub struct SessionContext {
     pub routes: Routes,
     pub metrics: Arc<Metrics>,
     pub ended: actix::Recipient<SessionEnded>,
@@ -107,7 +107,7 @@ pub struct Surroundings {
 
 impl Session {
     /// Starts the task of the session on this thread.
-    pub fn start(id: u64, rank: Rank, established: Connection, surroundings: Surroundings) -> Self {
+    pub fn start(id: u64, rank: Rank, established: Connection, surroundings: SessionContext) -> Self {
         let Connection { peer, certificate, alive, reader, writer, .. } = established;
         let queue = Arc::new(Queue::new(surroundings.bounds));
         let height = Arc::new(AtomicU64::new(alive.height.get()));
@@ -180,7 +180,7 @@ async fn write<W: AsyncWrite + Unpin>(queue: &Queue, metrics: &Metrics, mut writ
 struct ReadLoop {
     peer: Identity,
     height: Arc<AtomicU64>,
-    surroundings: Surroundings,
+    surroundings: SessionContext,
     refused: u32,
     refusals: LogLimit,
     texts: LogLimit,

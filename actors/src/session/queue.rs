@@ -44,7 +44,7 @@ pub type Part = Option<Reservation<Name>>;
 const GOOD_FOR: Duration = Duration::from_millis(CLOCK_WINDOW_MILLIS * 2 / 3);
 /// Limit: how long transactions may hold up sync. There can be more of them than the link takes, and the other node
 /// would never get the blocks that it lacks.
-const PATIENCE: Duration = Duration::from_secs(1);
+const MAX_SYNC_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 struct Line {
@@ -109,7 +109,7 @@ impl Queue {
         }
         let urgent = lines.iter().position(|line| !line.frames.is_empty())?;
         let [transactions, sync] = [Class::Transactions, Class::Sync].map(|class| class as usize);
-        let is_held_up = urgent == transactions && lines[sync].waited(now) > Some(PATIENCE);
+        let is_held_up = urgent == transactions && lines[sync].waited(now) > Some(MAX_SYNC_DELAY);
         lines[if is_held_up { sync } else { urgent }].pop()
     }
 
@@ -151,7 +151,7 @@ mod tests {
         for (class, name) in [(Class::Transactions, "t1"), (Class::Transactions, "t2"), (Class::Sync, "s")] {
             push(class, name);
         }
-        let (soon, late) = (Instant::now(), Instant::now() + 2 * PATIENCE);
+        let (soon, late) = (Instant::now(), Instant::now() + 2 * MAX_SYNC_DELAY);
         assert_eq!([soon, late, late].map(|now| queue.pop_at(now, |_| {}).unwrap()), ["t1", "s", "t2"]);
         push(Class::Transactions, "t3");
         assert_eq!(queue.pop_at(Instant::now() + 2 * GOOD_FOR, |_| {}), None);

@@ -107,7 +107,7 @@ fn start_endorsement(
         sign: network.signer.clone().recipient(),
         mempool: mempool.clone().recipient(),
         members: node.members.clone(),
-        keeper: endorsement::Keeper {
+        keeper: endorsement::ContentStore {
             vault: node.vault.clone(),
             find_record: endorsement::find_record(node.reader.clone()),
             state: node.reader.state(),

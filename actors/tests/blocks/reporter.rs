@@ -5,7 +5,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use actix::{Actor, Addr, Arbiter, Context, Handler, MessageResult, ResponseFuture};
 use minidlt_actors::{
-    consensus::{self, Consensus, SignerLinks, accusation},
+    consensus::{self, Consensus, SignerLinks, own_evidence},
     members::Members,
     messages::{
         consensus::StartVoting,
@@ -273,8 +273,8 @@ fn evidence_against_the_node_itself_warns_its_operator() {
     let report = network.report(&reader.head(), 0, network.lie(3, 1));
     let id = report.id;
     let block = network.decide(&reader.head(), vec![report]);
-    assert_eq!(accusation::warning(&identity(0), &block), None);
-    let warning = accusation::warning(&identity(3), &block).unwrap();
+    assert_eq!(own_evidence::warning(&identity(0), &block), None);
+    let warning = own_evidence::warning(&identity(3), &block).unwrap();
     let expected = format!(
         "the prevote of node3@Org01 at height 1, round 0 was signed twice, with different contents: the evidence is transaction {id}"
     );

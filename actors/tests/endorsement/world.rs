@@ -9,7 +9,7 @@ use std::{
 use actix::{Actor, Addr, Context, Handler, MessageResult, Recipient};
 use minidlt_actors::{
     clock,
-    endorsement::{Endorsement, Keeper, Limits, Links, Settings},
+    endorsement::{ContentStore, Endorsement, Limits, Links, Settings},
     members::Members,
     messages::{
         custody::FetchAttachments,
@@ -236,7 +236,7 @@ impl World {
             sign: mock.clone().recipient(),
             mempool: mock.clone().recipient(),
             members,
-            keeper: Keeper {
+            keeper: ContentStore {
                 vault: vault.clone(),
                 find_record: Arc::new(move |_| Ok(record.clone())),
                 state: Arc::new(minidlt_protocol::state::Empty),

@@ -13,7 +13,7 @@ use minidlt_actors::{
     metrics::{Certificate, Metrics},
     tls::{self, Credentials, Live, Renewal, RenewalOutcome},
 };
-use minidlt_config::tls::{Lapse, TlsFiles, Validity};
+use minidlt_config::tls::{ExpiryNotice, TlsFiles, Validity};
 use minidlt_protocol::{
     message::{PoolContent, Recipient},
     registry::Organisation,
@@ -271,20 +271,20 @@ fn expiring_certificate_is_logged_with_the_command_to_renew_it() {
     assert_eq!(of("own"), None);
     let command = format!("minidlt renew {} --ca ", files.directory.path().display());
     live.renew(network.cas[1].issue_for("node1", "Org1", 0..10)).unwrap();
-    let Some(Lapse::Soon(said)) = of("own") else { panic!("a warning") };
+    let Some(ExpiryNotice::Soon(said)) = of("own") else { panic!("a warning") };
     assert!(said.contains("tls.crt runs out in ") && said.contains(&command), "{said}");
     live.renew(network.cas[1].issue_for("node1", "Org1", -9..-1)).unwrap();
-    let Some(Lapse::Over(said)) = of("own") else { panic!("an error") };
+    let Some(ExpiryNotice::Over(said)) = of("own") else { panic!("an error") };
     assert!(said.contains("has run out: no node and no client connects") && said.contains(&command), "{said}");
     assert_eq!(of("issuer"), None, "its CA is the right one");
     live.renew(network.cas[0].issue("node1", "Org1")).unwrap();
-    let Some(Lapse::Soon(said)) = of("issuer") else { panic!("a warning: the ledger may be old") };
+    let Some(ExpiryNotice::Soon(said)) = of("issuer") else { panic!("a warning: the ledger may be old") };
     assert!(said.contains("by the ledger as this node has it"), "{said}");
     live.set_turned_away(true);
-    let Some(Lapse::Over(said)) = of("issuer") else { panic!("an error") };
+    let Some(ExpiryNotice::Over(said)) = of("issuer") else { panic!("an error") };
     assert!(said.contains("the CA of Org1 does not vouch for"), "{said}");
     // The CAs of these tests are valid for one day.
-    assert!(matches!(of("ca"), Some(Lapse::Soon(said)) if said.starts_with("the CA of Org1 runs out in ")));
+    assert!(matches!(of("ca"), Some(ExpiryNotice::Soon(said)) if said.starts_with("the CA of Org1 runs out in ")));
     assert_eq!(of("former_ca"), None);
 }
 

@@ -13,7 +13,7 @@ macro_rules! kinds {
             $($(#[doc = $meaning])+ $kind,)+
         }
 
-        const ROWS: &[Row] = &[$(Row {
+        const ROWS: &[KindDescription] = &[$(KindDescription {
             kind: ProblemKind::$kind,
             name: $name,
             status: $status,
@@ -24,7 +24,7 @@ macro_rules! kinds {
     };
 }
 
-struct Row {
+struct KindDescription {
     kind: ProblemKind,
     name: &'static str,
     status: u16,
@@ -323,7 +323,7 @@ impl ProblemKind {
         }
     }
 
-    fn row(self) -> &'static Row {
+    fn row(self) -> &'static KindDescription {
         &ROWS[self as usize]
     }
 }

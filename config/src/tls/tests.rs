@@ -98,13 +98,13 @@ fn tls_expiry_is_reported_from_a_month_before() {
     assert_eq!(lapse(WARNING_DAYS + 2), None);
     let at = files.certificate.display().to_string();
     let command = format!("minidlt renew {} --ca ORGANISATION, where", typed(&files.directory));
-    let Some(Lapse::Soon(text)) = lapse(10) else { panic!("a warning") };
+    let Some(ExpiryNotice::Soon(text)) = lapse(10) else { panic!("a warning") };
     assert!(text.starts_with(&format!("{at} expires on ")), "{text}");
     assert!(text.contains(", in 9 days; ") || text.contains(", in 10 days; "), "{text}");
     assert!(text.contains(&command), "{text}");
     std::fs::create_dir_all(fixture.path("organisations/Org01")).unwrap();
     fixture.write("organisations/Org01/ca.key", "");
-    let Some(Lapse::Over(text)) = lapse(-3) else { panic!("an error") };
+    let Some(ExpiryNotice::Over(text)) = lapse(-3) else { panic!("an error") };
     let ca = fixture.path("organisations/Org01");
     assert!(text.starts_with(&format!("{at} expired on ")), "{text}");
     assert!(text.ends_with(&format!("minidlt renew {} --ca {}", files.directory.display(), ca.display())), "{text}");

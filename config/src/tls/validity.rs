@@ -15,7 +15,7 @@ pub struct Validity(i64);
 
 /// A message about the end of a certificate's validity.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Lapse {
+pub enum ExpiryNotice {
     /// A warning: the certificate expires soon.
     Soon(String),
     /// An error: the certificate has expired.
@@ -47,10 +47,10 @@ impl Validity {
     }
 
     /// The message for now, if there is one. `words` builds it from the days left, or from `None` after the end.
-    pub fn lapse(self, words: impl FnOnce(Option<i64>) -> String) -> Option<Lapse> {
+    pub fn lapse(self, words: impl FnOnce(Option<i64>) -> String) -> Option<ExpiryNotice> {
         match self.days_left() {
-            _ if self.is_over() => Some(Lapse::Over(words(None))),
-            days if days < WARNING_DAYS => Some(Lapse::Soon(words(Some(days)))),
+            _ if self.is_over() => Some(ExpiryNotice::Over(words(None))),
+            days if days < WARNING_DAYS => Some(ExpiryNotice::Soon(words(Some(days)))),
             _ => None,
         }
     }

@@ -35,7 +35,7 @@ const MOST_EVENTS: usize = 96;
 type Event = [u8; 3];
 
 pub fn run(bytes: &[u8]) {
-    let mut life = Life::begin();
+    let mut life = RunningCore::begin();
     for event in bytes.as_chunks::<3>().0.iter().take(MOST_EVENTS) {
         life.meet(*event);
         if life.decided {
@@ -96,7 +96,7 @@ impl SentMessages {
     }
 }
 
-struct Life {
+struct RunningCore {
     core: Core,
     keys: Keys,
     log: Vec<LogEntry>,
@@ -116,7 +116,7 @@ fn settings() -> Settings {
     Settings { me: node(ME), validators: NETWORK.validators.clone(), height: HEIGHT, timeouts: Timeouts::default() }
 }
 
-impl Life {
+impl RunningCore {
     fn begin() -> Self {
         let mut keys = Keys { key: node_key(ME), guard: VoteGuard::default() };
         let (core, outputs) = Core::start(settings(), Vec::new(), &mut keys).expect("a voter can begin");

@@ -8,7 +8,7 @@ use std::{
 
 /// Whether packets pass a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Passage {
+pub enum LinkState {
     #[default]
     Open,
     /// Packets are dropped silently, as by a cut cable.
@@ -20,7 +20,7 @@ pub enum Passage {
 /// One direction between two places. By default it passes every packet without delay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Link {
-    pub passage: Passage,
+    pub passage: LinkState,
     pub delay: Duration,
     /// Largest additional delay of a packet, uniformly distributed. Packets can arrive out of order.
     pub jitter: Duration,
@@ -30,10 +30,10 @@ pub struct Link {
 }
 
 impl Link {
-    pub const CUT: Self = Self { passage: Passage::Cut, ..Self::OPEN };
-    pub const REFUSED: Self = Self { passage: Passage::Refused, ..Self::OPEN };
+    pub const CUT: Self = Self { passage: LinkState::Cut, ..Self::OPEN };
+    pub const REFUSED: Self = Self { passage: LinkState::Refused, ..Self::OPEN };
     pub const OPEN: Self = Self {
-        passage: Passage::Open,
+        passage: LinkState::Open,
         delay: Duration::ZERO,
         jitter: Duration::ZERO,
         loss_percent: 0,

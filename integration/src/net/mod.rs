@@ -21,7 +21,7 @@ mod switch;
 use std::net::Ipv4Addr;
 
 pub use alone::alone;
-pub use links::{Link, Links, PacketCounts, Passage};
+pub use links::{Link, LinkState, Links, PacketCounts};
 pub use namespace::WayIn;
 
 use crate::random::Random;

@@ -18,7 +18,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use tun_rs::SyncDevice;
 
 use super::{
-    links::{Link, Links, Passage},
+    links::{Link, LinkState, Links},
     packet,
 };
 use crate::random::Random;
@@ -131,8 +131,8 @@ impl Forwarder {
             // A packet that is on its way when the link is cut does not arrive.
             let passage = self.links.table().link(held.from, held.to).passage;
             match passage {
-                Passage::Open => self.give(held.to, &held.packet),
-                Passage::Cut | Passage::Refused => self.links.table().done.cut += 1,
+                LinkState::Open => self.give(held.to, &held.packet),
+                LinkState::Cut | LinkState::Refused => self.links.table().done.cut += 1,
             }
         }
     }
@@ -142,9 +142,9 @@ impl Forwarder {
         let Some(to) = self.devices.iter().position(|(at, _)| *at == address) else { return };
         let link = self.links.table().link(from, to);
         match link.passage {
-            Passage::Open => self.forward(from, to, link, packet),
-            Passage::Cut => self.links.table().done.cut += 1,
-            Passage::Refused => {
+            LinkState::Open => self.forward(from, to, link, packet),
+            LinkState::Cut => self.links.table().done.cut += 1,
+            LinkState::Refused => {
                 self.links.table().done.refused += 1;
                 if let Some(reset) = packet::reset(packet) {
                     self.give(from, &reset);

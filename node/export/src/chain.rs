@@ -10,7 +10,7 @@ use minidlt_client_base::{
     ClientError, NodeClient, Progress,
     api::{
         blocks::{BlockPage, RawBlock},
-        ownership::Stranger,
+        ownership::ForeignNode,
         record_types::fields,
     },
 };
@@ -154,7 +154,7 @@ impl Export<'_> {
     }
 
     /// Only nodes of the user's organisation show its private records. At others, these would be missing without a word.
-    fn check_shown(&self, blocks: &[Block], stranger: Stranger) -> Result<(), ExportError> {
+    fn check_shown(&self, blocks: &[Block], stranger: ForeignNode) -> Result<(), ExportError> {
         match first_private_of(&self.own, blocks) {
             None => Ok(()),
             Some(height) => {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{
     error::ExportError,
     rows::Format,
-    table::{Row, Table, put_heading, put_rows},
+    table::{ExportRow, Table, put_heading, put_rows},
     table_file::TableFile,
 };
 
@@ -26,7 +26,7 @@ impl Serialize for Cells<'_> {
     }
 }
 
-impl Row for Cells<'_> {
+impl ExportRow for Cells<'_> {
     fn cells(&self, _: &Table) -> Vec<Value> {
         self.1.clone()
     }

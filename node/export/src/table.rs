@@ -91,11 +91,11 @@ impl Table {
 }
 
 /// What is written as a line of JSON, or as cells.
-pub trait Row: Serialize {
+pub trait ExportRow: Serialize {
     fn cells(&self, table: &Table) -> Vec<Value>;
 }
 
-impl Row for Record<'_> {
+impl ExportRow for Record<'_> {
     fn cells(&self, table: &Table) -> Vec<Value> {
         let mut cells = record_values(self, &table.fields);
         cells.extend(table.typed_cells(self.content));
@@ -104,7 +104,7 @@ impl Row for Record<'_> {
 }
 
 /// A block, a transaction, or a record without its place.
-impl Row for Value {
+impl ExportRow for Value {
     fn cells(&self, table: &Table) -> Vec<Value> {
         table.what.map_or_else(|| table.typed_cells(self).collect(), |what| values(what, self))
     }
@@ -129,7 +129,7 @@ pub fn put_heading(text: &mut Vec<u8>, table: &Table) -> Result<(), TooLarge> {
     }
 }
 
-pub fn put_rows(text: &mut Vec<u8>, table: &Table, rows: &[impl Row]) -> Result<(), TooLarge> {
+pub fn put_rows(text: &mut Vec<u8>, table: &Table, rows: &[impl ExportRow]) -> Result<(), TooLarge> {
     if table.format == Format::Jsonl {
         for row in rows {
             let _infallible = serde_json::to_writer(&mut *text, row);

@@ -18,7 +18,7 @@ use super::{
     error::{ExportError, FileError},
     file::{failed, only_for_owner},
     rows::Format,
-    table::{Row, Table, put_heading, put_rows},
+    table::{ExportRow, Table, put_heading, put_rows},
     workbook,
 };
 
@@ -59,7 +59,7 @@ impl TableFile {
         self.add_all(slice::from_ref(row))
     }
 
-    pub(super) fn add_all(&mut self, rows: &[impl Row]) -> Result<(), ExportError> {
+    pub(super) fn add_all(&mut self, rows: &[impl ExportRow]) -> Result<(), ExportError> {
         let mut text = Vec::new();
         self.count += rows.len() as u64;
         if self.table.format == Format::Xlsx {

@@ -23,7 +23,7 @@ use crate::{
     },
     links::{self, Referrer},
     private, registry,
-    row::{Cells, Place, Row, bytes_of, cells_at},
+    row::{Cells, Place, SqlRow, bytes_of, cells_at},
     table::Table,
 };
 
@@ -41,7 +41,7 @@ pub struct Batch {
     pub partial: Option<Place>,
     /// The record types that were set.
     pub types: Vec<Name>,
-    rows: BTreeMap<Table, Vec<Row>>,
+    rows: BTreeMap<Table, Vec<SqlRow>>,
     referrers: Vec<Referrer>,
     purges: Vec<(Place, Hash)>,
     bytes: usize,
@@ -70,7 +70,7 @@ impl Batch {
     }
 
     /// The rows of a table. The database must have this batch's rows of those before it in [`crate::layout::CHAIN`].
-    pub async fn take(&mut self, table: Table, database: &Database) -> Result<Vec<Row>, MirrorError> {
+    pub async fn take(&mut self, table: Table, database: &Database) -> Result<Vec<SqlRow>, MirrorError> {
         match table {
             REFERENCES => links::rows(database, &self.referrers).await,
             PURGES => private::purges(database, &self.purges).await,
@@ -173,7 +173,7 @@ impl Batch {
         Ok(())
     }
 
-    fn add(&mut self, table: Table, row: Row) {
+    fn add(&mut self, table: Table, row: SqlRow) {
         self.bytes += bytes_of(&row);
         self.rows.entry(table).or_default().push(row);
     }
@@ -260,7 +260,7 @@ impl Batch {
     }
 }
 
-fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResult) -> Row {
+fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResult) -> SqlRow {
     let (status, output) = match result {
         ExecutionResult::Ok => ("ok", None),
         ExecutionResult::Returned(call) => ("ok", Some(call.result.as_str())),

@@ -23,14 +23,14 @@ pub struct Delivery {
     /// The last block that nodes have told of.
     pub head: Height,
     /// What came after the blocks.
-    pub news: Option<News>,
+    pub news: Option<FeedEvent>,
 }
 
-pub enum News {
+pub enum FeedEvent {
     /// The network had no more at this time.
     Current(Timestamp),
     Recovery(Recovery),
-    Trouble(FollowError),
+    Failure(FollowError),
 }
 
 pub struct Feed {
@@ -45,7 +45,7 @@ struct Reader {
     registry: Arc<Registry>,
     batch: Batch,
     block: Option<Block>,
-    news: Option<News>,
+    news: Option<FeedEvent>,
 }
 
 impl Feed {
@@ -98,9 +98,9 @@ impl Reader {
             Ok(Step::Block(block)) => {
                 self.block = Some(self.batch.begin_block(block, &self.lineage, &mut self.registry))
             }
-            Ok(Step::Recovery(recovery)) => self.news = Some(News::Recovery(recovery)),
-            Ok(Step::Current(at)) => self.news = Some(News::Current(at)),
-            Err(error) => self.news = Some(News::Trouble(error)),
+            Ok(Step::Recovery(recovery)) => self.news = Some(FeedEvent::Recovery(recovery)),
+            Ok(Step::Current(at)) => self.news = Some(FeedEvent::Current(at)),
+            Err(error) => self.news = Some(FeedEvent::Failure(error)),
         }
     }
 }

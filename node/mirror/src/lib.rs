@@ -41,7 +41,7 @@ pub use self::{
     database::Target,
     error::{Fault, MirrorError},
     mirror::{Coverage, Mirror},
-    private::Keeping,
+    private::PrivateStorage,
     query::{Answer, LocalCopy},
     verify::{Verdict, verify},
 };

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::{
     database::Database,
     error::{Fault, MirrorError},
-    row::{Place, Row, cells_at},
+    row::{Place, SqlRow, cells_at},
 };
 
 /// What a link takes of memory until it is written, roughly.
@@ -27,7 +27,7 @@ type Record = (Name, String, Name);
 /// Each with its field.
 type Links = BTreeSet<(String, Record)>;
 /// For a type and a key: the creations and cancellations, each with the owner, and whether it is a cancellation.
-type Namesakes = BTreeMap<(Name, String), Vec<(Place, Name, bool)>>;
+type KeyHistories = BTreeMap<(Name, String), Vec<(Place, Name, bool)>>;
 
 /// An edit whose revision may have links.
 pub struct Referrer {
@@ -70,7 +70,7 @@ impl Referrer {
     }
 
     /// As execution finds them. `None` if a record is missing that must be there.
-    fn links(&self, earlier: Links, namesakes: &Namesakes) -> Option<Links> {
+    fn links(&self, earlier: Links, namesakes: &KeyHistories) -> Option<Links> {
         if self.edit.content.is_none() {
             return Some(earlier);
         }
@@ -101,7 +101,7 @@ impl Referrer {
 }
 
 /// The rows of `ledger_references`. The database must have the records of these revisions, and the references before them.
-pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Row>, MirrorError> {
+pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
     let (namesakes, mut revisions) = (namesakes(database, referrers).await?, earlier(database, referrers).await?);
     let mut rows = Vec::new();
     for referrer @ Referrer { place, item, source, edit, .. } in referrers {
@@ -118,7 +118,7 @@ pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Row
     Ok(rows)
 }
 
-async fn namesakes(database: &Database, referrers: &[Referrer]) -> Result<Namesakes, MirrorError> {
+async fn namesakes(database: &Database, referrers: &[Referrer]) -> Result<KeyHistories, MirrorError> {
     // A cancellation resolves nothing, so nobody has checked that its names are keys.
     let resolving = referrers.iter().filter(|referrer| referrer.edit.content.is_some());
     let bare = resolving.flat_map(Referrer::mentions).filter(|mention| mention.owner.is_none());
@@ -126,7 +126,7 @@ async fn namesakes(database: &Database, referrers: &[Referrer]) -> Result<Namesa
     let select = "r.type, r.key, r.height, r.position, r.owner, r.revision";
     let found =
         "ledger_records r where r.type = w.value ->> 0 and r.key = w.value ->> 1 and (r.revision = 1 or r.cancelled)";
-    let mut namesakes = Namesakes::new();
+    let mut namesakes = KeyHistories::new();
     for row in &database.look_up(select, wanted.iter().map(|one| json!(one)).collect(), found).await? {
         let place = (Height::new(database.cell(row, 2)?), database.cell(row, 3)?);
         let step = (place, database.cell(row, 4)?, database.cell::<u64>(row, 5)? > 1);

@@ -12,9 +12,9 @@ use tokio::time::{Instant, sleep_until, timeout};
 use crate::{
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
-    feed::{Delivery, Feed, News},
+    feed::{Delivery, Feed, FeedEvent},
     layout::{self, CHAIN},
-    private::{Contents, Keeping},
+    private::{Contents, PrivateStorage},
     query::LocalCopy,
     registry,
     views::Views,
@@ -40,7 +40,7 @@ pub struct Coverage {
 pub struct Mirror {
     session: Session,
     target: Target,
-    private: Option<Keeping>,
+    private: Option<PrivateStorage>,
     redo_from: Option<Height>,
     writer: Option<Writer>,
     next_try: Instant,
@@ -55,13 +55,13 @@ struct Writer {
     contents: Option<Contents>,
     /// The height when it was opened.
     began: Height,
-    /// The last [`News::Current`].
+    /// The last [`FeedEvent::Current`].
     current_at: Option<Timestamp>,
 }
 
 impl Mirror {
     /// Nothing is opened yet. Without `private`, no private record is added, and those that are there are still deleted.
-    pub fn new(session: Session, target: Target, private: Option<Keeping>) -> Self {
+    pub fn new(session: Session, target: Target, private: Option<PrivateStorage>) -> Self {
         let (next_try, coverage) = (Instant::now(), Coverage::default());
         Self { session, target, private, redo_from: None, writer: None, next_try, coverage }
     }
@@ -144,11 +144,11 @@ impl Writer {
             }
             match news {
                 None => {}
-                Some(News::Current(at)) => self.current_at = Some(at),
-                Some(News::Recovery(Recovery { height, after, .. })) => {
+                Some(FeedEvent::Current(at)) => self.current_at = Some(at),
+                Some(FeedEvent::Recovery(Recovery { height, after, .. })) => {
                     progress.note(&format!("the network was recovered after block {height}, as {after}"));
                 }
-                Some(News::Trouble(error)) => trouble = Some(error),
+                Some(FeedEvent::Failure(error)) => trouble = Some(error),
             }
         }
         let Self { database, views, contents, current_at, .. } = self;

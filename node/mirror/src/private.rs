@@ -19,7 +19,7 @@ use crate::{
     database::{Database, literal},
     error::MirrorError,
     layout::{HOLDERS, PRIVATE, PRIVATE_STEP, PURGES},
-    row::{Cells, Place, Row, cells_at, time_text},
+    row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
 
@@ -37,13 +37,13 @@ const IS_OF_SERIES: &str = "p.tag = c.tag and p.type = c.type and p.holders = c.
 
 /// Where private records are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Keeping {
+pub enum PrivateStorage {
     Database,
     /// Only with SQLite: in a table that ends with the connection. If the file has such a table, that one is used.
     Memory,
 }
 
-impl Keeping {
+impl PrivateStorage {
     /// SQL that makes tables and views there.
     pub fn of(self, script: &str) -> String {
         match self {
@@ -65,7 +65,7 @@ pub struct Holding {
 }
 
 pub struct Contents {
-    keeping: Keeping,
+    keeping: PrivateStorage,
     fetches: bool,
     /// Holdings up to here were asked for.
     asked: Place,
@@ -82,16 +82,16 @@ pub struct Contents {
 
 impl Contents {
     /// `None` if the database has no private records, and is to get none.
-    pub async fn open(database: &Database, wanted: Option<Keeping>) -> Result<Option<Self>, MirrorError> {
+    pub async fn open(database: &Database, wanted: Option<PrivateStorage>) -> Result<Option<Self>, MirrorError> {
         let keeping = match (database.has(PRIVATE.name).await?, wanted) {
             (true, _) => {
                 // Release 0.3.0 missed purges under a role that did not own the table.
                 database.delete(&format!("delete from ledger_private where {}", is_purged_from(0, 0))).await?;
-                Keeping::Database
+                PrivateStorage::Database
             }
             (false, None) => return Ok(None),
             (false, Some(keeping)) => {
-                if keeping == Keeping::Database {
+                if keeping == PrivateStorage::Database {
                     database.hide_files()?;
                 }
                 database.execute_atomically(&database.dialect().of(&keeping.of(PRIVATE_STEP))).await?;
@@ -104,7 +104,7 @@ impl Contents {
         Ok(Some(Self { keeping, fetches, asked, due, lack: None, lacking: 0, expired_at: None, has_remains: true }))
     }
 
-    pub fn keeping(&self) -> Keeping {
+    pub fn keeping(&self) -> PrivateStorage {
         self.keeping
     }
 
@@ -121,7 +121,7 @@ impl Contents {
     }
 
     /// Is called within the transaction that writes these rows, so a purge is never there without its effect.
-    pub async fn heed(&mut self, database: &Database, table: Table, rows: &[Row]) -> Result<(), MirrorError> {
+    pub async fn heed(&mut self, database: &Database, table: Table, rows: &[SqlRow]) -> Result<(), MirrorError> {
         if table == HOLDERS && self.fetches {
             self.due.get_or_insert_with(Instant::now);
         }
@@ -202,7 +202,7 @@ fn is_purged_from(height: u64, position: u64) -> String {
 }
 
 /// The rows of `ledger_purges`. The database must have the commitments that they name.
-pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec<Row>, MirrorError> {
+pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec<SqlRow>, MirrorError> {
     let records: BTreeSet<&Hash> = purges.iter().map(|(_, record)| record).collect();
     let (wanted, found) =
         (records.iter().map(|one| json!([one])).collect(), "ledger_commitments c where c.id = w.value ->> 0");
@@ -239,7 +239,7 @@ pub async fn holdings(
          order by h.height, h.position limit {PAGE}",
         is_held(organisation, now())
     );
-    let read = |row: &Row| {
+    let read = |row: &SqlRow| {
         let place = (Height::new(database.cell(row, 0)?), database.cell(row, 1)?);
         Ok(Holding { place, id: database.cell(row, 2)?, root: database.cell(row, 3)?, until: row[4].clone() })
     };
@@ -247,7 +247,7 @@ pub async fn holdings(
 }
 
 /// The rows of those that the organisation's nodes give. If some are missing because a node has failed, also its error.
-pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, Row>, Option<ClientError>) {
+pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, SqlRow>, Option<ClientError>) {
     let (mut rows, mut failure, mut has_answer) = (BTreeMap::new(), None, false);
     for node in &session.nodes {
         if holdings.iter().all(|holding| rows.contains_key(&holding.id)) {
@@ -268,7 +268,7 @@ pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, Ro
 }
 
 /// Returns whether this is a node of the user's organisation.
-async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, Row>) -> Result<bool, ClientError> {
+async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, SqlRow>) -> Result<bool, ClientError> {
     if !node.is_own().await? {
         return Ok(false);
     }
@@ -286,7 +286,7 @@ async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, 
     Ok(true)
 }
 
-fn row(holding: &Holding, PrivateContent { record, attachments, .. }: &PrivateContent) -> Row {
+fn row(holding: &Holding, PrivateContent { record, attachments, .. }: &PrivateContent) -> SqlRow {
     let cells = Cells::default().plain(holding.id).optional(holding.until.as_ref()).json("content", Some(record));
     cells.json("attachments", Some(attachments).filter(|files| !files.is_empty())).with_original()
 }

@@ -8,11 +8,11 @@ use minidlt_protocol::{
 use crate::{
     database::Database,
     error::{Fault, MirrorError},
-    row::{Cells, Row},
+    row::{Cells, SqlRow},
 };
 
 /// `cells` has the height and the position.
-pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> Row {
+pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> SqlRow {
     let (organisation, standing) = match key {
         EntryKey::Organisation(name) => (Some(name), registry.organisations.get(name).map(|one| one.standing)),
         EntryKey::Node(node) => (Some(&node.organisation), registry.nodes.get(node).map(|one| one.standing)),
@@ -29,7 +29,7 @@ pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> Row {
 /// The registry after the last block of a copy. It lacks contracts and validators.
 pub async fn load(database: &Database, lineage: &Lineage) -> Result<Registry, MirrorError> {
     let rows = database.query("select kind || '/' || name, encoded from ledger_entries").await?;
-    let entry = |row: &Row| Some((row[0].clone()?.into_bytes(), hex::decode(row[1].as_ref()?).ok()?));
+    let entry = |row: &SqlRow| Some((row[0].clone()?.into_bytes(), hex::decode(row[1].as_ref()?).ok()?));
     let entries: Option<Vec<_>> = rows.iter().map(entry).collect();
     let registry = entries.and_then(|entries| Registry::read(lineage.genesis().consensus, entries).ok());
     registry.ok_or_else(|| database.fault(Fault::Edited("a row of ledger_registry cannot be read".into())))

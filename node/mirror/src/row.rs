@@ -6,7 +6,7 @@ use minidlt_client_base::time::rfc3339;
 use minidlt_protocol::types::{Height, Timestamp};
 use serde::Serialize;
 
-pub type Row = Vec<Option<String>>;
+pub type SqlRow = Vec<Option<String>>;
 
 /// The end of the year 9999. A term may be later, and no database shows such a time alike.
 const LAST_TIME: Timestamp = Timestamp::from_millis(253_402_300_799_999);
@@ -15,7 +15,7 @@ const STAND_IN: &str = "\u{fffd}";
 /// Makes a row, cell by cell.
 #[derive(Clone, Default)]
 pub struct Cells {
-    row: Row,
+    row: SqlRow,
     /// Members of a JSON object: the columns that had a NUL.
     originals: Vec<String>,
 }
@@ -61,12 +61,12 @@ impl Cells {
     }
 
     /// Ends with the column `original`.
-    pub fn with_original(mut self) -> Row {
+    pub fn with_original(mut self) -> SqlRow {
         self.row.push((!self.originals.is_empty()).then(|| format!("{{{}}}", self.originals.join(","))));
         self.row
     }
 
-    pub fn row(self) -> Row {
+    pub fn row(self) -> SqlRow {
         self.row
     }
 }
@@ -85,7 +85,7 @@ fn without_nul(json: &str) -> Option<String> {
 }
 
 /// What a row takes of memory, roughly.
-pub fn bytes_of(row: &Row) -> usize {
+pub fn bytes_of(row: &SqlRow) -> usize {
     row.iter().map(|cell| 2 * size_of_val(cell) + cell.as_ref().map_or(0, String::len)).sum()
 }
 

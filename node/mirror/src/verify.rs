@@ -12,10 +12,10 @@ use minidlt_protocol::{
 use crate::{
     database::{Access, Database, Dialect, Target, literal},
     error::{Fault, MirrorError},
-    feed::{Delivery, Feed, News},
+    feed::{Delivery, Feed, FeedEvent},
     layout::{self, BLOCKS, CHAIN, PRIVATE},
     private::{holdings, is_held, rows},
-    row::{Place, Row},
+    row::{Place, SqlRow},
     table::Table,
 };
 
@@ -98,10 +98,10 @@ impl Check<'_> {
             progress.update(last.get(), goal.get(), "compared");
             match news {
                 _ if self.verdict.differences.len() >= MOST_NAMED => return Ok(()),
-                Some(News::Current(_)) if last < goal => {
+                Some(FeedEvent::Current(_)) if last < goal => {
                     return self.verdict.redo_from.map(drop).ok_or(MirrorError::Ahead { copy: goal, nodes: last });
                 }
-                Some(News::Trouble(error)) => return Err(error.into()),
+                Some(FeedEvent::Failure(error)) => return Err(error.into()),
                 _ => {}
             }
         }
@@ -135,13 +135,13 @@ impl Check<'_> {
     }
 
     /// Compares these rows with all that meet a condition.
-    async fn compare(&mut self, table: Table, mut rows: Vec<Row>, condition: &str) -> Result<(), MirrorError> {
+    async fn compare(&mut self, table: Table, mut rows: Vec<SqlRow>, condition: &str) -> Result<(), MirrorError> {
         let Table { name, columns, key } = table;
         let (order, most) = (table.column_names().take(key).collect::<Vec<_>>().join(", "), rows.len() + MOST_NAMED);
         let select = format!("select {columns} from {name} where {condition} order by {order} limit {most}");
         self.database.normalise(table, &mut rows).await?;
         self.verdict.rows += rows.len() as u64;
-        let mut expected: BTreeMap<&[Option<String>], &Row> = rows.iter().map(|row| (&row[..key], row)).collect();
+        let mut expected: BTreeMap<&[Option<String>], &SqlRow> = rows.iter().map(|row| (&row[..key], row)).collect();
         for found in self.database.query(&select).await? {
             match expected.remove(&found[..key]) {
                 None => self.note(table, &found, "the ledger has no such row"),
@@ -162,7 +162,7 @@ impl Check<'_> {
         self.verdict.redo_from = Some(self.verdict.redo_from.map_or(from, |earlier| earlier.min(from)));
     }
 
-    fn note(&mut self, table: Table, row: &Row, what: &str) {
+    fn note(&mut self, table: Table, row: &SqlRow, what: &str) {
         // Any redo fetches all private records again.
         let height = row[0].as_deref().filter(|_| table != PRIVATE).map(|text| Height::new(text.parse().unwrap_or(0)));
         self.doubt(height.unwrap_or(self.verdict.height.next()));

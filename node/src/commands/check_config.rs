@@ -4,7 +4,7 @@ use std::{io::Write, path::PathBuf};
 
 use clap::Args;
 use minidlt_config::{
-    tls::Lapse,
+    tls::ExpiryNotice,
     user::{self, USER_FILE},
 };
 use thiserror::Error;
@@ -50,8 +50,8 @@ impl CheckConfig {
             let mut node = minidlt_config::load(&self.path, self.flags.into())?;
             // A node starts with an expired certificate, but is of no use until it is renewed.
             match node.tls.lapse().map_err(Failure::failed)? {
-                Some(Lapse::Over(problem)) => return Err(Failure::usage(RunOut(problem))),
-                Some(Lapse::Soon(warning)) => node.warnings.push(warning),
+                Some(ExpiryNotice::Over(problem)) => return Err(Failure::usage(RunOut(problem))),
+                Some(ExpiryNotice::Soon(warning)) => node.warnings.push(warning),
                 None => {}
             }
             node.warnings.extend(node.tls.without_hosts());

@@ -63,7 +63,7 @@ impl Compare {
 }
 
 /// Prints the rows, and the verdict if all chains are the same. Otherwise the verdict is the command's error.
-fn print(rows: &[Row], verdict: &Verdict) -> io::Result<()> {
+fn print(rows: &[NodeComparison], verdict: &Verdict) -> io::Result<()> {
     let mut out = say::out();
     rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
     if verdict.all_the_same() { writeln!(out, "{verdict}") } else { Ok(()) }
@@ -141,12 +141,12 @@ enum Comparison {
 
 /// What is printed about one node, in a line.
 #[derive(Debug)]
-struct Row {
+struct NodeComparison {
     url: NodeUrl,
     standing: Comparison,
 }
 
-impl fmt::Display for Row {
+impl fmt::Display for NodeComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}  ", self.url)?;
         match &self.standing {
@@ -167,7 +167,7 @@ impl fmt::Display for Row {
 }
 
 /// Compares each node with the longest chain so far that agrees with the first node of `network` that answered.
-async fn examine(asked: Vec<NodeHead>, network: &Hash, chains: &impl Chains) -> Vec<Row> {
+async fn examine(asked: Vec<NodeHead>, network: &Hash, chains: &impl Chains) -> Vec<NodeComparison> {
     let mut longest: Option<(usize, NodeUrl, Height)> = None;
     let mut rows = Vec::with_capacity(asked.len());
     for (node, (url, answer)) in asked.into_iter().enumerate() {
@@ -191,7 +191,7 @@ async fn examine(asked: Vec<NodeHead>, network: &Hash, chains: &impl Chains) -> 
                 Err(error) => Comparison::Unknown(error),
             },
         };
-        rows.push(Row { url, standing });
+        rows.push(NodeComparison { url, standing });
     }
     rows
 }
@@ -245,7 +245,7 @@ struct Verdict {
 }
 
 impl Verdict {
-    fn of(rows: &[Row]) -> Self {
+    fn of(rows: &[NodeComparison]) -> Self {
         let count = |is: fn(&Comparison) -> bool| rows.iter().filter(|row| is(&row.standing)).count();
         let heads = rows.iter().filter_map(|row| match &row.standing {
             Comparison::Same(head) => Some(head.height),
@@ -339,7 +339,7 @@ mod tests {
         let asked = nodes.iter().enumerate().map(|(at, node)| (url(at).parse().unwrap(), answer(at, node)));
         let chains = MockChains(nodes.iter().map(|node| node.map(|(_, chain)| chain).unwrap_or_default()).collect());
         let rows = block_on(examine(asked.collect(), &OURS, &chains));
-        (rows.iter().map(Row::to_string).collect(), Verdict::of(&rows))
+        (rows.iter().map(NodeComparison::to_string).collect(), Verdict::of(&rows))
     }
 
     #[test]

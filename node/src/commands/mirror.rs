@@ -3,7 +3,7 @@
 use std::{io::Write as _, net::SocketAddr};
 
 use minidlt_client::{Progress as _, Session, block_on, counted};
-use minidlt_mirror::{Coverage, Keeping, Mirror, Target, Verdict, verify};
+use minidlt_mirror::{Coverage, Mirror, PrivateStorage, Target, Verdict, verify};
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::types::Height;
 use thiserror::Error;
@@ -71,7 +71,7 @@ impl MirrorCommand {
             if self.verify {
                 return self.check(&session, &target).await;
             }
-            let mut mirror = Mirror::new(session, target.clone(), self.private.then_some(Keeping::Database));
+            let mut mirror = Mirror::new(session, target.clone(), self.private.then_some(PrivateStorage::Database));
             self.redo_from.into_iter().for_each(|height| mirror.redo_from(Height::new(height)));
             let ended = Interrupts::listen()?.unless_told(self.keep_up(&mut mirror, &target)).await;
             let interruption = |signal| MirrorFailure::Interruption(signal, mirror.coverage().height);

@@ -27,7 +27,7 @@ use super::{
     headers::{self, Headers},
     secrets::Secrets,
     settings::Settings,
-    status::Setback,
+    status::TransientError,
 };
 
 /// Limit: most bytes of an answer's body. Beyond it, the connection is closed; the status counts all the same.
@@ -52,7 +52,7 @@ pub enum Answer {
     /// With whether it ended within its limits.
     Success { is_whole: bool },
     /// The receiver objects to the body.
-    Refusal(Setback),
+    Refusal(TransientError),
 }
 
 impl Endpoint {
@@ -68,7 +68,7 @@ impl Endpoint {
     }
 
     /// An error if it should be sent again as it is.
-    pub async fn post(&self, id: &str, media_type: &'static str, body: &str) -> Result<Answer, Setback> {
+    pub async fn post(&self, id: &str, media_type: &'static str, body: &str) -> Result<Answer, TransientError> {
         let seconds = now().millis() / 1_000;
         let request = self
             .http
@@ -78,18 +78,18 @@ impl Endpoint {
             .insert_header((CONTENT_TYPE, media_type))
             .insert_header(("webhook-id", id))
             .insert_header(("webhook-timestamp", seconds.to_string()))
-            .insert_header(("webhook-signature", self.secrets.sign(id, seconds, body).map_err(Setback::of)?));
+            .insert_header(("webhook-signature", self.secrets.sign(id, seconds, body).map_err(TransientError::of)?));
         let request = self.headers.iter().cloned().fold(request, ClientRequest::insert_header);
         let answer = timeout(self.timeout, request.send_body(body.to_owned())).await;
-        let answer = answer.map_err(|_| Setback::of(format_args!("no answer within {:?}", self.timeout)))?;
+        let answer = answer.map_err(|_| TransientError::of(format_args!("no answer within {:?}", self.timeout)))?;
         let mut answer = answer.map_err(|error| match error.to_string() {
             said if said.contains("disconnected") => {
-                Setback::of("it closes the connection without an answer; check that it has the same secret")
+                TransientError::of("it closes the connection without an answer; check that it has the same secret")
             }
             said if said.contains("wrong version number") => {
-                Setback::of("it does not speak TLS; does its url begin with http://?")
+                TransientError::of("it does not speak TLS; does its url begin with http://?")
             }
-            said => Setback::of(said),
+            said => TransientError::of(said),
         })?;
         // Only then can the connection be used again.
         let is_whole = matches!(timeout(BODY_TIME, answer.body().limit(MAX_ANSWER_BYTES)).await, Ok(Ok(_)));
@@ -113,8 +113,8 @@ impl Endpoint {
     }
 }
 
-fn setback(status: StatusCode, advice: &str, wait: Duration) -> Setback {
-    Setback { why: format!("it answers {}{advice}", status.as_u16()), wait }
+fn setback(status: StatusCode, advice: &str, wait: Duration) -> TransientError {
+    TransientError { why: format!("it answers {}{advice}", status.as_u16()), wait }
 }
 
 fn client(tls: &SslConnector, timeout: Duration) -> Client {

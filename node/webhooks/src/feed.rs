@@ -29,7 +29,7 @@ use super::{
     event::{Event, Fact},
     positions::{Cursor, Positions},
     receiver::Receiver,
-    status::{Setback, Work},
+    status::{TransientError, Work},
 };
 
 /// Limit: how long an event waits for others to fill its batch.
@@ -241,7 +241,7 @@ impl<'a> Feed<'a> {
                     Err(error) => failure = error,
                 }
             }
-            Err(Setback::of(format_args!("no node provides the receipt of {id}: {failure}")))
+            Err(TransientError::of(format_args!("no node provides the receipt of {id}: {failure}")))
         };
         self.receiver.reporter.insist(Work::Blocks, fetch).await
     }

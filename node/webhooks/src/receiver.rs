@@ -9,7 +9,7 @@ use super::{
     endpoint::{Answer, Endpoint},
     event::Event,
     settings::Settings,
-    status::{Reporter, Setback, Work},
+    status::{Reporter, TransientError, Work},
 };
 
 pub struct Receiver {
@@ -66,12 +66,12 @@ impl Receiver {
             }
         };
         let endpoint = self.endpoint.lock().await;
-        let explained = |Setback { why, wait }| {
+        let explained = |TransientError { why, wait }| {
             let why = match events.len() {
                 1 => format!("{why}; event {} is retried until it is accepted or listed in 'skip'", first.id),
                 count => format!("{why}; {count} events are retried until they are accepted"),
             };
-            Setback { why, wait }
+            TransientError { why, wait }
         };
         let post = async || match endpoint.post(&id, media_type, &body).await {
             Ok(Answer::Success { is_whole }) => Ok(Some(is_whole)),

@@ -37,19 +37,19 @@ pub enum Work {
 }
 
 /// A failure that may pass.
-pub struct Setback {
+pub struct TransientError {
     pub why: String,
     /// The least pause.
     pub wait: Duration,
 }
 
-impl Setback {
+impl TransientError {
     pub fn of(why: impl Display) -> Self {
         Self { why: why.to_string(), wait: Duration::ZERO }
     }
 }
 
-impl From<ClientError> for Setback {
+impl From<ClientError> for TransientError {
     fn from(error: ClientError) -> Self {
         Self::of(error)
     }
@@ -70,7 +70,7 @@ impl Reporter {
     }
 
     /// Tries until it succeeds, with growing pauses.
-    pub async fn insist<T>(&self, work: Work, attempt: impl AsyncFn() -> Result<T, Setback>) -> T {
+    pub async fn insist<T>(&self, work: Work, attempt: impl AsyncFn() -> Result<T, TransientError>) -> T {
         let mut pause = FIRST_PAUSE;
         loop {
             match attempt().await {
@@ -78,7 +78,7 @@ impl Reporter {
                     self.mend(work);
                     return done;
                 }
-                Err(Setback { why, wait }) => {
+                Err(TransientError { why, wait }) => {
                     self.fail(work, why);
                     sleep(pause.max(wait)).await;
                     pause = (pause * 2).min(LONGEST_PAUSE);

@@ -8,7 +8,7 @@ use minidlt_core::{
     limits::contracts::{BYTES_PER_FUEL, FUEL_PER_RANGE_KEY, MAX_KEY_BYTES, MAX_RANGE},
     types::Name,
 };
-use minidlt_state::{self as state, Row, StateError, Writes};
+use minidlt_state::{self as state, StateError, StateRow, Writes};
 
 /// Number of rows that are read at once, at first and at most. So little more is read than the call has paid for.
 const FIRST_ROWS: usize = 2;
@@ -130,7 +130,7 @@ struct Rows<'a> {
     overlay: &'a Overlay,
     own: Layer<'a>,
     block: Layer<'a>,
-    stored: VecDeque<Row>,
+    stored: VecDeque<StateRow>,
     /// Where to continue reading. `None` after the last row.
     from: Option<Vec<u8>>,
     /// How many rows to read next.
@@ -154,7 +154,7 @@ impl Rows<'_> {
 }
 
 impl Iterator for Rows<'_> {
-    type Item = Result<Row, StateError>;
+    type Item = Result<StateRow, StateError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.stored.is_empty()

@@ -17,7 +17,7 @@ use minidlt_core::{
     private::is_false,
     types::{Hash, Identity, RulesVersion},
 };
-use minidlt_state::{Row, StateError, StateReader, value};
+use minidlt_state::{StateError, StateReader, StateRow, value};
 
 /// The first version of the rules with withdrawals.
 pub const SINCE: RulesVersion = RulesVersion::FOURTH;
@@ -99,7 +99,7 @@ impl Withdrawal {
         author: &Identity,
         registry: &Registry,
         get: impl FnOnce(&[u8]) -> Result<Option<Vec<u8>>, StateError>,
-    ) -> Result<Vec<Row>, StateError> {
+    ) -> Result<Vec<StateRow>, StateError> {
         let row = |key, mark: Mark| (key, Some(codec::encode(&mark)));
         let mark = if self.replaced { Mark::Replaced } else { Mark::Withdrawn };
         let key = organisation_key(&self.proposal, author);

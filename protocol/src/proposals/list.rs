@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{CORRECTION_DAYS, ENDED_DAYS, NotKept, NoteRefused, Outcome, Proposal, ProposalDigest, room::Room};
+use super::{CORRECTION_DAYS, ENDED_DAYS, NotKept, NoteRefused, Outcome, Proposal, ProposalDigest, quotas::QuotaUsage};
 use crate::types::{Hash, Identity, Name, Timestamp};
 
 /// What release 0.2.0 kept of a proposal that was withdrawn, until it expired. So no node that has not heard of it brings
@@ -42,7 +42,7 @@ pub struct Proposals {
     /// Each replacement, and a proposal whose author has named it so.
     replaced: BTreeSet<(Hash, Hash)>,
     withdrawals: BTreeMap<Hash, Withdrawal>,
-    room: Room,
+    room: QuotaUsage,
     changes: Changes,
 }
 

@@ -13,7 +13,7 @@ mod ending;
 mod list;
 mod note;
 mod proposal;
-mod room;
+mod quotas;
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -23,7 +23,7 @@ pub use self::{
     list::{Changes, Proposals, Withdrawal},
     note::{MAX_NOTE_CHARS, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, Note, NoteKind, NoteRefused, SignedNote},
     proposal::{Proposal, StoredProposal, divide},
-    room::{MAX_PROPOSALS, MAX_PROPOSALS_BYTES, Quota},
+    quotas::{MAX_PROPOSALS, MAX_PROPOSALS_BYTES, Quota},
 };
 use crate::{
     private::{PrivateContent, is_false},

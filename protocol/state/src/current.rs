@@ -9,7 +9,7 @@ use super::{StateError, StateReader, Table, row, tree};
 const ROWS: usize = 1_000;
 
 /// A key and its value, or `None` if it has none.
-pub type Row = (Vec<u8>, Option<Vec<u8>>);
+pub type StateRow = (Vec<u8>, Option<Vec<u8>>);
 
 /// The value that a stored row had in `version`. If a later version wrote the row, the tree is read instead.
 fn read(
@@ -40,7 +40,7 @@ pub fn range(
     from: &[u8],
     to: &[u8],
     limit: usize,
-) -> Result<Vec<Row>, StateError> {
+) -> Result<Vec<StateRow>, StateError> {
     let rows = reader.range(Table::Current, from, to, limit)?;
     let row = |(key, stored): (Vec<u8>, Vec<u8>)| read(reader, version, &key, &stored).map(|value| (key, value));
     rows.into_iter().map(row).collect()

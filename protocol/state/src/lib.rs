@@ -20,7 +20,7 @@ use thiserror::Error;
 
 pub use self::{
     checksum::{verify_checksum, with_checksum},
-    current::{Row, for_each_with_prefix, range, value},
+    current::{StateRow, for_each_with_prefix, range, value},
     memory::Memory,
     row::version_of,
     tree::{

@@ -23,7 +23,7 @@ use minidlt_protocol::{
     receipt::{CertifiedHeader, Receipt},
     record_proof::RecordProof,
     registry::{EntryKey, Node, NodeRole, Organisation, Policy, Registry, Role, User},
-    state::{ExecutionResult, Memory, Row, genesis_head, prove, range, value},
+    state::{ExecutionResult, Memory, StateRow, genesis_head, prove, range, value},
     state_proof::{Base64, ProvenEntry, STATE_PROOF_VERSION, StateProof},
     transaction::{Body, Content, Effect, Operation, SignedTransaction, Transaction, TransactionBytes, id_of, open},
     types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
@@ -407,7 +407,7 @@ impl Ledger for Chain {
         Ok(value(&self.state, 0, key).unwrap())
     }
 
-    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, _: Height) -> Result<Vec<Row>, ReadError> {
+    fn range_at(&self, from: &[u8], to: &[u8], limit: usize, _: Height) -> Result<Vec<StateRow>, ReadError> {
         Ok(range(&self.state, 0, from, to, limit).unwrap())
     }
 

@@ -12,7 +12,7 @@ use std::{
 use minidlt_config::{
     Problem,
     authority::Refusal,
-    tls::{Lapse, NODE, Tls, TlsFault, TlsFiles, Validity},
+    tls::{ExpiryNotice, NODE, Tls, TlsFault, TlsFiles, Validity},
 };
 use tokio::{sync::Notify, time::timeout};
 
@@ -126,14 +126,14 @@ impl Renewal {
         let (lapses, mut said_now) = (self.lapses(), Vec::new());
         self.said.retain(|which, _| lapses.iter().any(|(other, _)| which == other));
         for (which, lapse) in lapses {
-            let is_over = matches!(lapse, Lapse::Over(_));
+            let is_over = matches!(lapse, ExpiryNotice::Over(_));
             let said = self.said.get(which);
             if said.is_some_and(|(over, at)| *over == is_over && now.duration_since(*at) < SAY_AGAIN) {
                 continue;
             }
             match lapse {
-                Lapse::Soon(text) => log::warn!("{text}"),
-                Lapse::Over(text) => log::error!("{text}"),
+                ExpiryNotice::Soon(text) => log::warn!("{text}"),
+                ExpiryNotice::Over(text) => log::error!("{text}"),
             }
             self.said.insert(which, (is_over, now));
             said_now.push(which);
@@ -142,7 +142,7 @@ impl Renewal {
     }
 
     /// The warnings that hold now, each with the name of its certificate.
-    pub fn lapses(&self) -> Vec<(&'static str, Lapse)> {
+    pub fn lapses(&self) -> Vec<(&'static str, ExpiryNotice)> {
         let Certificates { own, ca, former_ca } = self.live.certificates();
         let lapse = |which, validity: Option<Validity>, words: &dyn Fn(Option<i64>) -> String| {
             Some((which, validity?.lapse(words)?))
@@ -179,7 +179,7 @@ impl Renewal {
     }
 
     /// The warning if the CAs on the ledger do not vouch for this node's certificate, whatever its dates.
-    fn distrust(&self) -> Option<(&'static str, Lapse)> {
+    fn distrust(&self) -> Option<(&'static str, ExpiryNotice)> {
         let current = self.live.now();
         let own = current.certificate()?;
         let refusal = NODE.iter().find_map(|purpose| current.authority.check_undated(own, *purpose).err())?;
@@ -189,7 +189,7 @@ impl Renewal {
                 "{organisation} is not on the ledger as this node has it: no node and no client connects with this one \
                  unless {organisation} has joined since"
             );
-            return Some(("issuer", Lapse::Soon(text)));
+            return Some(("issuer", ExpiryNotice::Soon(text)));
         }
         let renewal = issuer::renewal(&self.files, &current.authority);
         let path = self.files.certificate.display();
@@ -198,12 +198,12 @@ impl Renewal {
                 "{path}: {refusal}, by the ledger as this node has it. If the certificate is from a newer CA, leave it: the \
                  node learns of that CA with the blocks. If not, have a new one issued: {renewal}"
             );
-            return Some(("issuer", Lapse::Soon(text)));
+            return Some(("issuer", ExpiryNotice::Soon(text)));
         }
         let text = format!(
             "{path}: {refusal}: no node and no client connects with this one; have a new one issued: {renewal}"
         );
-        Some(("issuer", Lapse::Over(text)))
+        Some(("issuer", ExpiryNotice::Over(text)))
     }
 }
 

@@ -50,7 +50,7 @@ use super::{
     query::{Attribute, PRIVATE},
     subject::Subject,
 };
-use crate::ledger::{Trouble, check_list_of_files, table_options};
+use crate::ledger::{ManifestError, check_list_of_files, table_options};
 
 const LAYOUT: u32 = 8;
 
@@ -145,7 +145,7 @@ pub struct BlockFacts {
 }
 
 /// A key and its value.
-pub type Row<'a> = (&'a [u8], &'a [u8]);
+pub type IndexRow<'a> = (&'a [u8], &'a [u8]);
 
 pub struct Table {
     db: DB,
@@ -185,8 +185,8 @@ impl Table {
     fn begin(directory: &Path) -> Result<Self, IndexError> {
         let path = || directory.to_owned();
         let db = open_sound(directory).map_err(|trouble| match trouble {
-            Trouble::Damaged(reason) => IndexError::Damaged { path: path(), reason },
-            Trouble::Io(reason) => IndexError::Unusable { path: path(), reason },
+            ManifestError::Damaged(reason) => IndexError::Damaged { path: path(), reason },
+            ManifestError::Io(reason) => IndexError::Unusable { path: path(), reason },
         })?;
         let mut table = Self { db, path: path(), noted: Once::new(), had_private: false };
         if table.get(LAYOUT_KEY)?.is_none_or(|layout| layout != LAYOUT.to_be_bytes()) {
@@ -207,9 +207,9 @@ impl Table {
     }
 
     fn unusable(&self, error: rocksdb::Error) -> IndexError {
-        match trouble(&error) {
-            Trouble::Damaged(reason) => self.damaged(reason),
-            Trouble::Io(reason) => IndexError::Unusable { path: self.path.clone(), reason },
+        match classify(&error) {
+            ManifestError::Damaged(reason) => self.damaged(reason),
+            ManifestError::Io(reason) => IndexError::Unusable { path: self.path.clone(), reason },
         }
     }
 
@@ -287,7 +287,7 @@ impl Table {
     }
 
     /// The key in the state with which a row of records or links ends.
-    pub fn record_of<'r>(&self, (key, length): Row<'r>) -> Result<&'r [u8], IndexError> {
+    pub fn record_of<'r>(&self, (key, length): IndexRow<'r>) -> Result<&'r [u8], IndexError> {
         let begin = length.try_into().ok().and_then(|length| key.len().checked_sub(u16::from_be_bytes(length).into()));
         begin.map(|begin| &key[begin..]).ok_or_else(|| self.damaged("an entry names no record"))
     }
@@ -297,7 +297,7 @@ impl Table {
     }
 
     /// The row at which an iterator is. `None` at the end.
-    pub fn row<'r>(&self, rows: &'r DBRawIterator<'_>) -> Result<Option<Row<'r>>, IndexError> {
+    pub fn row<'r>(&self, rows: &'r DBRawIterator<'_>) -> Result<Option<IndexRow<'r>>, IndexError> {
         match rows.item() {
             Some(row) => Ok(Some(row)),
             // An iterator that has failed has no row either.
@@ -433,19 +433,19 @@ pub fn trait_key(kind: Attribute, name: &str) -> Vec<u8> {
     [&[TRAITS, kind.byte()], name.as_bytes(), &[0]].concat()
 }
 
-fn open_sound(directory: &Path) -> Result<DB, Trouble> {
+fn open_sound(directory: &Path) -> Result<DB, ManifestError> {
     check_list_of_files(directory)?;
-    DB::open(&options(), directory).map_err(|error| trouble(&error))
+    DB::open(&options(), directory).map_err(|error| classify(&error))
 }
 
 /// Converts an error of RocksDB. Missing files are damage, like wrong content. Other errors of the system may be
 /// temporary.
-fn trouble(error: &rocksdb::Error) -> Trouble {
+fn classify(error: &rocksdb::Error) -> ManifestError {
     let reason = error.to_string();
     match error.kind() {
-        ErrorKind::Corruption => Trouble::Damaged(reason),
-        _ if reason.contains("No such file or directory") => Trouble::Damaged(reason),
-        _ => Trouble::Io(reason),
+        ErrorKind::Corruption => ManifestError::Damaged(reason),
+        _ if reason.contains("No such file or directory") => ManifestError::Damaged(reason),
+        _ => ManifestError::Io(reason),
     }
 }
 

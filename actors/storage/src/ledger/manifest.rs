@@ -17,20 +17,20 @@ const HEAD_BYTES: usize = 7;
 const KINDS: std::ops::RangeInclusive<u8> = 0..=4;
 
 /// Why a manifest cannot be used.
-pub enum Trouble {
+pub enum ManifestError {
     Io(String),
     Damaged(String),
 }
 
 /// Checks that every record has a kind that may be in a manifest.
-pub fn check(directory: &Path, current_file: &str) -> Result<(), Trouble> {
+pub fn check(directory: &Path, current_file: &str) -> Result<(), ManifestError> {
     let read = |name: &str| match fs::read(directory.join(name)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        other => other.map_err(|error| Trouble::Io(format!("its file {name}: {error}"))),
+        other => other.map_err(|error| ManifestError::Io(format!("its file {name}: {error}"))),
     };
     let current = read(current_file)?;
     let Ok(name) = std::str::from_utf8(&current) else {
-        return Err(Trouble::Damaged(format!("its file {current_file}")));
+        return Err(ManifestError::Damaged(format!("its file {current_file}")));
     };
     let name = name.trim_end();
     // RocksDB checks the file that this names. Here it is only important that the name does not lead out of the
@@ -39,7 +39,7 @@ pub fn check(directory: &Path, current_file: &str) -> Result<(), Trouble> {
         return Ok(());
     }
     match foreign_record(&read(name)?) {
-        Some(at) => Err(Trouble::Damaged(format!("its file {name}, at byte {at}"))),
+        Some(at) => Err(ManifestError::Damaged(format!("its file {name}, at byte {at}"))),
         None => Ok(()),
     }
 }

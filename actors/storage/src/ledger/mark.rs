@@ -23,7 +23,7 @@ const FILE: &str = "write-mark";
 const MODE: u32 = 0o600;
 
 /// Why a mark cannot be read.
-pub enum Trouble {
+pub enum MarkError {
     Io(String),
     Damaged(String),
 }
@@ -45,14 +45,14 @@ impl Mark {
     }
 
     /// Reads the mark. `None` if there is none: nothing was written yet, or this is a backup.
-    pub fn read(directory: &Path) -> Result<Option<Self>, Trouble> {
+    pub fn read(directory: &Path) -> Result<Option<Self>, MarkError> {
         match fs::read(directory.join(FILE)) {
             Ok(bytes) => match unseal(&bytes) {
                 Ok(mark) => Ok(Some(Self(mark, Mutex::default()))),
-                Err(reason) => Err(Trouble::Damaged(format!("its file {FILE}: {reason}"))),
+                Err(reason) => Err(MarkError::Damaged(format!("its file {FILE}: {reason}"))),
             },
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(Trouble::Io(format!("its file {FILE}: {error}"))),
+            Err(error) => Err(MarkError::Io(format!("its file {FILE}: {error}"))),
         }
     }
 

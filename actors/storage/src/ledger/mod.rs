@@ -37,7 +37,7 @@ pub use self::{
     blocks::{Outline, Piece, Pieces},
     copy::{CopyError, copy_as, describe_copy, renew_filters},
     history::{ChangePosition, events_of},
-    manifest::Trouble,
+    manifest::ManifestError,
     open::{OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy},
     pruner::{PruneError, Pruner, PrunerHandle},
     schema::{MAX_OPEN_FILES, table_options},

@@ -299,11 +299,11 @@ fn check_log(directory: &Path, mark: Option<&Mark>) -> Result<(), OpenError> {
     }
 }
 
-fn unfit_log(directory: &Path, trouble: wal::Trouble) -> OpenError {
+fn unfit_log(directory: &Path, trouble: wal::WalError) -> OpenError {
     let path = directory.to_owned();
     match trouble {
-        wal::Trouble::Io(file, error) => OpenError::Unreadable { path, reason: format!("{}: {error}", name(&file)) },
-        wal::Trouble::Damaged(file, at) => OpenError::Damaged {
+        wal::WalError::Io(file, error) => OpenError::Unreadable { path, reason: format!("{}: {error}", name(&file)) },
+        wal::WalError::Damaged(file, at) => OpenError::Damaged {
             path,
             reason: format!("its log {}, at byte {at}, in what had been synced", name(&file)),
         },
@@ -317,8 +317,8 @@ fn name(file: &Path) -> std::path::Display<'_> {
 fn read_mark(directory: &Path) -> Result<Option<Mark>, OpenError> {
     let path = || directory.to_owned();
     Mark::read(directory).map_err(|trouble| match trouble {
-        mark::Trouble::Io(reason) => OpenError::Unreadable { path: path(), reason },
-        mark::Trouble::Damaged(reason) => OpenError::Damaged { path: path(), reason },
+        mark::MarkError::Io(reason) => OpenError::Unreadable { path: path(), reason },
+        mark::MarkError::Damaged(reason) => OpenError::Damaged { path: path(), reason },
     })
 }
 
@@ -350,8 +350,8 @@ fn check_current(directory: &Path) -> Result<(), OpenError> {
     let unreadable = |reason: String| OpenError::Unreadable { path: path(), reason };
     if directory.join(CURRENT_FILE).exists() {
         return manifest::check(directory, CURRENT_FILE).map_err(|trouble| match trouble {
-            manifest::Trouble::Io(reason) => unreadable(reason),
-            manifest::Trouble::Damaged(reason) => OpenError::Damaged { path: path(), reason },
+            manifest::ManifestError::Io(reason) => unreadable(reason),
+            manifest::ManifestError::Damaged(reason) => OpenError::Damaged { path: path(), reason },
         });
     }
     for entry in fs::read_dir(directory).map_err(|error| unreadable(error.to_string()))? {
@@ -364,7 +364,7 @@ fn check_current(directory: &Path) -> Result<(), OpenError> {
 }
 
 /// Checks whether RocksDB can safely read the manifest of a database.
-pub fn check_list_of_files(directory: &Path) -> Result<(), manifest::Trouble> {
+pub fn check_list_of_files(directory: &Path) -> Result<(), manifest::ManifestError> {
     manifest::check(directory, CURRENT_FILE)
 }
 

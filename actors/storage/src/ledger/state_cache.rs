@@ -35,7 +35,7 @@ impl Equivalent<Place> for PlaceRef<'_> {
 }
 
 #[derive(Debug, Clone)]
-struct Row {
+struct CachedValue {
     /// That of a page. Other rows have none.
     version: Option<Version>,
     value: Arc<[u8]>,
@@ -46,14 +46,14 @@ type Version = [u8; VERSION_BYTES];
 /// A store of the state with a cache. After each write to the store, [`Self::written`] must be called.
 pub struct StateCache<R> {
     store: Arc<R>,
-    rows: Cache<Place, Row, Bytes>,
+    rows: Cache<Place, CachedValue, Bytes>,
 }
 
 #[derive(Clone)]
 struct Bytes;
 
-impl Weighter<Place, Row> for Bytes {
-    fn weight(&self, Place(_, place): &Place, row: &Row) -> u64 {
+impl Weighter<Place, CachedValue> for Bytes {
+    fn weight(&self, Place(_, place): &Place, row: &CachedValue) -> u64 {
         ROW_BYTES + (place.len() + row.value.len()) as u64
     }
 }
@@ -73,7 +73,7 @@ impl<R> StateCache<R> {
     }
 
     fn keep(&self, version: Option<Version>, PlaceRef(table, place): PlaceRef<'_>, value: &[u8]) {
-        self.rows.insert(Place(table, place.into()), Row { version, value: value.into() });
+        self.rows.insert(Place(table, place.into()), CachedValue { version, value: value.into() });
     }
 }
 

@@ -63,32 +63,32 @@ enum End {
 }
 
 /// Why a log cannot be used.
-pub enum Trouble {
+pub enum WalError {
     Io(PathBuf, io::Error),
     /// The damaged file and byte. The damage is in synced data.
     Damaged(PathBuf, usize),
 }
 
 /// Finds a torn last write. Returns the newest log in `directory`, and the byte at which the write begins.
-pub fn torn_end(directory: &Path, mark: Option<&Mark>) -> Result<Option<(PathBuf, usize)>, Trouble> {
-    let failed = |path: &Path, error| Trouble::Io(path.to_owned(), error);
+pub fn torn_end(directory: &Path, mark: Option<&Mark>) -> Result<Option<(PathBuf, usize)>, WalError> {
+    let failed = |path: &Path, error| WalError::Io(path.to_owned(), error);
     let Some(path) = newest(directory).map_err(|error| failed(directory, error))? else { return Ok(None) };
     let bytes = fs::read(&path).map_err(|error| failed(&path, error))?;
     match end(&bytes, mark.map(Mark::as_ref)) {
         End::Sound => Ok(None),
         End::Torn(at) => Ok(Some((path, at))),
-        End::Damaged(at) => Err(Trouble::Damaged(path, at)),
+        End::Damaged(at) => Err(WalError::Damaged(path, at)),
     }
 }
 
 /// Cuts off a torn write.
-pub fn cut(path: &Path, at: usize) -> Result<(), Trouble> {
+pub fn cut(path: &Path, at: usize) -> Result<(), WalError> {
     let cut = || {
         let file = File::options().write(true).open(path)?;
         file.set_len(at as u64)?;
         file.sync_all()
     };
-    cut().map_err(|error| Trouble::Io(path.to_owned(), error))
+    cut().map_err(|error| WalError::Io(path.to_owned(), error))
 }
 
 /// The log with the highest number that is not empty. A start that was interrupted leaves an empty one.

@@ -46,7 +46,7 @@ use self::{
 };
 use crate::{
     fatal,
-    ledger::{Trouble, check_list_of_files, open::CURRENT_FILE},
+    ledger::{ManifestError, check_list_of_files, open::CURRENT_FILE},
 };
 
 pub use self::{
@@ -145,13 +145,13 @@ struct Erasure {
 }
 
 /// A content that is about to be written.
-struct Fresh<'a> {
+struct NewContent<'a> {
     id: ContentId,
     by: &'a Name,
     content: &'a PrivateContent,
 }
 
-impl Fresh<'_> {
+impl NewContent<'_> {
     fn bytes(&self) -> u64 {
         let attachments = self.content.attachments.iter().map(|one| one.name.len() as u64 + ATTACHMENT_BYTES);
         OVERHEAD_BYTES + self.content.record.as_bytes().len() as u64 + attachments.sum::<u64>()
@@ -172,8 +172,8 @@ impl Vault {
         options.set_keep_log_file_num(2);
         options.set_stats_dump_period_sec(0);
         check_list_of_files(&path).map_err(|trouble| match trouble {
-            Trouble::Io(reason) => failed(reason),
-            Trouble::Damaged(reason) => failed(format!("damaged: {reason}")),
+            ManifestError::Io(reason) => failed(reason),
+            ManifestError::Damaged(reason) => failed(format!("damaged: {reason}")),
         })?;
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
         let room = Mutex::new(DiskSpace::new(limits));
@@ -315,7 +315,7 @@ impl Vault {
                 }
                 continue;
             }
-            let one = Fresh { id: *id, by, content };
+            let one = NewContent { id: *id, by, content };
             if let Some(until) = self.read(LACKING, id)? {
                 self.put_held(&mut room, &mut batch, &one, until)?;
             } else if has_disk && room.has(by, one.bytes(), proposed.is_some()) {
@@ -351,12 +351,12 @@ impl Vault {
         let (mut batch, mut fresh) = (WriteBatch::default(), BTreeMap::new());
         for FetchedContent { id, by, content } in fetched {
             if let Some(until) = self.read(LACKING, id)?.filter(|_| !fresh.contains_key(id)) {
-                let one = Fresh { id: *id, by, content };
+                let one = NewContent { id: *id, by, content };
                 self.put_held(&mut room, &mut batch, &one, until)?;
                 fresh.insert(*id, one);
             }
         }
-        let fresh: Vec<Fresh<'_>> = fresh.into_values().collect();
+        let fresh: Vec<NewContent<'_>> = fresh.into_values().collect();
         self.store(&mut room, batch, &fresh)?;
         Ok(fresh.len())
     }
@@ -366,7 +366,7 @@ impl Vault {
         &self,
         room: &mut DiskSpace,
         batch: &mut WriteBatch,
-        one: &Fresh<'_>,
+        one: &NewContent<'_>,
         until: Option<Timestamp>,
     ) -> Result<(), VaultError> {
         room.take(one.by, one.bytes(), false);
@@ -399,7 +399,7 @@ impl Vault {
     }
 
     /// Encrypts and writes contents that are not here, after the rest of a batch.
-    fn store(&self, room: &mut DiskSpace, mut batch: WriteBatch, fresh: &[Fresh<'_>]) -> Result<(), VaultError> {
+    fn store(&self, room: &mut DiskSpace, mut batch: WriteBatch, fresh: &[NewContent<'_>]) -> Result<(), VaultError> {
         if batch.is_empty() {
             return Ok(());
         }

@@ -65,7 +65,7 @@ pub enum Form {
     Attachment(u64),
 }
 
-pub type Row = (Box<[u8]>, Box<[u8]>);
+pub type VaultRow = (Box<[u8]>, Box<[u8]>);
 
 pub fn key(kind: u8, id: &ContentId) -> Vec<u8> {
     [&[kind], id.to_bytes().as_slice()].concat()
@@ -216,7 +216,7 @@ impl Vault {
     }
 
     /// All rows of this kind, in order.
-    pub(super) fn rows(&self, kind: u8) -> impl Iterator<Item = Result<Row, VaultError>> {
+    pub(super) fn rows(&self, kind: u8) -> impl Iterator<Item = Result<VaultRow, VaultError>> {
         self.rows_from(kind, &[kind])
     }
 
@@ -225,7 +225,7 @@ impl Vault {
         &'a self,
         kind: u8,
         from: &[u8],
-    ) -> impl Iterator<Item = Result<Row, VaultError>> + use<'a> {
+    ) -> impl Iterator<Item = Result<VaultRow, VaultError>> + use<'a> {
         let rows = self.db.iterator(IteratorMode::From(from, Direction::Forward));
         let rows = rows.map(|row| row.map_err(|error| self.failed(error)));
         rows.take_while(move |row| row.as_ref().map_or(true, |(key, _)| key.first() == Some(&kind)))

@@ -151,9 +151,9 @@ fn prune(reader: &Reader, to: u64) {
     while pruner.step(to).unwrap() < to {}
 }
 
-type Row = (Box<[u8]>, Box<[u8]>);
+type StoredPair = (Box<[u8]>, Box<[u8]>);
 
-fn rows(directory: &Path, family: &str) -> Vec<Row> {
+fn rows(directory: &Path, family: &str) -> Vec<StoredPair> {
     let options = Options::default();
     // A compaction in the open ledger may remove a file meanwhile. Once it is open here, that does no harm.
     let open = || DB::open_cf_for_read_only(&options, directory, DB::list_cf(&options, directory)?, false);

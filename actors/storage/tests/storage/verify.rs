@@ -128,15 +128,15 @@ impl Ledger {
     }
 }
 
-type Row = (Box<[u8]>, Box<[u8]>);
+type StoredPair = (Box<[u8]>, Box<[u8]>);
 
 /// All rows of the state and its history.
-fn state_rows(directory: &Path) -> BTreeSet<Row> {
+fn state_rows(directory: &Path) -> BTreeSet<StoredPair> {
     let db = DB::open_cf(&Options::default(), directory, FAMILIES).unwrap();
     FAMILIES[STATE..].iter().flat_map(|family| rows(&db, family)).collect()
 }
 
-fn rows(db: &DB, family: &str) -> Vec<Row> {
+fn rows(db: &DB, family: &str) -> Vec<StoredPair> {
     db.iterator_cf(db.cf_handle(family).unwrap(), IteratorMode::Start).map(Result::unwrap).collect()
 }
 

@@ -15,7 +15,7 @@ use std::{
 
 use minidlt_integration::{
     Author, CBOR, Cluster, Mode, binary, counted,
-    peer::{Credentials, Voice, tls},
+    peer::{Credentials, PeerSigner, tls},
     until,
 };
 use minidlt_protocol::{
@@ -205,7 +205,8 @@ fn flood<'scope>(
 ) -> ScopedJoinHandle<'scope, ()> {
     let network = cluster.genesis().id();
     scope.spawn(move || {
-        let (voice, credentials) = (Voice::of(cluster, BYZANTINE, victim), Credentials::of(&cluster.node(BYZANTINE)));
+        let (voice, credentials) =
+            (PeerSigner::of(cluster, BYZANTINE, victim), Credentials::of(&cluster.node(BYZANTINE)));
         while !over.load(Ordering::Relaxed) {
             let mut stream = tls(cluster.peers_port(victim), &credentials);
             let alive = voice.alive(&stream, &network);

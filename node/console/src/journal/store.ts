@@ -54,11 +54,11 @@ export interface StoredLog {
   readonly parts: readonly Part[];
 }
 
-type Row = { readonly of: Heading } | (Part & { readonly time: number });
+type JournalItem = { readonly of: Heading } | (Part & { readonly time: number });
 
 /** Returns the submissions at a place or below it. The oldest comes first. */
 export async function readLogs(place: readonly (string | number)[]): Promise<readonly StoredLog[]> {
-  const rows = await using(JOURNAL, "readonly", (store) => store.getAll(rangeOf(place)) as IDBRequest<Row[]>);
+  const rows = await using(JOURNAL, "readonly", (store) => store.getAll(rangeOf(place)) as IDBRequest<JournalItem[]>);
   return rows.flatMap((row) => {
     if (!("of" in row)) return [];
     const { of } = row;

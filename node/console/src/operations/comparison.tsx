@@ -13,7 +13,7 @@ import { ExactValue } from "./exact-value.js";
 import { FieldChanges } from "./fields.js";
 import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
 import { Records } from "./records.js";
-import { type Row, RowTable } from "./rows.js";
+import { type FieldComparison, RowTable } from "./rows.js";
 import { KeptKeyRules, policyRow, recordTypeRows } from "./rules.js";
 
 /** What people are shown of an operation. In the place of a module stand its hash and its size. */
@@ -22,7 +22,7 @@ type DraftOperation = Draft["operation"];
 interface Difference {
   /** What one has to know besides. */
   readonly note?: ComponentChildren;
-  readonly rows: readonly Row[];
+  readonly rows: readonly FieldComparison[];
   /** What stands below the rows. */
   readonly more?: ComponentChildren;
   /** What it says of the entry's revision, and that of the entry. They differ if somebody else was faster. */
@@ -89,14 +89,14 @@ function compare(operation: DraftOperation, registry: Registry): Difference {
   return { note, rows: custody ? custodyRows(custody) : [] };
 }
 
-function callRows({ arguments: given = null, needs }: api.Invocation): readonly Row[] {
+function callRows({ arguments: given = null, needs }: api.Invocation): readonly FieldComparison[] {
   return [
     { what: "Arguments", then: given === null ? "none" : <ExactValue of={given} /> },
     ...(needs ? [policyRow(needs, null, "Additional signers")] : []),
   ];
 }
 
-function custodyRows({ share, purge }: api.CustodyChange): readonly Row[] {
+function custodyRows({ share, purge }: api.CustodyChange): readonly FieldComparison[] {
   return [
     { what: "Private record", then: <TransactionLink id={(share ?? purge)?.record ?? ""} /> },
     ...(share ? [{ what: "Who gets it", then: share.with }] : []),
@@ -146,7 +146,7 @@ function compareChange(change: api.Change, registry: Registry): Difference {
 function ofEntry<Change extends { revision: number }, Entry extends { revision?: number }>(
   change: Change,
   entry: Entry | undefined,
-  rows: (change: Change, entry?: Entry) => readonly Row[],
+  rows: (change: Change, entry?: Entry) => readonly FieldComparison[],
 ): Difference {
   return { rows: rows(change, entry), revisions: [change.revision, entry?.revision ?? 0] };
 }

@@ -4,10 +4,10 @@ import type { api } from "minidlt/browser";
 
 import { href, usePath } from "../browser/router.js";
 import { counted, nameOf } from "../formats/words.js";
-import type { Row } from "./rows.js";
+import type { FieldComparison } from "./rows.js";
 import { policyRow } from "./rules.js";
 
-export function contractRows(change: api.ToldContractChange, now?: api.Contract): readonly Row[] {
+export function contractRows(change: api.ToldContractChange, now?: api.Contract): readonly FieldComparison[] {
   const { deploy, update, approve, withdraw, disable, enable } = change;
   const set = deploy ?? update;
   if (set) return setRows(set, now);
@@ -48,7 +48,7 @@ function ContractLink({ name }: { readonly name: string }) {
 
 type Version = Pick<api.ToldUpdateContract, "version" | "module" | "policy" | "invokers" | "migrate">;
 
-function setRows({ version, module, policy, invokers, migrate }: Version, now?: api.Contract): readonly Row[] {
+function setRows({ version, module, policy, invokers, migrate }: Version, now?: api.Contract): readonly FieldComparison[] {
   return [
     { what: "Version", now: now?.version, then: version },
     ...(module

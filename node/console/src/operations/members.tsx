@@ -6,7 +6,7 @@ import { enumerate, nameOf } from "../formats/words.js";
 import { CertificateView } from "../registry/certificate-view.js";
 import { KeyView, Roles } from "../registry/members.js";
 import { type Registry, lostMembers } from "../registry/registry.js";
-import type { Row } from "./rows.js";
+import type { FieldComparison } from "./rows.js";
 
 /** What a user or a node has. */
 type Members = Partial<
@@ -14,7 +14,7 @@ type Members = Partial<
 >;
 
 /** What is set of a user or a node, beside its entry if it has one. */
-export function memberRows(set: Members, now?: Members): readonly Row[] {
+export function memberRows(set: Members, now?: Members): readonly FieldComparison[] {
   const { roles, gateways, address, public_key, standing } = set;
   return [
     ...(roles
@@ -42,7 +42,7 @@ export function gatewaysText(gateways: readonly Identity[]): string {
   return gateways.length === 0 ? "none" : enumerate(gateways.map(nameOf));
 }
 
-export function addedRows({ ca, admin: { name, public_key, roles, gateways } }: api.AddOrganisation): readonly Row[] {
+export function addedRows({ ca, admin: { name, public_key, roles, gateways } }: api.AddOrganisation): readonly FieldComparison[] {
   return [
     { what: "First admin", then: name },
     { what: "Roles", then: <Roles of={["admin", ...roles.filter((role) => role !== "admin")]} /> },
@@ -52,7 +52,7 @@ export function addedRows({ ca, admin: { name, public_key, roles, gateways } }: 
   ];
 }
 
-export function replacedCaRows({ ca }: api.ChangeOrganisation, now?: api.Organisation): readonly Row[] {
+export function replacedCaRows({ ca }: api.ChangeOrganisation, now?: api.Organisation): readonly FieldComparison[] {
   const view = (pem: string | undefined) => (pem === undefined ? "none" : <CertificateView pem={pem} />);
   if (ca === undefined) {
     return [{ what: "Former certificate authority", now: view(now?.former_ca), then: "not trusted any more" }];
@@ -64,6 +64,6 @@ export function replacedCaRows({ ca }: api.ChangeOrganisation, now?: api.Organis
   return [present, { what: "Former CA, still trusted", ...former }];
 }
 
-export function removedRows(organisation: string, registry: Registry): readonly Row[] {
+export function removedRows(organisation: string, registry: Registry): readonly FieldComparison[] {
   return [{ what: "Members", now: lostMembers(registry, organisation), then: "all revoked permanently" }];
 }

@@ -3,14 +3,14 @@ import type { ComponentChildren } from "preact";
 import { Table } from "../ui/table.js";
 
 /** A member of an entry. What stays as it is is left out. */
-export interface Row {
+export interface FieldComparison {
   readonly what: string;
   /** Left out where there is nothing yet. */
   readonly now?: ComponentChildren;
   readonly then: ComponentChildren;
 }
 
-export function RowTable({ rows }: { readonly rows: readonly Row[] }) {
+export function RowTable({ rows }: { readonly rows: readonly FieldComparison[] }) {
   if (rows.length === 0) return null;
   const hasNow = rows.some(({ now }) => now !== undefined);
   return (

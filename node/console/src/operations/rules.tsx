@@ -8,11 +8,11 @@ import { PolicyTree } from "../registry/policy-tree.js";
 import { hasTally } from "../registry/record-type.js";
 import { SchemaTable } from "../registry/schema-table.js";
 import { More } from "../ui/more.js";
-import type { Row } from "./rows.js";
+import type { FieldComparison } from "./rows.js";
 
 const TALLY = "The ledger counts its records from now on, which enables statements. This cannot be undone.";
 
-export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): Row {
+export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): FieldComparison {
   return {
     what,
     then: <PolicyTree policy={then} label={`${what}, afterwards`} />,
@@ -21,7 +21,7 @@ export function policyRow(then: api.Policy, now: api.Policy | null | undefined, 
 }
 
 /** What is set of a record type besides the fields of one that is there. */
-export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordType): readonly Row[] {
+export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordType): readonly FieldComparison[] {
   const { schema, policy, standing = "active" } = set;
   const what = set.keyed ? "Who has to sign a new record" : "Who has to sign a record";
   const before = now?.policy ?? undefined;
@@ -38,7 +38,7 @@ export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordTyp
   ];
 }
 
-function keyRows(set: KeyedType, now: KeyedType | undefined): readonly Row[] {
+function keyRows(set: KeyedType, now: KeyedType | undefined): readonly FieldComparison[] {
   const before = keyFacts(now ?? {});
   return keyFacts(set).flatMap(({ what, words, text }, at) => {
     return text === before[at]?.text ? [] : [{ what, then: words, ...(now && { now: before[at]?.words }) }];

@@ -86,7 +86,7 @@ fn private_records_that_a_stranger_shows_are_not_exported() {
     let operation = json!({ "private": { "holders": ["Org02"] } });
     let told = json!({ "operation": operation, "content": {"made": "up"}, "attachments": ["made up"], "result": {} });
     let block = json!({ "height": 1, "hash": hash(1), "previous": hash(0), "created": 0, "content": [told] });
-    let stranger = Stranger { url: "there".into(), owner: "Org02".into() };
+    let stranger = ForeignNode { url: "there".into(), owner: "Org02".into() };
     for what in [What::Blocks, What::Transactions, What::Records] {
         for stranger in [None, Some(stranger.clone())] {
             let directory = tempfile::tempdir().unwrap();

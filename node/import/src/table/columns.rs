@@ -57,7 +57,7 @@ pub struct Evidence {
     booleans: u64,
     /// Cells that look like numbers only to people.
     seeming: u64,
-    first: Likeness,
+    first: CellCounts,
     pub filled: u64,
     /// The first cell that repeats a number in another form, such as `3.10` after `3.1`.
     respelled: Option<Example>,
@@ -75,7 +75,7 @@ pub struct Evidence {
 
 /// How many of the first cells of a column are of each sort.
 #[derive(Debug, Default)]
-struct Likeness {
+struct CellCounts {
     dates: u64,
     /// Numbers, however they are written.
     amounts: u64,

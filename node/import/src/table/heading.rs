@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Cell, Row,
+    Cell, TableRow,
     columns::Evidence,
     number::{self, Digits},
 };
 use crate::{Note, names::typed};
 
 /// Refuses a heading that is a record, with the reason, or notes that it may be one.
-pub fn check_heading(heading: &Row, evidence: &[Evidence]) -> Result<Option<Note>, String> {
+pub fn check_heading(heading: &TableRow, evidence: &[Evidence]) -> Result<Option<Note>, String> {
     let columns = || heading.cells.iter().zip(evidence);
     let is_plain_value = |cell: &Cell| cell.is_day() || is_number(cell);
     let stranger = columns()
@@ -35,7 +35,7 @@ pub fn check_heading(heading: &Row, evidence: &[Evidence]) -> Result<Option<Note
 }
 
 /// Where the user has named the columns: refuses a first record that is a heading, or notes that it may be one.
-pub fn check_first_record(first: &Row, names: &[String], evidence: &[Evidence]) -> Result<Option<Note>, String> {
+pub fn check_first_record(first: &TableRow, names: &[String], evidence: &[Evidence]) -> Result<Option<Note>, String> {
     let mut columns = first.cells.iter().zip(names).zip(evidence).filter(|((cell, _), _)| !cell.is_blank());
     let name = columns.find(|((cell, name), column)| {
         cell.text().trim().eq_ignore_ascii_case(name) || (!is_value(cell) && column.has_one_stranger())
@@ -52,7 +52,7 @@ pub fn check_first_record(first: &Row, names: &[String], evidence: &[Evidence]) 
 }
 
 /// Whether the first record has nothing but texts above columns of numbers or dates, as a row of units has.
-pub fn is_second_heading(first: &Row, evidence: &[Evidence]) -> bool {
+pub fn is_second_heading(first: &TableRow, evidence: &[Evidence]) -> bool {
     let mut filled = first.cells.iter().zip(evidence).filter(|(cell, _)| !cell.is_blank());
     evidence.len() > 1 && filled.all(|(cell, column)| !is_value(cell) && column.filled > 2 && column.has_one_stranger())
 }
@@ -84,7 +84,7 @@ fn is_one_of(cell: &Cell, below: &Evidence) -> bool {
 }
 
 /// Numbers that name columns are years, or come in a series.
-fn is_lone_number(cell: &Cell, heading: &Row) -> bool {
+fn is_lone_number(cell: &Cell, heading: &TableRow) -> bool {
     let is_year = matches!(cell.text().trim().parse(), Ok(1900..=2100_u16));
     is_number(cell) && !is_year && heading.cells.iter().filter(|cell| is_number(cell)).count() == 1
 }

@@ -122,7 +122,7 @@ impl Cell {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub struct Row {
+pub struct TableRow {
     /// The line number from 1, as in editors and spreadsheets.
     pub line: u64,
     pub cells: Vec<Cell>,
@@ -130,7 +130,7 @@ pub struct Row {
     pub currencies: Vec<(usize, String)>,
 }
 
-impl Row {
+impl TableRow {
     pub fn is_blank(&self) -> bool {
         self.cells.iter().all(Cell::is_blank)
     }
@@ -227,7 +227,7 @@ impl Plan {
 
     fn of_rows(
         &self,
-        rows: impl Iterator<Item = Result<Row, RecordError>> + Send + 'static,
+        rows: impl Iterator<Item = Result<TableRow, RecordError>> + Send + 'static,
         file: &str,
     ) -> SiftedRecords {
         let (layout, file) = (self.layout.clone(), file.to_owned());
@@ -240,7 +240,7 @@ impl Plan {
 
 impl Layout {
     /// Turns a row into a record, without the cells that are refused. `None` if the row is empty.
-    fn record(&self, row: Row, file: &str) -> Option<Result<PartialRecord, RecordError>> {
+    fn record(&self, row: TableRow, file: &str) -> Option<Result<PartialRecord, RecordError>> {
         if row.is_blank() {
             return None;
         }

@@ -4,7 +4,7 @@ use std::io::{Cursor, Read, Seek, SeekFrom};
 
 use encoding_rs::Encoding;
 
-use super::{Cell, Row, quotes::Quotes};
+use super::{Cell, TableRow, quotes::Quotes};
 use crate::{RecordError, text::Utf8Reader};
 
 /// The separators that are detected, the most common first.
@@ -114,12 +114,12 @@ impl<R: Read> Rows<R> {
         Self { file, reader, row: csv::StringRecord::new(), skip_first: dialect.says_separator, failed: false }
     }
 
-    fn read(&mut self) -> Result<Option<Row>, RecordError> {
+    fn read(&mut self) -> Result<Option<TableRow>, RecordError> {
         let line = self.reader.position().line();
         match self.reader.read_record(&mut self.row) {
             Ok(true) => {
                 let line = self.row.position().map_or(line, csv::Position::line);
-                Ok(Some(Row { line, cells: self.row.iter().map(cell).collect(), currencies: Vec::new() }))
+                Ok(Some(TableRow { line, cells: self.row.iter().map(cell).collect(), currencies: Vec::new() }))
             }
             Ok(false) => Ok(None),
             Err(error) => Err(self.failure(error, line)),
@@ -135,7 +135,7 @@ impl<R: Read> Rows<R> {
 }
 
 impl<R: Read> Iterator for Rows<R> {
-    type Item = Result<Row, RecordError>;
+    type Item = Result<TableRow, RecordError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.failed {
@@ -199,7 +199,7 @@ mod tests {
     fn csv_rows_have_the_line_numbers_of_the_file() {
         let dialect = Dialect { encoding: UTF_8, separator: b';', says_separator: true };
         let rows = Rows::new(&b"sep=;\r\na;b\r\n\r\n\"1\r\n\";=\"07\"\r\n;\r\n"[..], dialect, "f".into());
-        let rows: Vec<Row> = rows.map(Result::unwrap).collect();
+        let rows: Vec<TableRow> = rows.map(Result::unwrap).collect();
         let lines: Vec<(u64, usize)> = rows.iter().map(|row| (row.line, row.cells.len())).collect();
         assert_eq!(lines, [(2, 2), (3, 1), (4, 2), (6, 2)]);
         assert_eq!(rows[2].cells, [Cell::Spelled("1\r\n".into()), Cell::Text("07".into())]);

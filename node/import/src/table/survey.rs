@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use super::{
-    Cell, Layout, Options, Row,
+    Cell, Layout, Options, TableRow,
     columns::{Evidence, Example, Spellings},
     conversion::{Column, Kind, items},
     currency,
@@ -24,7 +24,7 @@ const LOOKED_AT_FOR_TITLES: usize = 16;
 
 /// `separator` is the one between the cells of a text. `None` for workbooks.
 pub fn survey(
-    rows: impl Iterator<Item = Result<Row, RecordError>>,
+    rows: impl Iterator<Item = Result<TableRow, RecordError>>,
     file: &str,
     options: &Options,
     separator: Option<u8>,
@@ -32,7 +32,7 @@ pub fn survey(
     let mut survey = Survey::new(file, options, separator);
     let from = options.rows.map_or(0, |(first, _)| first);
     let mut rows = rows.filter(|row| row.as_ref().map_or(true, |row| row.line >= from && !row.is_blank()));
-    let mut first = rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<Row>, _>>()?;
+    let mut first = rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<TableRow>, _>>()?;
     let has_heading = options.names.is_empty();
     let Some(top) = (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() }) else {
         return Ok((Layout { lines: 0..0, columns: Vec::new() }, survey.notes));
@@ -56,9 +56,9 @@ struct End {
     /// The line of the last row.
     line: u64,
     /// Rows at the end that have no value in a column where all rows above have one. They may be totals or notes.
-    trailing: Vec<Row>,
+    trailing: Vec<TableRow>,
     /// The last row above these, and the number of rows up to it.
-    last: Option<Row>,
+    last: Option<TableRow>,
     count: u64,
 }
 
@@ -83,7 +83,7 @@ struct Survey<'a> {
     /// The first cell in a column without a name.
     nameless: Option<Example>,
     /// The last row with the label of a total, and whether it has the sum of those above.
-    labelled: Option<(Row, bool)>,
+    labelled: Option<(TableRow, bool)>,
 }
 
 impl<'a> Survey<'a> {
@@ -113,7 +113,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Removes the titles and the heading from the first rows, and returns the heading.
-    fn heading(&mut self, first: &mut VecDeque<Row>) -> Result<Option<Row>, RecordError> {
+    fn heading(&mut self, first: &mut VecDeque<TableRow>) -> Result<Option<TableRow>, RecordError> {
         let titles = if self.options.rows.is_some() { 0 } else { self.titles(first.make_contiguous())? };
         for title in first.drain(..titles) {
             self.notes.push(Note::Title { line: title.line, cell: title.first_text() });
@@ -128,7 +128,7 @@ impl<'a> Survey<'a> {
     }
 
     /// The number of titles above the heading: rows with a single cell, above a heading with more than two.
-    fn titles(&self, first: &[Row]) -> Result<usize, RecordError> {
+    fn titles(&self, first: &[TableRow]) -> Result<usize, RecordError> {
         let count = first.iter().take_while(|row| row.filled() == 1).count();
         let (Some(last), Some(next)) = (count.checked_sub(1).and_then(|last| first.get(last)), first.get(count)) else {
             return Ok(0);
@@ -152,7 +152,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Surveys all rows below the heading, and returns those at their end.
-    fn take_rows(&mut self, rows: impl Iterator<Item = Result<Row, RecordError>>) -> Result<End, RecordError> {
+    fn take_rows(&mut self, rows: impl Iterator<Item = Result<TableRow, RecordError>>) -> Result<End, RecordError> {
         let last_line = self.options.rows.and_then(|(_, last)| last).unwrap_or(u64::MAX);
         let (mut end, mut faults) = (End::default(), Faults::default());
         for row in rows {
@@ -181,7 +181,7 @@ impl<'a> Survey<'a> {
 
     /// Refuses a table that would lose a row or a column, or get a record that is none. `top` is the heading or, with
     /// `--names`, the first record. `below` is the row below a heading that was not given by `--rows`.
-    fn check_rows(&mut self, top: &Row, below: Option<Row>, end: &End) -> Result<(), RecordError> {
+    fn check_rows(&mut self, top: &TableRow, below: Option<TableRow>, end: &End) -> Result<(), RecordError> {
         let footing = self.footing(end);
         if self.options.rows.is_none() && self.matching.mark.is_none() {
             let checked = match self.options.names.is_empty() {
@@ -192,7 +192,7 @@ impl<'a> Survey<'a> {
             self.notes.extend(note);
         }
         self.check_names(top.line)?;
-        if let Some(Row { line, .. }) =
+        if let Some(TableRow { line, .. }) =
             below.filter(|row| !self.is_exported(row) && is_second_heading(row, &self.evidence))
         {
             let what = "looks like a second heading, such as a row of units; remove it, or use";
@@ -219,7 +219,7 @@ impl<'a> Survey<'a> {
             }
             self.see(row);
         }
-        let is_at_end = |row: &Row| end.last.as_ref().is_some_and(|last| row.line >= last.line);
+        let is_at_end = |row: &TableRow| end.last.as_ref().is_some_and(|last| row.line >= last.line);
         let (mut footing, mut doubtful) = (footing.cloned(), likely.cloned());
         match self.labelled.take() {
             Some((row, true)) if is_at_end(&row) => footing = Some(row),
@@ -236,7 +236,7 @@ impl<'a> Survey<'a> {
         footing.map(|row| row.line)
     }
 
-    fn check_width(&self, row: &Row) -> Result<(), String> {
+    fn check_width(&self, row: &TableRow) -> Result<(), String> {
         let (has, columns) = (row.cells.len(), self.names.len());
         let too_many = row.cells.iter().skip(columns).any(|cell| !cell.is_blank());
         let too_few = self.names.iter().skip(has).any(|name| !name.is_empty());
@@ -264,7 +264,7 @@ impl<'a> Survey<'a> {
         Err(self.at_line(line, format!("{what} --rows {}-{last} {names}", top + 1)))
     }
 
-    fn see(&mut self, row: &Row) {
+    fn see(&mut self, row: &TableRow) {
         if total::has_label(row) && !self.is_exported(row) {
             self.labelled = Some((row.clone(), total::has_sum(row, &self.evidence)));
         }
@@ -292,7 +292,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Whether an export wrote the row. Then it is a record, whatever it looks like.
-    fn is_exported(&self, row: &Row) -> bool {
+    fn is_exported(&self, row: &TableRow) -> bool {
         self.matching.mark.and_then(|at| row.cells.get(at)).is_some_and(|cell| {
             // The first column may also have the label of a total.
             !cell.is_blank() && (self.matching.mark != Some(0) || is_number(cell) || !total::has_label(row))
@@ -300,12 +300,12 @@ impl<'a> Survey<'a> {
     }
 
     /// Whether a row has no value in a column where all rows above have one.
-    fn lacks(&self, row: &Row, rows: u64) -> bool {
+    fn lacks(&self, row: &TableRow, rows: u64) -> bool {
         self.evidence.iter().zip(&row.cells).any(|(evidence, cell)| evidence.filled == rows && cell.is_blank())
     }
 
     /// Whether such a row is a note: it has a single cell.
-    fn is_note(&self, row: &Row) -> bool {
+    fn is_note(&self, row: &TableRow) -> bool {
         row.filled() == 1 && self.names.len() > 2
     }
 

@@ -1,6 +1,6 @@
 //! Recognises rows that are totals: by the sum of the rows above, and by their labels.
 
-use super::{Cell, Row, columns::Evidence, heading::is_number};
+use super::{Cell, TableRow, columns::Evidence, heading::is_number};
 
 /// What totals are called. A firm may have such a name, too.
 const LABELS: [&str; 16] = [
@@ -25,7 +25,7 @@ const LABELS: [&str; 16] = [
 const MAX_LABEL_BYTES: usize = 32;
 
 /// Whether a row begins with a label such as `Total` or `Grand total:`.
-pub fn has_label(row: &Row) -> bool {
+pub fn has_label(row: &TableRow) -> bool {
     let Some(Cell::Spelled(text) | Cell::Text(text)) = row.cells.iter().find(|cell| !cell.is_blank()) else {
         return false;
     };
@@ -34,13 +34,13 @@ pub fn has_label(row: &Row) -> bool {
 }
 
 /// Whether a row that the survey has not seen yet has the sum of a column.
-pub fn has_sum(row: &Row, evidence: &[Evidence]) -> bool {
+pub fn has_sum(row: &TableRow, evidence: &[Evidence]) -> bool {
     evidence.iter().zip(&row.cells).any(|(column, cell)| column.has_sum(cell, 1.0))
 }
 
 /// Whether the last of `count` records has a text, and the sum of all above it. It may be a record, though: other ones lack
 /// a value, too, or it has all values. In a short table, one sum may be a coincidence.
-pub fn is_likely(row: &Row, evidence: &[Evidence], count: u64) -> bool {
+pub fn is_likely(row: &TableRow, evidence: &[Evidence], count: u64) -> bool {
     let has_text = row.cells.iter().find(|cell| !cell.is_blank()).is_some_and(|cell| !is_number(cell));
     // The survey has seen this row, so the sum is twice the total.
     let sums = evidence.iter().zip(&row.cells).filter(|(column, cell)| column.has_sum(cell, 2.0)).count();

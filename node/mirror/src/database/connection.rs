@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use tokio_postgres::{Client, Error, SimpleQueryMessage, error::SqlState};
 
 use super::address::{Address, Role, Server};
-use crate::{error::Fault, row::Row};
+use crate::{error::Fault, row::SqlRow};
 
 /// Limit: the time for connecting and logging in, for each host.
 pub const LOGIN_TIME: Duration = Duration::from_secs(30);
@@ -55,9 +55,9 @@ impl Connection {
         Ok(self.client.batch_execute(script).await?)
     }
 
-    pub async fn query(&self, select: &str) -> Result<Vec<Row>, Fault> {
+    pub async fn query(&self, select: &str) -> Result<Vec<SqlRow>, Fault> {
         let rows = self.client.simple_query(select).await?.into_iter().filter_map(|message| match message {
-            SimpleQueryMessage::Row(row) => Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect()),
+            SimpleQueryMessage::SqlRow(row) => Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect()),
             _ => None,
         });
         Ok(rows.collect())

@@ -17,7 +17,7 @@ pub use self::sqlite::Sqlite;
 use self::{address::Address, postgres::Postgres};
 use crate::{
     error::{Fault, MirrorError},
-    row::Row,
+    row::SqlRow,
     table::Table,
 };
 
@@ -150,7 +150,7 @@ impl Database {
         call!(self, execute(script))
     }
 
-    pub async fn query(&self, select: &str) -> Result<Vec<Row>, MirrorError> {
+    pub async fn query(&self, select: &str) -> Result<Vec<SqlRow>, MirrorError> {
         call!(self, query(select))
     }
 
@@ -159,7 +159,7 @@ impl Database {
         call!(self, delete(statement))
     }
 
-    pub async fn insert(&self, table: Table, rows: &[Row]) -> Result<(), MirrorError> {
+    pub async fn insert(&self, table: Table, rows: &[SqlRow]) -> Result<(), MirrorError> {
         if rows.is_empty() { Ok(()) } else { call!(self, insert(table, rows)) }
     }
 
@@ -184,7 +184,7 @@ impl Database {
     }
 
     /// Writes the cells as the database would give them back.
-    pub async fn normalise(&self, table: Table, rows: &mut [Row]) -> Result<(), MirrorError> {
+    pub async fn normalise(&self, table: Table, rows: &mut [SqlRow]) -> Result<(), MirrorError> {
         let Engine::Postgres(engine) = &self.engine else { return Ok(()) };
         engine.run(engine.normalise(table, rows)).await.map_err(|fault| self.fault(fault))
     }
@@ -217,7 +217,7 @@ impl Database {
     }
 
     /// Selects from `found` for each of the `wanted`, which is `w.value` there.
-    pub async fn look_up(&self, select: &str, wanted: Vec<Value>, found: &str) -> Result<Vec<Row>, MirrorError> {
+    pub async fn look_up(&self, select: &str, wanted: Vec<Value>, found: &str) -> Result<Vec<SqlRow>, MirrorError> {
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
@@ -227,7 +227,7 @@ impl Database {
     }
 
     /// A cell that a mirror has written.
-    pub fn cell<T: FromStr>(&self, row: &Row, column: usize) -> Result<T, MirrorError> {
+    pub fn cell<T: FromStr>(&self, row: &SqlRow, column: usize) -> Result<T, MirrorError> {
         let value = row[column].as_deref().and_then(|text| text.parse().ok());
         value.ok_or_else(|| self.fault(Fault::Edited("a value cannot be read".into())))
     }

@@ -21,7 +21,7 @@ use super::{
     connection::{Connection, LOGIN_TIME, in_time},
     literal,
 };
-use crate::{error::Fault, row::Row, table::Table};
+use crate::{error::Fault, row::SqlRow, table::Table};
 
 /// Limit: the time for one statement. Then the server counts as away.
 const STATEMENT_TIME: Duration = Duration::from_secs(1_800);
@@ -137,7 +137,7 @@ impl Postgres {
         self.connection.execute(script).await
     }
 
-    pub async fn query(&self, select: &str) -> Result<Vec<Row>, Fault> {
+    pub async fn query(&self, select: &str) -> Result<Vec<SqlRow>, Fault> {
         self.connection.query(select).await
     }
 
@@ -145,7 +145,7 @@ impl Postgres {
         Ok(self.connection.client.execute(statement, &[]).await?)
     }
 
-    pub async fn insert(&self, table: Table, rows: &[Row]) -> Result<(), Fault> {
+    pub async fn insert(&self, table: Table, rows: &[SqlRow]) -> Result<(), Fault> {
         let copy = format!("copy {} ({}) from stdin", table.name, table.columns);
         let (mut sink, mut text) = (pin!(self.connection.client.copy_in::<_, Bytes>(&copy).await?), Vec::new());
         for row in rows {
@@ -175,7 +175,7 @@ impl Postgres {
     }
 
     /// The server writes JSON, times and truth values in its own way.
-    pub async fn normalise(&self, table: Table, rows: &mut [Row]) -> Result<(), Fault> {
+    pub async fn normalise(&self, table: Table, rows: &mut [SqlRow]) -> Result<(), Fault> {
         if rows.is_empty() {
             return Ok(());
         }
@@ -193,7 +193,7 @@ impl Postgres {
 }
 
 /// In the text format of `COPY`.
-fn put_line(text: &mut Vec<u8>, row: &Row) {
+fn put_line(text: &mut Vec<u8>, row: &SqlRow) {
     for (at, cell) in row.iter().enumerate() {
         text.extend((at > 0).then_some(b'\t'));
         match cell {

@@ -11,7 +11,7 @@ use std::{
 use rusqlite::{Connection, Error, ErrorCode, FileControl, MAIN_DB, OpenFlags, params_from_iter, types::ValueRef};
 
 use super::{Access, literal};
-use crate::{error::Fault, row::Row, table::Table};
+use crate::{error::Fault, row::SqlRow, table::Table};
 
 /// Limit: the wait for another program that writes to the file.
 const BUSY_TIME: Duration = Duration::from_secs(5);
@@ -50,7 +50,7 @@ impl Sqlite {
         Ok(self.connection.execute_batch(script)?)
     }
 
-    pub(super) fn query(&self, select: &str) -> Result<Vec<Row>, Fault> {
+    pub(super) fn query(&self, select: &str) -> Result<Vec<SqlRow>, Fault> {
         let mut statement = self.connection.prepare(select)?;
         let columns = statement.column_count();
         let rows = statement.query_map([], |row| (0..columns).map(|at| row.get_ref(at).map(text_of)).collect())?;
@@ -61,7 +61,7 @@ impl Sqlite {
         Ok(self.connection.execute(statement, [])? as u64)
     }
 
-    pub(super) fn insert(&self, table: Table, rows: &[Row]) -> Result<(), Fault> {
+    pub(super) fn insert(&self, table: Table, rows: &[SqlRow]) -> Result<(), Fault> {
         let marks = Vec::from_iter(table.column_names().map(|_| "?")).join(", ");
         let insert = format!("insert into {} ({}) values ({marks})", table.name, table.columns);
         let mut statement = self.connection.prepare_cached(&insert)?;

@@ -21,8 +21,8 @@ use crate::{
     database::{Database, Dialect, identifier, literal},
     error::MirrorError,
     layout::{COLUMNS, VIEWS},
-    private::Keeping,
-    row::{Cells, Row},
+    private::PrivateStorage,
+    row::{Cells, SqlRow},
 };
 
 /// Limit: most columns for the fields of a type. Others are in `_content` alone.
@@ -67,7 +67,7 @@ const FORMS: [Form; 4] = [
 
 pub struct Views {
     outdated: BTreeSet<Name>,
-    private: Option<Keeping>,
+    private: Option<PrivateStorage>,
     next_try: Instant,
 }
 
@@ -84,7 +84,7 @@ struct Plan {
 
 impl Views {
     /// The views of these types are made again, so that none stays lost or changed.
-    pub fn new(types: impl IntoIterator<Item = Name>, private: Option<Keeping>) -> Self {
+    pub fn new(types: impl IntoIterator<Item = Name>, private: Option<PrivateStorage>) -> Self {
         Self { outdated: types.into_iter().collect(), private, next_try: Instant::now() }
     }
 
@@ -135,13 +135,13 @@ impl Views {
             database.execute("set local lock_timeout = '200ms'").await?;
         }
         for form in FORMS.iter().filter(|form| plan.is_keyed || !form.is_history) {
-            let Some(keeping) = (if form.is_private { self.private } else { Some(Keeping::Database) }) else {
+            let Some(keeping) = (if form.is_private { self.private } else { Some(PrivateStorage::Database) }) else {
                 continue;
             };
             let view = identifier(&format!("{}{}", plan.view, form.ending));
             let create = match dialect {
                 Dialect::Postgres => "create or replace view".into(),
-                Dialect::Sqlite if keeping == Keeping::Memory => {
+                Dialect::Sqlite if keeping == PrivateStorage::Memory => {
                     format!("drop view if exists temp.{view}; create temp view")
                 }
                 Dialect::Sqlite => format!("drop view if exists {view}; create view"),
@@ -177,7 +177,7 @@ impl Plan {
 async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     let of_type = literal(name.as_str());
     let stored = format!("select field, name, kind from ledger_columns where type = {of_type} order by ordinal");
-    let read = |row: &Row| {
+    let read = |row: &SqlRow| {
         Ok(Column {
             field: database.cell(row, 0)?,
             name: database.cell(row, 1)?,

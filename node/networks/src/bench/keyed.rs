@@ -25,7 +25,7 @@ use super::{
     commit::{all_reach, commit, succeed},
     error::BenchError,
     plan::{Keyed, TRADER},
-    sample::{Fate, Sample},
+    sample::{Outcome, Sample},
     trade::trade,
     users::Users,
 };
@@ -135,8 +135,8 @@ impl Series {
         }
         all_reach(nodes, head).await;
         let is_committed = |number: &usize| {
-            let of_load = number.checked_sub(self.keyed.fill).map(|number| sent[number / records].fate);
-            matches!(of_load, None | Some(Fate::Committed(_)))
+            let of_load = number.checked_sub(self.keyed.fill).map(|number| sent[number / records].outcome);
+            matches!(of_load, None | Some(Outcome::Committed(_)))
         };
         let count = (self.keyed.fill + sent.len() * records) as u64;
         let numbers = (0..READS).filter_map(|read| scattered(read).checked_rem(count)).map(|number| number as usize);

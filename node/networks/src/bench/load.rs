@@ -30,7 +30,7 @@ use super::{
     plan::WARM_UP,
     process::Usage,
     progress::Tracker,
-    sample::{Fate, Sample},
+    sample::{Outcome, Sample},
     workload::Workload,
 };
 
@@ -39,7 +39,7 @@ const MAX_REQUESTS: usize = 32;
 /// How long to wait, after the load has ended, for transactions that are not committed yet.
 const DRAIN: Duration = Duration::from_secs(10);
 /// How long the event stream may be disconnected.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What a process had used at the start of the measured time, halfway, and at its end.
 #[derive(Debug, Clone, Copy, Default)]
@@ -95,14 +95,14 @@ struct LoadState {
     tracker: Tracker,
     measured: RefCell<Measurement>,
     under_way: RefCell<usize>,
-    /// Notified when the fate of a transaction is known, because more may be due then.
+    /// Notified when the outcome of a transaction is known, because more may be due then.
     settled: Notify,
 }
 
 /// Loads `nodes` during the warm-up and the measured time. `head` is the height of their chain.
 pub async fn run(nodes: Vec<NodeClient>, head: Height, load: Load) -> Result<Measurement, BenchError> {
     let Load { presigned, pace, duration, tracker, processes } = load;
-    let events = Events::new(nodes.clone(), View::Ids, Some(head.next())).with_patience(PATIENCE);
+    let events = Events::new(nodes.clone(), View::Ids, Some(head.next())).with_patience(TIMEOUT);
     let measured = Measurement { from: WARM_UP, to: WARM_UP + duration, ..Measurement::default() };
     let shared = Rc::new(LoadState {
         began: Instant::now(),
@@ -166,7 +166,7 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
         let (Ok(permit), Some(node)) = (requests.clone().acquire_owned().await, nodes.next()) else { return };
         let now = shared.now();
         let sent =
-            (next..next + due).map(|number| Sample { from: pace.counts_from(number, now), fate: Fate::UnderWay });
+            (next..next + due).map(|number| Sample { from: pace.counts_from(number, now), outcome: Outcome::UnderWay });
         shared.measured.borrow_mut().sent.extend(sent);
         shared.tracker.submitted(due);
         *shared.under_way.borrow_mut() += due;
@@ -196,37 +196,37 @@ impl LoadState {
             Ok(submitted) => {
                 for (number, item) in range.zip(submitted.transactions) {
                     if let ItemStatus::Refused(refused) = item {
-                        self.settle(number, Fate::Refused);
+                        self.settle(number, Outcome::Refused);
                         self.complain(|| refused.problem.to_string());
                     }
                 }
             }
             Err(error) => {
                 let refused = matches!(error, ClientError::Refused { .. });
-                let fate = if refused { Fate::Refused } else { Fate::Unanswered };
-                range.for_each(|number| self.settle(number, fate));
+                let outcome = if refused { Outcome::Refused } else { Outcome::Unanswered };
+                range.for_each(|number| self.settle(number, outcome));
                 self.complain(|| error.to_string());
             }
         }
     }
 
-    /// Notes the fate of a transaction. The first one counts, unless it was `Unanswered`.
-    fn settle(&self, number: usize, fate: Fate) {
+    /// Notes the outcome of a transaction. The first one counts, unless it was `Unanswered`.
+    fn settle(&self, number: usize, outcome: Outcome) {
         let mut measured = self.measured.borrow_mut();
         let Some(sent) = measured.sent.get_mut(number) else { return };
-        match sent.fate {
-            Fate::UnderWay => {
+        match sent.outcome {
+            Outcome::UnderWay => {
                 *self.under_way.borrow_mut() -= 1;
-                sent.fate = fate;
+                sent.outcome = outcome;
                 self.settled.notify_one();
             }
-            Fate::Unanswered => sent.fate = fate,
-            Fate::Committed(_) | Fate::Refused => return,
+            Outcome::Unanswered => sent.outcome = outcome,
+            Outcome::Committed(_) | Outcome::Refused => return,
         }
-        match fate {
-            Fate::Committed(_) => self.tracker.committed(),
-            Fate::Refused => self.tracker.refused(),
-            Fate::UnderWay | Fate::Unanswered => {}
+        match outcome {
+            Outcome::Committed(_) => self.tracker.committed(),
+            Outcome::Refused => self.tracker.refused(),
+            Outcome::UnderWay | Outcome::Unanswered => {}
         }
     }
 
@@ -240,7 +240,7 @@ impl LoadState {
         for id in &block.ids {
             if let Some(number) = self.presigned.places.get(id) {
                 seen.bytes += self.presigned.transactions[*number].as_slice().len();
-                self.settle(*number, Fate::Committed(now));
+                self.settle(*number, Outcome::Committed(now));
             }
         }
         let mut measured = self.measured.borrow_mut();

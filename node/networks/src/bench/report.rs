@@ -9,7 +9,7 @@ use super::{
     counters::Counters,
     load::{Measurement, UsageSamples},
     plan::Plan,
-    sample::Fate,
+    sample::Outcome,
     statistics::{percentile, ratio},
 };
 
@@ -72,13 +72,14 @@ impl Report {
     fn add_counts(&mut self, facts: &Facts<'_>, measured: &Measurement) {
         let within = |at: Duration| measured.from <= at && at < measured.to;
         let scheduled = || measured.sent.iter().filter(|sent| within(sent.from));
-        let fated = |fate: fn(Fate) -> bool| scheduled().filter(|sent| fate(sent.fate)).count();
+        let count_of = |outcome: fn(Outcome) -> bool| scheduled().filter(|sent| outcome(sent.outcome)).count();
         self.add("submitted", json!(scheduled().count()));
-        self.add("committed", json!(fated(|fate| matches!(fate, Fate::Committed(_)))));
-        self.add("refused", json!(fated(|fate| fate == Fate::Refused)));
-        self.add("unanswered", json!(fated(|fate| fate == Fate::Unanswered)));
-        self.add("pending_at_end", json!(fated(|fate| fate == Fate::UnderWay)));
-        let seen = measured.sent.iter().filter(|sent| matches!(sent.fate, Fate::Committed(at) if within(at))).count();
+        self.add("committed", json!(count_of(|outcome| matches!(outcome, Outcome::Committed(_)))));
+        self.add("refused", json!(count_of(|outcome| outcome == Outcome::Refused)));
+        self.add("unanswered", json!(count_of(|outcome| outcome == Outcome::Unanswered)));
+        self.add("pending_at_end", json!(count_of(|outcome| outcome == Outcome::UnderWay)));
+        let seen =
+            measured.sent.iter().filter(|sent| matches!(sent.outcome, Outcome::Committed(at) if within(at))).count();
         let committed_per_s = seen as f64 / (measured.to - measured.from).as_secs_f64();
         self.add("committed_per_s", rounded(committed_per_s));
         let records = if facts.plan.contract.is_some() { 0 } else { facts.plan.records_per_transaction };
@@ -89,8 +90,8 @@ impl Report {
 
     fn add_latency(&mut self, measured: &Measurement) {
         let scheduled = measured.sent.iter().filter(|sent| measured.from <= sent.from && sent.from < measured.to);
-        let latency = scheduled.filter_map(|sent| match sent.fate {
-            Fate::Committed(at) => Some(at.saturating_sub(sent.from)),
+        let latency = scheduled.filter_map(|sent| match sent.outcome {
+            Outcome::Committed(at) => Some(at.saturating_sub(sent.from)),
             _ => None,
         });
         self.add_times("latency", latency.collect());
@@ -170,17 +171,17 @@ mod tests {
     #[test]
     fn report_counts_only_the_measured_time() {
         let at = Duration::from_millis;
-        let sent = |from, fate| Sample { from: at(from), fate };
+        let sent = |from, outcome| Sample { from: at(from), outcome };
         let measured = Measurement {
             from: at(1000),
             to: at(3000),
             sent: vec![
-                sent(900, Fate::Committed(at(1100))),
-                sent(1000, Fate::Committed(at(1010))),
-                sent(1500, Fate::Refused),
-                sent(2000, Fate::Committed(at(2030))),
-                sent(2990, Fate::Committed(at(3040))),
-                sent(2995, Fate::UnderWay),
+                sent(900, Outcome::Committed(at(1100))),
+                sent(1000, Outcome::Committed(at(1010))),
+                sent(1500, Outcome::Refused),
+                sent(2000, Outcome::Committed(at(2030))),
+                sent(2990, Outcome::Committed(at(3040))),
+                sent(2995, Outcome::UnderWay),
             ],
             blocks: vec![BlockSeen { transactions: 3, bytes: 900 }, BlockSeen { transactions: 0, bytes: 0 }],
             counted: Some(Counters { committed: 2.0, execute_s: 0.0001, ..Counters::default() }),

@@ -6,11 +6,11 @@ use std::time::Duration;
 pub struct Sample {
     /// The moment from which its latency counts.
     pub from: Duration,
-    pub fate: Fate,
+    pub outcome: Outcome,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Fate {
+pub enum Outcome {
     UnderWay,
     Committed(Duration),
     Refused,

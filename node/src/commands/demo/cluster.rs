@@ -12,7 +12,7 @@ use minidlt_networks::nodes::{self, CtrlC, Node, Unready};
 
 use super::{
     error::DemoError,
-    network::{self, Place, Wish},
+    network::{self, Place, RequestedNetwork},
     process::Process,
     site::Site,
 };
@@ -32,7 +32,7 @@ const MAX_LINE_BYTES: u64 = 4096;
 impl Cluster {
     /// Starts the nodes of the existing network. Fails if it is not the requested network, or if another run has
     /// started it or is starting it.
-    pub fn start(site: Site, wish: &Wish) -> Result<Self, DemoError> {
+    pub fn start(site: Site, wish: &RequestedNetwork) -> Result<Self, DemoError> {
         let _turn = take_turn(&site)?;
         let running = Process::all(&site.directory);
         if !running.is_empty() {

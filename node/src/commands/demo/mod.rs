@@ -50,7 +50,7 @@ use thiserror::Error;
 use self::{
     cluster::Cluster,
     error::DemoError,
-    network::{GENESIS_FILE, Users, Wish, check_free_for},
+    network::{GENESIS_FILE, RequestedNetwork, Users, check_free_for},
     site::Site,
 };
 use super::{
@@ -188,12 +188,12 @@ impl Demo {
         })
     }
 
-    fn wish(&self) -> Wish {
+    fn wish(&self) -> RequestedNetwork {
         let nodes = match self.what {
             Some(What::Nodes(nodes)) => Some(nodes),
             _ => None,
         };
-        Wish { nodes, consensus: self.consensus.map(ConsensusMode::from), base_port: self.base_port }
+        RequestedNetwork { nodes, consensus: self.consensus.map(ConsensusMode::from), base_port: self.base_port }
     }
 
     async fn run_network(&self, input: Option<Input>) -> Result<(), Failure> {
@@ -213,7 +213,7 @@ impl Demo {
         if is_there() {
             return Ok(());
         }
-        let Wish { nodes, consensus, base_port } = self.wish();
+        let RequestedNetwork { nodes, consensus, base_port } = self.wish();
         let base_port = base_port.unwrap_or(DEFAULT_BASE_PORT);
         let network = match self.example {
             Some(Example::Food) => food::network(consensus, base_port)?,

@@ -18,7 +18,7 @@ pub const GENESIS_FILE: &str = "genesis.yaml";
 
 /// What the user asked for. `None` accepts any network.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Wish {
+pub struct RequestedNetwork {
     pub nodes: Option<usize>,
     pub consensus: Option<ConsensusMode>,
     pub base_port: Option<u16>,
@@ -36,7 +36,7 @@ pub struct Place {
 }
 
 /// Reads the network of a site. Refuses one that was not asked for.
-pub fn read(site: &Site, wish: &Wish) -> Result<Vec<Place>, DemoError> {
+pub fn read(site: &Site, wish: &RequestedNetwork) -> Result<Vec<Place>, DemoError> {
     let genesis = load_genesis(&site.directory.join(GENESIS_FILE))?;
     let directories = genesis.nodes.iter().map(|node| site.directory.join(node.name.as_str()));
     // The other nodes are on other machines, or were lost.
@@ -152,16 +152,16 @@ mod tests {
     fn existing_network_is_used_unless_another_was_asked_for() {
         let parent = tempfile::tempdir().unwrap();
         let site = made(&parent.path().join("network"));
-        let places = read(&site, &Wish { base_port: Some(4401), ..Wish::default() }).unwrap();
+        let places = read(&site, &RequestedNetwork { base_port: Some(4401), ..RequestedNetwork::default() }).unwrap();
         let ports: Vec<u16> = places.iter().map(|place| place.api.port()).collect();
         assert_eq!(ports, [3401, 3411, 3421], "it keeps its own");
 
-        let wish = Wish { consensus: Some(ConsensusMode::FullConsent), ..Wish::default() };
+        let wish = RequestedNetwork { consensus: Some(ConsensusMode::FullConsent), ..RequestedNetwork::default() };
         assert!(read(&site, &wish).unwrap_err().to_string().contains(" with another consensus; use another --dir "));
         fs::remove_dir_all(site.directory.join("node1")).unwrap();
-        let said = read(&site, &Wish::default()).unwrap_err().to_string();
+        let said = read(&site, &RequestedNetwork::default()).unwrap_err().to_string();
         assert!(said.starts_with(&format!("{site} has 2 of the 3 nodes of its network; ")), "{said}");
-        let asked = |nodes| read(&site, &Wish { nodes: Some(nodes), ..Wish::default() });
+        let asked = |nodes| read(&site, &RequestedNetwork { nodes: Some(nodes), ..RequestedNetwork::default() });
         assert_eq!(asked(2).unwrap().len(), 2);
         let said = asked(3).unwrap_err().to_string();
         assert!(said.starts_with(&format!("{site} holds a network of 2 nodes, not 3; ")), "{said}");

@@ -11,7 +11,7 @@ use std::{
 };
 
 use minidlt_client::{ClientError, Progress as _, Session, block_on, export::Format};
-use minidlt_mirror::{Fault, Keeping, LocalCopy, Mirror, MirrorError, Target};
+use minidlt_mirror::{Fault, LocalCopy, Mirror, MirrorError, PrivateStorage, Target};
 use minidlt_protocol::types::Height;
 
 use crate::{
@@ -92,7 +92,8 @@ impl SqlCommand {
     }
 
     async fn update(&self, session: Session, path: &Path) -> Result<LocalCopy, Failure> {
-        let mut mirror = Mirror::new(session, Target::Sqlite(path.into()), self.private.then_some(Keeping::Memory));
+        let mut mirror =
+            Mirror::new(session, Target::Sqlite(path.into()), self.private.then_some(PrivateStorage::Memory));
         let (mut progress, began, mut has_told) = (PacedMeter::new("blocks"), Instant::now(), false);
         while mirror.coverage().complete_at.is_none() {
             match mirror.advance(&mut progress).await {

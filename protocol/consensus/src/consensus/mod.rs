@@ -56,7 +56,7 @@
 //!   entry in the log, and a restarted node could then vote twice.
 //! - **Rebroadcasts.** The library repeats votes. The core also repeats its proposal with the body, asks again for
 //!   missing bodies, and asks the signer again.
-//! - **Timeouts** end early if they wait for nothing; see the module `patience`.
+//! - **Timeouts** end early if they wait for nothing; see the module `early_timeouts`.
 //! - **Rounds** end at [`LAST_ROUND`].
 //! - **Evidence** is reported when it is found, not when the height ends.
 //!
@@ -68,11 +68,11 @@ mod api;
 mod attendance;
 mod convert;
 mod core;
+mod early_timeouts;
 mod effects;
 mod engine;
 mod guard;
 mod message;
-mod patience;
 mod recovery;
 #[cfg(test)]
 mod tests;

@@ -21,7 +21,7 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Identity, RulesVersion, Timestamp},
 };
-use minidlt_state::{Row, StateError, StateReader, Writes};
+use minidlt_state::{StateError, StateReader, StateRow, Writes};
 
 /// One encoding of a value in CBOR is at most so many times as long as another.
 const ENCODINGS_APART: u64 = 9;
@@ -82,7 +82,7 @@ struct Journal<'a, R: ?Sized> {
     reader: &'a R,
     writes: &'a mut Writes,
     /// The keys that were written, each with what the block had written there before.
-    undo: Vec<Row>,
+    undo: Vec<StateRow>,
 }
 
 impl<R: StateReader + ?Sized> Journal<'_, R> {

@@ -97,7 +97,7 @@ pub struct Sheet<'a, T> {
     pub cancel: bool,
 }
 
-pub struct Row {
+pub struct RowToCompare {
     pub content: Content,
     /// The revision from which it was exported.
     pub revision: Option<u64>,
@@ -137,7 +137,7 @@ pub struct Comparison {
 }
 
 impl<T: Revisions> Sheet<'_, T> {
-    pub fn compare(&self, row: &Row) -> Result<Comparison, T::Error> {
+    pub fn compare(&self, row: &RowToCompare) -> Result<Comparison, T::Error> {
         let (name, _, rules) = self.record_type;
         let creation = Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) };
         let id = match creation.id(rules, self.author) {
@@ -197,7 +197,7 @@ impl<T: Revisions> Sheet<'_, T> {
         Ok([awaits, follows])
     }
 
-    fn cancellation(&self, row: &Row, current: &Revision) -> Verdict {
+    fn cancellation(&self, row: &RowToCompare, current: &Revision) -> Verdict {
         let (name, record_type, rules) = self.record_type;
         match row.revision.filter(|named| *named != current.revision) {
             _ if current.cancelled => Verdict::Cancelled,
@@ -209,7 +209,7 @@ impl<T: Revisions> Sheet<'_, T> {
 
     fn against(
         &self,
-        row: &Row,
+        row: &RowToCompare,
         id: &RecordId,
         current: &Revision,
         read: &Cell<usize>,
@@ -263,7 +263,7 @@ impl<T: Revisions> Sheet<'_, T> {
     }
 
     /// The fields in which a row has the record's amounts and times in another spelling.
-    fn respelled(&self, row: &Row, before: &Value, given: &Value) -> Vec<String> {
+    fn respelled(&self, row: &RowToCompare, before: &Value, given: &Value) -> Vec<String> {
         // This is how clients ask about a finished edit. Its signers must see all that the rules count as changed.
         if self.insist && self.fields.is_none() && row.revision.is_some() {
             return Vec::new();

@@ -36,11 +36,13 @@ mod signing;
 mod spelling;
 mod table;
 
+/// The name in release 0.3.0.
+pub use self::compare::RowToCompare as Row;
 pub(crate) use self::{apply::are_same, edit::check_size, id::TAGS, links::resolve};
 pub use self::{
     apply::{Origin, apply},
     changes::{FieldChange, changes, is_same},
-    compare::{Comparison, MAX_COMPARED_BYTES, Revisions, Row, Sheet, Verdict},
+    compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict},
     consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
     entry::{digest, entry_of},

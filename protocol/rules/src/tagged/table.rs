@@ -13,7 +13,7 @@ use minidlt_core::{
     limits::MAX_TRANSACTION_BYTES,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
-use minidlt_state::{self as state, Row, StateError, StateReader, Writes};
+use minidlt_state::{self as state, StateError, StateReader, StateRow, Writes};
 
 /// Limit: most lists of holders of one type in which a node looks for the key of a row that is to be public. It does not
 /// look in further ones.
@@ -64,7 +64,7 @@ impl Scope {
     ) -> Result<Vec<Self>, StateError> {
         let from = secrets_of(record_type).into_bytes();
         let rows = state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), MAX_SCOPES)?;
-        let scope = |(key, _): &Row| {
+        let scope = |(key, _): &StateRow| {
             let (holders, _) = std::str::from_utf8(key.get(from.len()..)?).ok()?.split_once('/')?;
             let holders: Vec<Name> = holders.split(',').map(|name| name.parse().ok()).collect::<Option<_>>()?;
             holders.contains(holder).then(|| Self { record_type: record_type.clone(), holders })
@@ -170,7 +170,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         &self,
         private: &PrivateRecord,
         origin: &Origin<'_>,
-    ) -> Result<Result<Option<Row>, PrivateRefused>, StateError> {
+    ) -> Result<Result<Option<StateRow>, PrivateRefused>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
         let last = self.last(&scope, keyed.tag())?;
         let conflict = match (&last, keyed.replaces()) {
@@ -196,7 +196,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         &self,
         (id, private): (&Hash, &PrivateRecord),
         origin: &Origin<'_>,
-    ) -> Result<Result<Option<Row>, &'static str>, StateError> {
+    ) -> Result<Result<Option<StateRow>, &'static str>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
         // The loser of a race has the tag of the winner.
         if self.get(&scope, keyed.tag(), keyed.revision())?.is_none_or(|entry| entry.transaction != *id) {
@@ -220,6 +220,6 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     }
 }
 
-fn write(scope: &Scope, tag: Option<&Hash>, entry: &TagEntry) -> Row {
+fn write(scope: &Scope, tag: Option<&Hash>, entry: &TagEntry) -> StateRow {
     (scope.state_key(tag, entry.revision), Some(codec::encode(entry)))
 }

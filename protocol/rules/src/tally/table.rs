@@ -16,7 +16,7 @@ use minidlt_core::{
     merkle,
     types::{Hash, Height, Name, Timestamp},
 };
-use minidlt_state::{self as state, REVISIONS, Row, StateError, StateReader, Writes};
+use minidlt_state::{self as state, REVISIONS, StateError, StateReader, StateRow, Writes};
 
 /// The Merkle tree of all postings of an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,7 +175,7 @@ impl fmt::Display for Account {
 
 /// Once any type has a tally, this keeps the tree of records from being empty. The proof that it is would show two entries
 /// of the state.
-pub fn mark(registry: &Registry) -> Option<Row> {
+pub fn mark(registry: &Registry) -> Option<StateRow> {
     let has_any = registry.record_types.values().any(|found| found.tally_since.is_some());
     has_any.then(|| (format!("{TAGS}tally\0").into_bytes(), Some(codec::encode(&true))))
 }

@@ -1,7 +1,7 @@
 //! The verdicts on the rows of a sheet.
 
 use minidlt_protocol::{
-    keyed::{MAX_COMPARED_BYTES, Moment, RecordTable, Row, Sheet, Verdict},
+    keyed::{MAX_COMPARED_BYTES, Moment, RecordTable, RowToCompare, Sheet, Verdict},
     transaction::{Content, Operation},
     values::Formats,
 };
@@ -32,7 +32,7 @@ fn judge(
         insist,
         cancel: false,
     };
-    let compared = sheet.compare(&Row { content: Content::from_json(&row), revision, owner: None }).unwrap();
+    let compared = sheet.compare(&RowToCompare { content: Content::from_json(&row), revision, owner: None }).unwrap();
     let changed: Vec<_> = compared.changes.into_iter().map(|change| change.field).collect();
     match compared.verdict {
         Verdict::New(_) => "new".into(),

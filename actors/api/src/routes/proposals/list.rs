@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// How long a request waits for a change.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A place in a folder's order. Its text is a page's `next`.
 type Cursor = (u64, Hash);
@@ -36,7 +36,7 @@ pub async fn get(
         let with_private = state.private.access(&caller.identity).is_ok();
         tokio::select! {
             // Both answer with what there is.
-            _changed = timeout(PATIENCE, changes.wait_for(|now| now.seen(with_private) != known)) => {}
+            _changed = timeout(TIMEOUT, changes.wait_for(|now| now.seen(with_private) != known)) => {}
             () = state.closed() => {}
         }
     }

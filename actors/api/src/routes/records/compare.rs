@@ -8,7 +8,7 @@ use std::{
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     contract::SharedReader,
-    keyed::{Comparison, Demand, RecordId, RecordTable, Revisions as _, Row, Sheet, Verdict},
+    keyed::{Comparison, Demand, RecordId, RecordTable, Revisions as _, RowToCompare, Sheet, Verdict},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
     record_type,
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
@@ -76,7 +76,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     }
     let (registry, reader) = (&*state.api.members.registry(), state.api.ledger.state());
     let (moment, height) = moment(state, RecordQuery::default())?;
-    let judge = Judge { caller, registry };
+    let judge = SignerFinder { caller, registry };
     let is_unkeyed = registry.record_types.get(name).is_some_and(|found| found.keyed.is_none() && !cancel);
     // This tells nothing of what is held, so whoever submits may ask.
     if is_unkeyed {
@@ -171,14 +171,14 @@ fn held_privately(
 /// Compares rows until enough was read for one answer. `compare` also returns how much it has read.
 fn each(
     rows: Vec<SheetRow>,
-    mut compare: impl FnMut(&Row) -> Result<(usize, ComparedRow), Problem>,
+    mut compare: impl FnMut(&RowToCompare) -> Result<(usize, ComparedRow), Problem>,
 ) -> Result<Vec<ComparedRow>, Problem> {
     let (mut compared, mut bytes) = (Vec::new(), 0);
     for SheetRow { content, revision, owner } in rows {
         if bytes >= PAGE_BYTES / 2 {
             break;
         }
-        let (size, row) = compare(&Row { content, revision, owner })?;
+        let (size, row) = compare(&RowToCompare { content, revision, owner })?;
         bytes += size;
         compared.push(row);
     }
@@ -252,12 +252,12 @@ fn objection(kind: &str, detail: &impl ToString) -> Objection {
 }
 
 /// Tells who must sign a row. One that nobody could sign is refused.
-struct Judge<'a> {
+struct SignerFinder<'a> {
     caller: &'a Identity,
     registry: &'a Registry,
 }
 
-impl Judge<'_> {
+impl SignerFinder<'_> {
     fn public(&self, demands: &[Demand]) -> Signing {
         let meetable = demands.iter().try_for_each(|demand| demand.check_meetable(self.registry));
         meetable.map_err(|refusal| objection(refusal.kind(), &refusal))?;

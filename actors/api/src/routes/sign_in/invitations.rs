@@ -10,7 +10,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{self as wire, Acceptance, Invitations, Link, LinkToken, NewInvitation};
 
-use super::{Visit, at_home, change, end_sessions, logins::Additions};
+use super::{SignInRequest, at_home, change, end_sessions, logins::Additions};
 use crate::{
     State,
     server::{
@@ -137,17 +137,17 @@ fn used(sign_in: &SignIn) -> Problem {
     ))
 }
 
-fn with_token(visit: &Visit, token: &str) -> Result<(Name, Invitation), Problem> {
+fn with_token(visit: &SignInRequest, token: &str) -> Result<(Name, Invitation), Problem> {
     let (all, token) = (open(&visit.sign_in, &visit.state.api.members.registry()), Some(digest(token)));
     all.into_iter().find(|(_, invitation)| invitation.token == token).ok_or_else(|| used(&visit.sign_in))
 }
 
-pub async fn read(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn read(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let LinkToken { token } = visit.body(payload).await?;
     Ok(HttpResponse::Ok().json(shown(&visit.sign_in, with_token(&visit, &token)?)))
 }
 
-pub async fn accept(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let Acceptance { token, login } = visit.body(payload).await?;
     let ((user, Invitation { token, .. }), sign_in) = (with_token(&visit, &token)?, &visit.sign_in);
     let (identity, public_key) = (sign_in.identity(&user), login.public_key);

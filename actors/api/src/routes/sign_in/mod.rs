@@ -44,13 +44,13 @@ use crate::{
 const STATE_COOKIE: &str = "state";
 
 /// A request to the address for signing in.
-pub struct Visit {
+pub struct SignInRequest {
     state: web::Data<State>,
     sign_in: web::Data<SignIn>,
     request: HttpRequest,
 }
 
-impl FromRequest for Visit {
+impl FromRequest for SignInRequest {
     type Error = Problem;
     type Future = Ready<Result<Self, Problem>>;
 
@@ -61,7 +61,7 @@ impl FromRequest for Visit {
     }
 }
 
-impl Visit {
+impl SignInRequest {
     async fn body<T: DeserializeOwned>(&self, payload: web::Payload) -> Result<T, Problem> {
         let read = timeout(self.state.api.limits.head_time, payload.to_bytes_limited(SIGN_IN_BYTES)).await;
         let read = read.map_err(|_| Problem::request_timeout("the body did not come in time; try again"))?;
@@ -110,7 +110,7 @@ impl Visit {
     }
 }
 
-pub async fn get(state: web::Data<State>, visit: Option<Visit>) -> HttpResponse {
+pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpResponse {
     let sign_in = state.sign_in.as_deref();
     let sign_out_url = visit.as_ref().and_then(|visit| visit.session()?.sign_out_url);
     let session = visit.and_then(|visit| Some(visit.person(&visit.session()?)));
@@ -126,7 +126,7 @@ pub async fn get(state: web::Data<State>, visit: Option<Visit>) -> HttpResponse 
     })
 }
 
-pub async fn by_passkey(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn by_passkey(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (assertion, sign_in): (Assertion, _) = (visit.body(payload).await?, &visit.sign_in);
     // Otherwise whoever has left the company would still get in.
     if sign_in.provider.is_some() {
@@ -148,7 +148,7 @@ pub async fn by_passkey(visit: Visit, payload: web::Payload) -> Result<HttpRespo
     Ok(response.json(person))
 }
 
-pub async fn by_link(visit: Visit, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn by_link(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let LinkToken { token } = visit.body(payload).await?;
     let used =
         || refused("this link was used before, or is too old; make a new one in Your key, or with minidlt console");
@@ -158,7 +158,7 @@ pub async fn by_link(visit: Visit, payload: web::Payload) -> Result<HttpResponse
     Ok(response.json(OpenedLink { session, sealed_key }))
 }
 
-pub async fn to_provider(visit: Visit) -> HttpResponse {
+pub async fn to_provider(visit: SignInRequest) -> HttpResponse {
     let answer = async {
         let state = visit.sign_in.challenges.issue();
         let address = visit.provider()?.address(&state, &visit.sign_in.challenges).await?;
@@ -177,7 +177,7 @@ pub struct Callback {
     error_description: Option<String>,
 }
 
-pub async fn from_provider(visit: Visit, Query(callback): Query<Callback>) -> HttpResponse {
+pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback>) -> HttpResponse {
     let Callback { code, state, error, error_description } = callback;
     let (sign_in, challenges) = (&visit.sign_in, &visit.sign_in.challenges);
     let answer = async {
@@ -200,7 +200,7 @@ pub async fn from_provider(visit: Visit, Query(callback): Query<Callback>) -> Ht
     visit.shown(answer.await)
 }
 
-pub async fn end(visit: Visit) -> HttpResponse {
+pub async fn end(visit: SignInRequest) -> HttpResponse {
     visit.end();
     HttpResponse::NoContent().append_header(visit.sign_in.set_cookie(SESSION_COOKIE, None)).finish()
 }

@@ -9,7 +9,7 @@ use std::{
 use minidlt_config::{SiteCertificate, tls::Validity};
 use minidlt_services::{
     blocking,
-    log_limit::Trouble,
+    log_limit::RepeatedErrorLog,
     metrics::{Metrics, certificate_gauge},
     tls::{Credentials, site_acceptor},
 };
@@ -33,7 +33,7 @@ pub fn acceptor(files: SiteCertificate, metrics: Arc<Metrics>) -> io::Result<Ssl
 
 /// Runs as long as the acceptor lives, also while nobody connects: the metric must show a renewal.
 async fn renew(files: SiteCertificate, current: watch::Sender<SslAcceptor>, metrics: Arc<Metrics>) {
-    let mut trouble = Trouble::new(1);
+    let mut trouble = RepeatedErrorLog::new(1);
     let mut is_due =
         |reason| trouble.notice(reason, Instant::now()).inspect(|_| trouble.logged(reason, Instant::now())).is_some();
     loop {

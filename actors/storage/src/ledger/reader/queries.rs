@@ -5,7 +5,7 @@ use std::sync::Arc;
 use minidlt_protocol::{
     contract::{Answer, At, ContractQuery, QueryError, SharedReader, ask, module_key},
     registry::{EntryKey, Registry},
-    state::{self, Row, StateError},
+    state::{self, StateError, StateRow},
     types::{Hash, Height, Identity},
 };
 
@@ -52,7 +52,7 @@ impl Reader {
 
     /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value after a block. The
     /// value is `None` if there was none then.
-    pub fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<Row>, ReadError> {
+    pub fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError> {
         Ok(state::range(&*self.database, self.database.version_at(height)?, from, to, limit)?)
     }
 

@@ -27,7 +27,7 @@ use rocksdb::{
 use tempfile::TempDir;
 
 use super::{
-    super::{Trouble, check_list_of_files, database::Database, table_options},
+    super::{ManifestError, check_list_of_files, database::Database, table_options},
     Options, ScratchSpace, VerifyError,
 };
 
@@ -170,8 +170,8 @@ impl Disk {
     fn open(space: &ScratchSpace) -> Result<Self, VerifyError> {
         let (path, _temporary) = space.directory(DIRECTORY)?;
         check_list_of_files(&path).map_err(|trouble| match trouble {
-            Trouble::Io(reason) => VerifyError::scratch(&path, reason),
-            Trouble::Damaged(reason) => VerifyError::checkpoint(&path, format_args!("damaged: {reason}")),
+            ManifestError::Io(reason) => VerifyError::scratch(&path, reason),
+            ManifestError::Damaged(reason) => VerifyError::checkpoint(&path, format_args!("damaged: {reason}")),
         })?;
         let (mut options, mut table) = (rocksdb::Options::default(), table_options(&Cache::new_lru_cache(CACHE_BYTES)));
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);

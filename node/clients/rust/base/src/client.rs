@@ -38,7 +38,7 @@ use crate::{
 /// How long a transaction may wait for its commit.
 const LIFETIME_MILLIS: u64 = 3_600_000;
 /// Time for the block after a transaction's, which its receipt needs.
-const RECEIPT_PATIENCE: Duration = Duration::from_secs(60);
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A user's connection to a network. If a node fails, the next one in the user's settings is asked.
 pub struct Client {
@@ -111,7 +111,7 @@ impl Client {
     /// The receipt of a committed transaction, checked against the user's genesis. `minidlt verify-receipt` reads this text.
     pub async fn receipt(&self, id: &Hash) -> Result<String, ClientError> {
         let genesis = &self.session.user.genesis;
-        receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_PATIENCE).await
+        receipts::fetch_from_any(&self.session.nodes, id, genesis, RECEIPT_TIMEOUT).await
     }
 
     /// Writes a statement to a file, if it verifies against the user's genesis. [`statements::verify`] reads its records.

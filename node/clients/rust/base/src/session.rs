@@ -22,7 +22,7 @@ use crate::{
     lineage,
     notices::{Notice, Notices},
     transport::{
-        node::{Asker, NodeClient, http_client, proxied_http_client},
+        node::{NodeClient, UserOrganisation, http_client, proxied_http_client},
         tls::Tls,
         url::NodeUrl,
         verdict::Verdict,
@@ -64,7 +64,10 @@ impl Session {
         let urls = if urls.is_empty() { &user.nodes } else { urls };
         let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
         let tls = Rc::new(Tls::new(&user, ca)?);
-        let asker = Rc::new(Asker { organisation: user.identity.organisation.clone(), genesis: user.genesis.clone() });
+        let asker = Rc::new(UserOrganisation {
+            organisation: user.identity.organisation.clone(),
+            genesis: user.genesis.clone(),
+        });
         let nodes = urls
             .into_iter()
             .map(|url| connect(&tls, url).map(|node| node.asked_by(asker.clone(), notices.clone())))

@@ -8,7 +8,7 @@ import { isObject } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 
 /** A record, or a transaction that holds none that this user sees. */
-export interface Row {
+export interface LedgerRow {
   readonly found: Found;
   /** The record's place in its transaction. */
   readonly index: number;
@@ -25,7 +25,7 @@ const DEFAULT_COLUMNS = 6;
 const DEEPEST = 3;
 
 /** Returns the records of a transaction that were searched for: all, if there was no condition. */
-export function rowsOf(found: Found, most = Infinity): readonly Row[] {
+export function rowsOf(found: Found, most = Infinity): readonly LedgerRow[] {
   const { transaction, result } = found;
   const { operation, records, revisions } = transaction;
   const edits = operation.revise;
@@ -48,7 +48,7 @@ export function rowsOf(found: Found, most = Infinity): readonly Row[] {
 }
 
 /** Returns the fields of all records, those first that most records have. Those within others are paths with dots. */
-export function fieldsOf(rows: readonly Row[]): readonly string[] {
+export function fieldsOf(rows: readonly LedgerRow[]): readonly string[] {
   const counts = new Map<string, number>();
   for (const { record } of rows) {
     for (const path of pathsOf(record)) counts.set(path, (counts.get(path) ?? 0) + 1);
@@ -90,7 +90,7 @@ export interface Order {
 }
 
 /** Sorts amounts by value, then texts, with times as instants. Records without the field come last. */
-export function sorted(rows: readonly Row[], { column, isFalling }: Order): readonly Row[] {
+export function sorted(rows: readonly LedgerRow[], { column, isFalling }: Order): readonly LedgerRow[] {
   const keyed = rows.map((row) => {
     const value = column === AUTHOR ? nameOf(row.found.transaction.author) : valueAt(row.record, column);
     // Without the offset, whose sign a collation puts after the point of a fraction.

@@ -11,7 +11,7 @@ import { Mark } from "../../ui/notice.js";
 import { RecordLink } from "../../ui/record-link.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Json, Member } from "../../ui/values.js";
-import { AUTHOR, type Order, type Row, valueAt } from "./rows.js";
+import { AUTHOR, type Order, type LedgerRow, valueAt } from "./rows.js";
 
 /** The button for JSON, time, block and author. */
 const FIXED = 4;
@@ -21,7 +21,7 @@ const LONGEST_RECORD = 120;
 const SHOWN_OF_HASH = 8;
 
 interface TableProps {
-  readonly rows: readonly Row[];
+  readonly rows: readonly LedgerRow[];
   readonly columns: readonly string[];
   /** The order of what is in the table, or `undefined` if it is as the node gave it. */
   readonly order: Order | undefined;
@@ -96,7 +96,7 @@ function isSpecial({ transaction: { operation } }: Found): boolean {
 }
 
 interface LineProps {
-  readonly row: Row;
+  readonly row: LedgerRow;
   readonly columns: readonly string[];
   readonly hasKinds: boolean;
   readonly keys: Keys;

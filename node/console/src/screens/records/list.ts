@@ -8,7 +8,7 @@ import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { useObservable } from "../../ui/observable.js";
 import { Scan } from "./scan.js";
-import { PAGE, type Row, timeOf } from "./source.js";
+import { PAGE, type RecordRow, timeOf } from "./source.js";
 import { type Selection, pathOf } from "./view.js";
 
 /** How many rows are shown at first. */
@@ -21,7 +21,7 @@ const FOLLOWED = { cost: 2 * PAGE, everyMs: 2000 };
 export interface List {
   readonly scan: Scan;
   /** All that were read. */
-  readonly rows: readonly Row[];
+  readonly rows: readonly RecordRow[];
   /** How many of them to show. */
   readonly wanted: number;
   /** There is nothing to show yet but, if they are there, the rows of the selection before. */
@@ -41,7 +41,7 @@ export function useList(type: RecordType, { filters, owner, day, cancelled }: Se
   const again = () => setRound((round) => round + 1);
   const size = useMemo(() => ({ wanted: PORTION }), [address]);
   const fresh = useMemo(() => {
-    const rows: Row[] = [];
+    const rows: RecordRow[] = [];
     const scan = new Scan({ user, type, selection, first: size.wanted }, (more) => {
       for (const row of more) rows.push(row);
     });

@@ -2,7 +2,7 @@
 
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
-import { type Page, type Row, type Source, pagesOf } from "./source.js";
+import { type Page, type RecordRow, type Source, pagesOf } from "./source.js";
 
 const PROGRESS_MS = 250;
 
@@ -24,7 +24,7 @@ export class Scan extends Observable {
 
   constructor(
     readonly source: Source,
-    readonly take: (rows: readonly Row[]) => void,
+    readonly take: (rows: readonly RecordRow[]) => void,
   ) {
     super();
     this.#pages = pagesOf(source, this.#end.signal);

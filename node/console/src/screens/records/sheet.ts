@@ -7,7 +7,7 @@ import type { RecordField } from "../../formats/record-fields.js";
 import { nameOf } from "../../formats/words.js";
 import { type Cell, type Column, workbook } from "../../formats/workbook.js";
 import { otherFields } from "./columns.js";
-import { type Row, type Source, pagesOf } from "./source.js";
+import { type RecordRow, type Source, pagesOf } from "./source.js";
 import { localTime } from "./sums.js";
 
 /** Spreadsheets round integers with more digits, so these become text. */
@@ -57,7 +57,7 @@ export async function exportOf(
   const fields = [...source.type.fields, ...others.map((field) => ({ ...field, kind: "any" as const }))];
   const names = new Set(fields.map(({ name }) => name));
   const omitted = new Set<string>();
-  const cellsOf = ({ content, keyed, created, author }: Row): readonly Cell[] => {
+  const cellsOf = ({ content, keyed, created, author }: RecordRow): readonly Cell[] => {
     const values = new Map(isObject(content) ? Object.entries(content) : []);
     for (const name of values.keys()) if (!names.has(name) && omitted.size < MAX_OTHERS) omitted.add(name);
     const own = keyed ? [keyed.revision, keyed.owner] : [localTime(created), nameOf(author)];

@@ -18,7 +18,7 @@ export const PAGE = 1000;
 const TIMEOUT_MS = 10_000;
 const PAUSE_MS = 500;
 
-export interface Row extends Pick<api.KeyedRecord, "content" | "author" | "created"> {
+export interface RecordRow extends Pick<api.KeyedRecord, "content" | "author" | "created"> {
   /** No other row has it. */
   readonly id: string;
   /** The address of the record's page. */
@@ -27,7 +27,7 @@ export interface Row extends Pick<api.KeyedRecord, "content" | "author" | "creat
 }
 
 export interface Page {
-  readonly rows: readonly Row[];
+  readonly rows: readonly RecordRow[];
   /** The same selection at this height finds the same records. */
   readonly height: number;
   /** About how many records it was worth in work. */

@@ -6,7 +6,7 @@ import type { RecordField } from "../../formats/record-fields.js";
 import { instantOf, quantityOf } from "../../ui/field-value.js";
 import { valueAt } from "../ledger/rows.js";
 import { isDated } from "./columns.js";
-import type { Row } from "./source.js";
+import type { RecordRow } from "./source.js";
 import { COMMIT } from "./view.js";
 
 /** Limit: the records with further values are one group, `rest`. */
@@ -41,7 +41,7 @@ export class Sums {
     return this.by === COMMIT || (this.by !== undefined && isDated(this.by));
   }
 
-  add(rows: readonly Row[]): void {
+  add(rows: readonly RecordRow[]): void {
     for (const row of rows) {
       const values = this.fields.map(({ path }) => valueAt(row.content, path));
       const numbers = values.map((value, at) => quantityOf(this.fields[at], value));
@@ -53,7 +53,7 @@ export class Sums {
     }
   }
 
-  #groupOf({ content, created }: Row, by: RecordField | typeof COMMIT): Total {
+  #groupOf({ content, created }: RecordRow, by: RecordField | typeof COMMIT): Total {
     const written = by === COMMIT ? undefined : (valueAt(content, by.path) ?? undefined);
     // The table shows times on the reader's clock.
     const ms = by === COMMIT ? created : by.kind === "time" ? instantOf(written) : NaN;

@@ -7,14 +7,14 @@ import { FieldValue, isQuantity, quantityOf } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { valueAt } from "../ledger/rows.js";
-import type { Row } from "./source.js";
+import type { RecordRow } from "./source.js";
 
 /** Limit: a number with more digits behind the point does not lengthen the others of its column. */
 const MOST_PLACES = 6;
 
 interface TableProps {
   readonly columns: readonly RecordField[];
-  readonly rows: readonly Row[];
+  readonly rows: readonly RecordRow[];
   /** How many of them. */
   readonly count: number;
   readonly isKeyed: boolean;
@@ -73,7 +73,7 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
   }, [columns, rows, count]);
 }
 
-function placesOf(rows: readonly Row[], field: RecordField): number {
+function placesOf(rows: readonly RecordRow[], field: RecordField): number {
   const all = rows.map(({ content }) => quantityOf(field, valueAt(content, field.path))?.places ?? 0);
   return Math.max(0, ...all.filter((places) => places <= MOST_PLACES));
 }

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     Note, RecordError, exact,
-    table::{Cell, Layout, Row},
+    table::{Cell, Layout, TableRow},
 };
 
 /// A format that shows only the time may hide whole days. Fewer than these, four years, are a sum of hours; more are a date.
@@ -65,12 +65,15 @@ impl Sheet {
     }
 
     /// The rows at these lines. Errors in other rows do not matter.
-    pub fn rows(sheet: &Arc<Self>, lines: Range<u64>) -> impl Iterator<Item = Result<Row, RecordError>> + Send + use<> {
+    pub fn rows(
+        sheet: &Arc<Self>,
+        lines: Range<u64>,
+    ) -> impl Iterator<Item = Result<TableRow, RecordError>> + Send + use<> {
         let sheet = sheet.clone();
         sheet.rows.clone().filter(move |row| lines.contains(&line(*row))).map(move |row| {
             let cells = sheet.columns.clone().map(|column| sheet.cell((row, column))).collect::<Result<_, _>>();
             let cells = cells.map_err(|what| RecordError::at_line(&sheet.file, line(row), what))?;
-            Ok(Row { line: line(row), cells, currencies: sheet.currencies(row) })
+            Ok(TableRow { line: line(row), cells, currencies: sheet.currencies(row) })
         })
     }
 

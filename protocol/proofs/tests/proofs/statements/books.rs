@@ -11,7 +11,7 @@ use minidlt_protocol::{
     private::{Attachment, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge},
     receipt::CertifiedHeader,
     registry::Role,
-    state::{Entry as Row, StateError, StateReader, Table},
+    state::{Entry as StateRow, StateError, StateReader, Table},
     statement::{
         CertifiedHead, Entry, MAGIC, Part, RecordName, Source, StatementError, Summary, Verifier, WriteError, Writer,
     },
@@ -212,7 +212,7 @@ impl StateReader for Books {
         if is_dropped { Ok(None) } else { self.food.ledger.state.get(table, key) }
     }
 
-    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Row>, StateError> {
+    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<StateRow>, StateError> {
         self.food.ledger.state.range(table, from, to, limit)
     }
 }

@@ -11,7 +11,7 @@ use serde::{
 };
 use serde_json::Value;
 
-use super::ownership::{Stranger, drop_contents_of};
+use super::ownership::{ForeignNode, drop_contents_of};
 use crate::{
     error::ClientError,
     transport::{node::NodeClient, url::with_query},
@@ -38,7 +38,7 @@ pub struct BlockPage {
     pub text: Vec<u8>,
     pub blocks: u64,
     /// If another organisation's node gave it. What it says of private records must then be dropped.
-    pub stranger: Option<Stranger>,
+    pub stranger: Option<ForeignNode>,
 }
 
 impl NodeClient {

@@ -10,7 +10,7 @@ use super::attachments::AttachmentFile;
 use crate::{error::ClientError, transport::node::NodeClient};
 
 /// Limit: how long nodes are asked for a document, or for its receipt, while they are still getting it.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(300);
 
 /// Names these files as the documents of an operation's records, or of its only edit.
@@ -43,7 +43,7 @@ pub async fn from_any<T>(
                 Err(error) => (may_come, failure) = (may_come || error.is(ProblemKind::NotFound), Some(error)),
             }
         }
-        if !may_come || began.elapsed() >= PATIENCE {
+        if !may_come || began.elapsed() >= TIMEOUT {
             return Err(failure.or(lacking).unwrap_or_else(ClientError::no_node));
         }
         sleep(PAUSE).await;

@@ -15,13 +15,13 @@ use crate::{
     error::ClientError,
     transport::{
         claims::{Claim, claims_of},
-        node::{Asker, NodeClient},
+        node::{NodeClient, UserOrganisation},
     },
 };
 
 /// A node that is not of the user's organisation.
 #[derive(Debug, Clone)]
-pub struct Stranger {
+pub struct ForeignNode {
     pub url: String,
     /// Whose it is, in words.
     pub owner: String,
@@ -29,8 +29,8 @@ pub struct Stranger {
 
 impl NodeClient {
     /// Whose the node is that has answered, unless it is of the user's organisation.
-    pub(crate) async fn stranger(&self) -> Result<Option<Stranger>, ClientError> {
-        let Some(Asker { organisation: own, genesis }) = self.asker.as_deref() else { return Ok(None) };
+    pub(crate) async fn stranger(&self) -> Result<Option<ForeignNode>, ClientError> {
+        let Some(UserOrganisation { organisation: own, genesis }) = self.asker.as_deref() else { return Ok(None) };
         if self.verdict().doubts(own) {
             self.verdict().believe(proven(self, own, genesis).await?);
         }
@@ -39,11 +39,11 @@ impl NodeClient {
         }
         let other = self.identity().map(|node| node.organisation).filter(|other| other != own);
         let owner = other.map_or_else(|| "an organisation that it does not prove".into(), |other| other.to_string());
-        Ok(Some(Stranger { url: self.url().to_string(), owner }))
+        Ok(Some(ForeignNode { url: self.url().to_string(), owner }))
     }
 
     /// Gets what may have private records. Also tells if the node that gave this very answer is another organisation's.
-    pub(super) async fn told<T: DeserializeOwned>(&self, path: &str) -> Result<(T, Option<Stranger>), ClientError> {
+    pub(super) async fn told<T: DeserializeOwned>(&self, path: &str) -> Result<(T, Option<ForeignNode>), ClientError> {
         self.told_as(path, |node, body| node.json(&body)).await
     }
 
@@ -52,7 +52,7 @@ impl NodeClient {
         &self,
         path: &str,
         read: impl Fn(&Self, Vec<u8>) -> Result<T, ClientError>,
-    ) -> Result<(T, Option<Stranger>), ClientError> {
+    ) -> Result<(T, Option<ForeignNode>), ClientError> {
         self.read(async |node| {
             let body = node.answer(node.http()?.get(node.address(path)), Vec::new()).await?;
             let stranger = node.stranger().await?;

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use crate::{error::ClientError, transport::node::NodeClient};
 
 /// How long to wait for the next header. It certifies what the last block changed, and comes soon by itself.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// A record type with its schema, also as the node gives it; `None` if there is none with this name. A node gives the schema
@@ -28,7 +28,7 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
                 return Ok(Some((found, value)));
             }
         }
-        if began.elapsed() > PATIENCE {
+        if began.elapsed() > TIMEOUT {
             return Err(unexpected(format!(
                 "{key} was changed, and no block has been committed since; try again later"
             )));

@@ -9,7 +9,7 @@ use minidlt_wire::{
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
-use super::ownership::{Stranger, drop_contents};
+use super::ownership::{ForeignNode, drop_contents};
 use crate::{
     error::ClientError,
     transport::{
@@ -103,7 +103,7 @@ impl NodeClient {
             let body = node.answer(request, Vec::new()).await?;
             match node.stranger().await? {
                 None => node.json(&body),
-                Some(Stranger { owner, .. }) => {
+                Some(ForeignNode { owner, .. }) => {
                     Err(node.unexpected(&format!("a private record from a node of {owner}")))
                 }
             }

@@ -23,7 +23,7 @@ use crate::{
 /// Pause before the next try, if the node does not ask for another.
 const PAUSE: Duration = Duration::from_secs(1);
 /// How long requests may fail before the caller gets the error.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Submits a transaction to the first of these nodes that accepts it, and waits until it is committed, dumped or
 /// rejected. Submitting it again is harmless, so after an error that may be one node's fault, the next node is tried.
@@ -32,7 +32,7 @@ pub async fn decide(
     id: &Hash,
     bytes: &TransactionBytes,
 ) -> Result<TransactionOutcome, ClientError> {
-    decide_within(PATIENCE, nodes, id, bytes).await
+    decide_within(TIMEOUT, nodes, id, bytes).await
 }
 
 /// The same for a transaction that names these files. They are sent to the node that asks for them.
@@ -103,7 +103,7 @@ async fn decide_within(
                     nodes[at].notices.note(format_args!("{error}; trying again"));
                 }
                 if !is_stranger {
-                    sleep(error.retry_after().unwrap_or(PAUSE).min(PATIENCE)).await;
+                    sleep(error.retry_after().unwrap_or(PAUSE).min(TIMEOUT)).await;
                 }
                 if !are_coming {
                     at = places.next().unwrap_or(at);
@@ -179,7 +179,7 @@ mod tests {
 
     /// Whether it was committed, or else the kind of the last problem, and whether a node may have taken it.
     fn decided(nodes: &[Answers]) -> Result<(), (String, bool)> {
-        decided_within(PATIENCE, nodes)
+        decided_within(TIMEOUT, nodes)
     }
 
     fn decided_within(patience: Duration, nodes: &[Answers]) -> Result<(), (String, bool)> {

@@ -60,17 +60,17 @@ fn text_of(draft: &Draft, path: &Path) -> Result<String, ClientError> {
 
 /// What a file says of its transaction, which may be one of another network.
 #[derive(Deserialize)]
-struct There {
+struct ExistingDraft {
     id: Hash,
     expires: Timestamp,
     endorsements: Vec<Value>,
 }
 
 /// The transaction in a file, if others have endorsed it.
-fn endorsed_at(path: &Path) -> Option<There> {
+fn endorsed_at(path: &Path) -> Option<ExistingDraft> {
     // To read a pipe or a terminal could take for ever.
     let text = path.is_file().then(|| read_text(path, MAX_DRAFT_BYTES).ok()).flatten()?;
-    serde_json::from_str(&text).ok().filter(|there: &There| !there.endorsements.is_empty())
+    serde_json::from_str(&text).ok().filter(|there: &ExistingDraft| !there.endorsements.is_empty())
 }
 
 /// Whether a node has committed a transaction. Then nobody needs its file any more.

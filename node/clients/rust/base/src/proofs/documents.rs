@@ -6,7 +6,7 @@ use minidlt_protocol::{private::Attachment, receipt::Receipt, types::Hash};
 
 use super::receipts;
 use crate::{
-    api::documents::{PATIENCE, from_any},
+    api::documents::{TIMEOUT, from_any},
     error::ClientError,
     session::Session,
     transport::node::NodeClient,
@@ -16,7 +16,7 @@ impl Session {
     /// The documents of a committed transaction as its author signed them, by its receipt.
     pub async fn documents(&self, id: &Hash) -> Result<Vec<Attachment>, ClientError> {
         let (node, genesis) = (self.clone().into_node().await?, &self.user.genesis);
-        let text = receipts::fetch(&node, id, genesis, receipts::Expectation::Nothing, PATIENCE).await;
+        let text = receipts::fetch(&node, id, genesis, receipts::Expectation::Nothing, TIMEOUT).await;
         let text = text.map_err(|error| receipts::not_found(error, id))?;
         let bad = |reason| ClientError::BadReceipt { url: node.url().to_string(), id: *id, reason: Box::new(reason) };
         let receipt = Receipt::from_text(&text).map_err(bad)?;

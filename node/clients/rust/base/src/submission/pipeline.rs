@@ -55,7 +55,7 @@ const TICK: Duration = Duration::from_millis(500);
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// How long to continue without the event stream.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// After this many failures in a row, which take more than half a minute, the submission ends.
 const MAX_FAILURES: u32 = 12;
 /// How many rejections are reported one by one, and how many undecided transactions at the end.
@@ -157,7 +157,7 @@ pub async fn submit_all(
 ) -> Outcome {
     let mut events = options.wait.then(|| {
         let events = Events::new(nodes.clone(), View::Ids, Some(head.next()));
-        events.with_patience(PATIENCE).spawn()
+        events.with_patience(TIMEOUT).spawn()
     });
     let mut pipeline = Pipeline::new(nodes, options, progress);
     let (mut tick, mut interruption) = (interval(TICK), pin!(interruption));

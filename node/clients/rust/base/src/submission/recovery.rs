@@ -33,7 +33,7 @@ use crate::{error::ClientError, notices::counted, time, transport::node::NodeCli
 const QUESTIONS: usize = 16;
 const PAUSE: Duration = Duration::from_secs(1);
 /// Longer than clocks may differ.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// What the earlier run has certainly committed.
 #[derive(Debug, Default)]
@@ -197,7 +197,7 @@ async fn wait_until(node: &NodeClient, is_certain: impl Fn(&Status) -> bool, whe
     let began = Instant::now();
     let mut noted = false;
     while !is_certain(&node.status().await?) {
-        if began.elapsed() > PATIENCE {
+        if began.elapsed() > TIMEOUT {
             let what = "it is not yet known whether the records sent earlier are committed";
             return Err(ClientError::Usage(format!("{what}; try again when {when}")));
         }

@@ -28,7 +28,7 @@ use tokio::time::timeout;
 
 use super::{
     url::NodeUrl,
-    verdict::{Distrust, Verdict},
+    verdict::{RejectedCertificate, Verdict},
     waiting::{on_commit, with_notice},
 };
 use crate::{error::ClientError, notices::Notices, time::seconds_ahead};
@@ -59,12 +59,12 @@ pub fn proxied_http_client(tls: SslConnector) -> Client {
 }
 
 type HttpClient = Result<Client, ErrorStack>;
-type Another = dyn Fn() -> LocalBoxFuture<'static, Result<NodeClient, ClientError>>;
+type Failover = dyn Fn() -> LocalBoxFuture<'static, Result<NodeClient, ClientError>>;
 
 pub const JSON: &str = "application/json";
 
 /// What tells whether a node is of the user's own organisation.
-pub struct Asker {
+pub struct UserOrganisation {
     pub organisation: Name,
     pub genesis: Genesis,
 }
@@ -75,13 +75,13 @@ pub struct NodeClient {
     http: Rc<LazyCell<HttpClient, Box<dyn FnOnce() -> HttpClient>>>,
     url: NodeUrl,
     verdict: Verdict,
-    pub(crate) asker: Option<Rc<Asker>>,
+    pub(crate) asker: Option<Rc<UserOrganisation>>,
     #[doc(hidden)]
     pub notices: Notices,
     /// How many seconds this machine's clock was ahead of the node's at its last answer.
     clock: Rc<Cell<Option<i64>>>,
     /// Finds the node that is asked if this one fails.
-    another: Option<Rc<Another>>,
+    another: Option<Rc<Failover>>,
 }
 
 impl NodeClient {
@@ -113,7 +113,7 @@ impl NodeClient {
     }
 
     /// Believes what is said of private records only if the node is of this user's organisation.
-    pub(crate) fn asked_by(self, asker: Rc<Asker>, notices: Notices) -> Self {
+    pub(crate) fn asked_by(self, asker: Rc<UserOrganisation>, notices: Notices) -> Self {
         Self { asker: Some(asker), notices, ..self }
     }
 
@@ -271,7 +271,9 @@ impl NodeClient {
     pub(crate) fn unreachable(&self, error: impl fmt::Display) -> ClientError {
         let url = self.url.to_string();
         match self.verdict.take() {
-            Some(Distrust { subject, reason, remedy }) => ClientError::Certificate { url, subject, reason, remedy },
+            Some(RejectedCertificate { subject, reason, remedy }) => {
+                ClientError::Certificate { url, subject, reason, remedy }
+            }
             None => match error.to_string() {
                 reason if is_refusal_of_us(&reason) => ClientError::RefusesUs { url, reason },
                 reason if self.clock.get().is_none() && is_of_another_port(&reason) => {

@@ -31,7 +31,7 @@ use openssl::{
 use super::{
     claims::{self, Claim},
     url::NodeUrl,
-    verdict::{Distrust, Verdict},
+    verdict::{RejectedCertificate, Verdict},
 };
 use crate::{
     error::{ClientError, Remedy},
@@ -117,7 +117,7 @@ impl Tls {
             }
             let objection = objection(verified, context, members.as_deref());
             let Some((reason, remedy)) = objection.or_else(|| verdict.meet(context, &known)) else { return true };
-            verdict.refuse(Distrust { subject: subject(context), reason, remedy });
+            verdict.refuse(RejectedCertificate { subject: subject(context), reason, remedy });
             if verified {
                 context.set_error(X509VerifyResult::APPLICATION_VERIFICATION);
             }

@@ -14,7 +14,7 @@ use crate::error::Remedy;
 
 /// A refused certificate: whom it names, why it was refused, and what to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Distrust {
+pub struct RejectedCertificate {
     pub subject: String,
     pub reason: String,
     pub remedy: Remedy,
@@ -26,7 +26,7 @@ pub struct Verdict(Arc<Mutex<Handshakes>>);
 
 #[derive(Default)]
 struct Handshakes {
-    distrust: Option<Distrust>,
+    distrust: Option<RejectedCertificate>,
     /// The name in the accepted certificate, and the organisation whose CA issued it.
     node: Option<Identity>,
     /// The claims of all servers that have answered, because connections to them may still be open. `None` stands for a
@@ -49,12 +49,12 @@ impl Verdict {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn refuse(&self, distrust: Distrust) {
+    pub fn refuse(&self, distrust: RejectedCertificate) {
         self.lock().distrust = Some(distrust);
     }
 
     /// Why a certificate was refused. Returns each reason once.
-    pub fn take(&self) -> Option<Distrust> {
+    pub fn take(&self) -> Option<RejectedCertificate> {
         self.lock().distrust.take()
     }
 

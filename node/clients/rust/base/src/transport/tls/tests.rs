@@ -28,7 +28,7 @@ fn expired(issuer: &Issuer, who: &str) -> Credential {
 }
 
 /// Connects to a server with this certificate. `host` is the host in the URL.
-fn visit(tls: &Tls, host: &str, server: &Credential) -> Result<(), Distrust> {
+fn visit(tls: &Tls, host: &str, server: &Credential) -> Result<(), RejectedCertificate> {
     let (url, verdict) = (format!("https://{host}:3401").parse().unwrap(), Verdict::default());
     let connector = tls.connector(&url, verdict.clone()).unwrap();
     let (near, far) = UnixStream::pair().unwrap();
@@ -78,7 +78,8 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
         ("a stranger's CA", issue(&stranger, "node1@Org01"), "localhost", "", Remedy::LaterCa),
     ];
     for (what, server, host, reason, remedy) in cases {
-        let Distrust { subject, reason: found, remedy: advised } = visit(&tls, host, &server).expect_err(what);
+        let RejectedCertificate { subject, reason: found, remedy: advised } =
+            visit(&tls, host, &server).expect_err(what);
         assert!(!found.is_empty() && found.contains(reason), "{what}: {found}");
         assert_eq!(advised, remedy, "{what}");
         assert!(subject.contains("Org01"), "{what}: {subject}");

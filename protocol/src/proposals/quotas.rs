@@ -53,9 +53,9 @@ impl fmt::Display for Quota {
 
 /// Places and bytes, by share.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Room(BTreeMap<Quota, (usize, usize)>);
+pub(super) struct QuotaUsage(BTreeMap<Quota, (usize, usize)>);
 
-impl Room {
+impl QuotaUsage {
     fn of(proposal: Option<&Proposal>) -> Self {
         let mut room = Self::default();
         proposal.into_iter().for_each(|proposal| room.take(proposal));

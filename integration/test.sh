@@ -132,6 +132,11 @@ formatting() {
     cargo fmt "${unity_build[@]}" --check
 }
 
+imports() {
+    python3 integration/test_imports.py
+    python3 integration/imports.py
+}
+
 unit_tests() {
     tests --lib --bins
     cargo test --release --locked "${unity_build[@]}"
@@ -231,6 +236,7 @@ everyday() {
 quick() {
     compile_fast
     step "formatting: cargo fmt" formatting
+    step "imports: no cycles, and none from a later folder" imports
     step "lints and bans (.clippy.toml): cargo clippy" lints
     step "tests beside the code" unit_tests
 }

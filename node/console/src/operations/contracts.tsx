@@ -48,7 +48,10 @@ function ContractLink({ name }: { readonly name: string }) {
 
 type Version = Pick<api.ToldUpdateContract, "version" | "module" | "policy" | "invokers" | "migrate">;
 
-function setRows({ version, module, policy, invokers, migrate }: Version, now?: api.Contract): readonly FieldComparison[] {
+function setRows(
+  { version, module, policy, invokers, migrate }: Version,
+  now?: api.Contract,
+): readonly FieldComparison[] {
   return [
     { what: "Version", now: now?.version, then: version },
     ...(module

@@ -42,7 +42,10 @@ export function gatewaysText(gateways: readonly Identity[]): string {
   return gateways.length === 0 ? "none" : enumerate(gateways.map(nameOf));
 }
 
-export function addedRows({ ca, admin: { name, public_key, roles, gateways } }: api.AddOrganisation): readonly FieldComparison[] {
+export function addedRows({
+  ca,
+  admin: { name, public_key, roles, gateways },
+}: api.AddOrganisation): readonly FieldComparison[] {
   return [
     { what: "First admin", then: name },
     { what: "Roles", then: <Roles of={["admin", ...roles.filter((role) => role !== "admin")]} /> },

@@ -12,7 +12,11 @@ import type { FieldComparison } from "./rows.js";
 
 const TALLY = "The ledger counts its records from now on, which enables statements. This cannot be undone.";
 
-export function policyRow(then: api.Policy, now: api.Policy | null | undefined, what = "Who has to sign"): FieldComparison {
+export function policyRow(
+  then: api.Policy,
+  now: api.Policy | null | undefined,
+  what = "Who has to sign",
+): FieldComparison {
   return {
     what,
     then: <PolicyTree policy={then} label={`${what}, afterwards`} />,

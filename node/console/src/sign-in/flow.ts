@@ -39,6 +39,11 @@ const LINK = /^#\/(link|invitation)\/([^/]+)(?:\/(.*))?$/;
 /** The end of the session is then expected. */
 let isSigningOut = false;
 
+export interface SignInProps<At extends SignInStep["at"] = SignInStep["at"]> {
+  readonly stage: Extract<SignInStep, { at: At }>;
+  readonly signInWith: (attempt: Attempt) => void;
+}
+
 /** Returns where the person is, a function that looks again, and one to call when the person has signed in. */
 export function useSignInFlow(): [Resource<Stage>, () => void, (attempt: Attempt) => void] {
   const [attempt, signInWith] = useState(takeAttempt);

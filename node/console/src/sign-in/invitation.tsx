@@ -12,8 +12,7 @@ import { generateKey, keepUnreadable } from "../keys/web-crypto.js";
 import { Action } from "../ui/action.js";
 import { useResource } from "../ui/load.js";
 import { getSignIn, sendConfirmed } from "./confirmation.js";
-import type { SignInProps } from "./page.js";
-import { type Attempt, goToProvider, isBackFromProvider } from "./flow.js";
+import { type Attempt, type SignInProps, goToProvider, isBackFromProvider } from "./flow.js";
 import { KeyCode } from "./key-code.js";
 import { thisDevice } from "./logins.js";
 

@@ -3,10 +3,9 @@
 import type { api } from "minidlt/browser";
 
 import { BadKey, NO_KEY, type SealedKeyFinder } from "../keys/keyring.js";
-import { makePasskey, touch } from "../keys/passkeys.js";
-import { type Secret, seal, unseal } from "../keys/sealing.js";
+import { touch } from "../keys/passkeys.js";
+import { type Secret, unseal } from "../keys/sealing.js";
 import { get } from "../ledger/requests.js";
-import type { Session } from "../ledger/session.js";
 
 /** The first that fits counts: browsers also name those from which they descend. */
 const BROWSERS = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrom|CriOS/, Safari: /Safari/ };
@@ -33,19 +32,6 @@ export async function unsealLogin(logins: readonly api.Login[], passkey: string,
   return sealed && secret ? unseal(sealed, secret).catch(() => undefined) : undefined;
 }
 
-/** Makes a passkey on this device. If it can seal the signing key, the browser keeps that no longer. */
-export async function addPasskey({ keys, change }: Session): Promise<void> {
-  const logins = await listLogins();
-  const pem = keys.isReadable ? await keys.readOut() : undefined;
-  // Without the key, the node would refuse the passkey.
-  await keys.unlock();
-  const { passkey, secret } = await makePasskey(keys.owner, passkeysOf(logins));
-  const sealed_key = pem && secret ? await seal(pem, secret) : null;
-  await change("POST", "/v1/logins", { public_key: keys.publicKey, passkey, sealed_key, device: thisDevice() });
-  if (pem && secret) await keys.borrow(pem);
-  await keys.findSealed();
-}
-
 /** What people know this device by, such as `Chrome on Windows`. */
 export function thisDevice(): string {
   const first = (names: Record<string, RegExp>) =>
@@ -53,6 +39,6 @@ export function thisDevice(): string {
   return [first(BROWSERS) ?? "A browser", first(SYSTEMS)].filter(Boolean).join(" on ");
 }
 
-function passkeysOf(logins: readonly api.Login[]): readonly string[] {
+export function passkeysOf(logins: readonly api.Login[]): readonly string[] {
   return logins.flatMap(({ passkey }) => passkey ?? []);
 }

@@ -9,15 +9,10 @@ import { send } from "../ledger/requests.js";
 import { Action } from "../ui/action.js";
 import { Notice } from "../ui/notice.js";
 import { getSignIn } from "./confirmation.js";
-import { type Attempt, type SignInStep, endSession, goToProvider } from "./flow.js";
+import { type SignInProps, type Attempt, endSession, goToProvider } from "./flow.js";
 import { Invitation, Waiting } from "./invitation.js";
 import { listLogins, unsealLogin } from "./logins.js";
 import "./sign-in.css";
-
-export interface SignInProps<At extends SignInStep["at"] = SignInStep["at"]> {
-  readonly stage: Extract<SignInStep, { at: At }>;
-  readonly signInWith: (attempt: Attempt) => void;
-}
 
 const TITLES = {
   "sign-in": "Sign in",

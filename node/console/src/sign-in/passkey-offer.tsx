@@ -4,7 +4,7 @@ import { href, usePath } from "../browser/router.js";
 import { useSession } from "../ledger/session.js";
 import { useKeyring } from "../signing/key-choice.js";
 import { Action } from "../ui/action.js";
-import { addPasskey } from "./logins.js";
+import { addPasskey } from "./new-passkey.js";
 
 /** A link works once, so whoever came by one is offered a way to come back. */
 export function PasskeyOffer() {

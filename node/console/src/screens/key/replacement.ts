@@ -5,7 +5,8 @@ import { seal } from "../../keys/sealing.js";
 import { get } from "../../ledger/requests.js";
 import type { Session } from "../../ledger/session.js";
 import { getSignIn, sendConfirmed } from "../../sign-in/confirmation.js";
-import { addPasskey, listLogins, thisDevice } from "../../sign-in/logins.js";
+import { listLogins, thisDevice } from "../../sign-in/logins.js";
+import { addPasskey } from "../../sign-in/new-passkey.js";
 import type { SignRequest, SignResult } from "../../signing/draft.js";
 
 const WARNING =

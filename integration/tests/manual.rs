@@ -173,10 +173,14 @@ pub fn blocks(page: &str, mark: &str, language: &str) -> String {
 
 /// Returns all code blocks of a page that have this mark, as one script. Replaces the ports with those of the test.
 pub fn marked(page: &str, mark: &str, ports: &[(&str, u16)]) -> String {
-    // The test runs in another directory, so paths into the repository must be absolute.
-    let integration = root().join("integration").display().to_string();
-    let script = blocks(page, mark, "sh\n").replace("integration/", &format!("{integration}/"));
+    let script = with_absolute_paths(&blocks(page, mark, "sh\n"));
     ports.iter().fold(script, |script, (port, here)| script.replace(port, &here.to_string()))
+}
+
+/// Tests run in another directory, so paths into the repository must be absolute.
+fn with_absolute_paths(script: &str) -> String {
+    let absolute = |script: String, folder| script.replace(folder, &root().join(folder).display().to_string());
+    ["integration/", "node/samples/"].into_iter().fold(script.to_owned(), absolute)
 }
 
 /// Runs a script from the manual, with the program in `PATH`.
@@ -380,7 +384,7 @@ fn manual_archive_brings_back_a_network_that_lost_all_disks() {
         minidlt user change trader@Org01 --roles submitter,auditor --as network/users/admin
         echo '{"price": 27.18}' | tee terms.json > invoice.txt
         minidlt submit terms.json --private-to Org03 --attach invoice.txt --wait $trader | sed -n 's/^transaction //p'"#;
-    let printed = type_in(&cluster, &before.replace("integration/", &format!("{}/integration/", root().display())));
+    let printed = type_in(&cluster, &with_absolute_paths(before));
     let private = format!("/v1/transactions/{}/attachments/invoice.txt", printed.lines().last().expect("an id"));
     let (height, chain) = (cluster.wait_agreed(), cluster.chain(1));
     let printed = type_in(&cluster, &marked("node/docs/operate/archive.md", ARCHIVE, &[]));

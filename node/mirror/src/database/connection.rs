@@ -57,7 +57,7 @@ impl Connection {
 
     pub async fn query(&self, select: &str) -> Result<Vec<SqlRow>, Fault> {
         let rows = self.client.simple_query(select).await?.into_iter().filter_map(|message| match message {
-            SimpleQueryMessage::SqlRow(row) => Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect()),
+            SimpleQueryMessage::Row(row) => Some((0..row.len()).map(|at| row.get(at).map(Into::into)).collect()),
             _ => None,
         });
         Ok(rows.collect())

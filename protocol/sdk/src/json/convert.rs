@@ -5,8 +5,8 @@ use alloc::{borrow::Cow, collections::BTreeMap, format, string::String, vec::Vec
 use super::{
     number::{scaled, text_of_units},
     read::within,
-    write::{text_of, write_fields, write_list, write_string},
-    FromJson, Json, Reader, ToJson,
+    write::{write_fields, write_list, write_string},
+    FromJson, Reader, ToJson,
 };
 use crate::failure::Result;
 
@@ -277,7 +277,11 @@ integers!(u8, u16, u32, u64, i32, i64);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{amount::Amount, json};
+    use crate::{
+        amount::Amount,
+        json,
+        json::{text_of, Json},
+    };
 
     object! {
         /// One field of each kind.

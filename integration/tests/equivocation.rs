@@ -167,6 +167,7 @@ fn anybody_may_report_and_prove_it(cluster: &Cluster, recorded: &Value, id: &str
     let answer = cluster.ask(node, "trader", path, &[&json[..], &[&signed]].concat());
     let reason = format!("transaction {id} has recorded it");
     assert_eq!(answer.json()["result"], json!({"status": "failed", "reason": reason}), "{answer:?}");
+    assert_eq!(answer.json()["errors"][0]["code"], "evidence-known");
     cluster.wait_agreed();
 
     let status =

@@ -22,8 +22,8 @@ pub use minidlt_consensus::{consensus, sync};
 pub use minidlt_core::{calendar, canonical_text, codec, crypto, hiding, limits, merkle, types, verified, vote};
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
-    block, draft, evidence, governance, keyed, load, record_type, registry, tagged, tally, transaction, values,
-    withdrawal,
+    block, detail, draft, evidence, failure, governance, keyed, load, record_type, registry, tagged, tally,
+    transaction, values, withdrawal,
 };
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.

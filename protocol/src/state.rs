@@ -22,7 +22,9 @@ use minidlt_engine::Engine;
 use minidlt_proofs::genesis::{Genesis, PREDECESSOR_KEY};
 use minidlt_rules::{
     block::{Head, Header},
+    detail::ErrorDetail,
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
+    failure::Failure,
     governance::{self, Change},
     keyed::{self, Moment, Origin},
     private::{CustodyChange, PrivateRecord},
@@ -146,6 +148,11 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         }
     }
 
+    /// A result holds only the first error.
+    fn failed(&self, errors: impl IntoIterator<Item = ErrorDetail>) -> ExecutionResult {
+        ExecutionResult::failed(&errors.into_iter().next().unwrap_or_default(), self.before.rules)
+    }
+
     /// The members whose signatures count, the author first. A signature does not count if the key was replaced earlier
     /// in this block. `None` if the author's own signature does not count.
     fn signers(&self, transaction: &Transaction) -> Option<Vec<Identity>> {
@@ -168,7 +175,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
                 self.changed.extend(keys.into_iter().map(|key| (key, position)));
                 ExecutionResult::Ok
             }
-            Err(refused) => ExecutionResult::Failed { reason: refused.to_string() },
+            Err(refused) => self.failed([refused.detail()]),
         }
     }
 
@@ -179,7 +186,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         let origin = origin(transaction, self.head, self.created, self.before);
         Ok(match keyed::apply(&edits, &origin, &**self.reader, &mut self.writes)? {
             Ok(()) => ExecutionResult::Ok,
-            Err(conflict) => ExecutionResult::Failed { reason: conflict.to_string() },
+            Err(conflict) => self.failed(conflict.details()),
         })
     }
 
@@ -187,7 +194,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     fn private(&mut self, private: &PrivateRecord, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         let origin = origin(transaction, self.head, self.created, self.before);
         let written = TagTable::at(&**self.reader, origin.head).with(&self.writes).execute(private, &origin)?;
-        Ok(self.write(written))
+        Ok(self.write(written.map_err(|refused| refused.details())))
     }
 
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has
@@ -212,7 +219,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             }
             _ => checked.map(|()| None),
         };
-        Ok(self.write(written))
+        Ok(self.write(written.map_err(|what| vec![Failure::Custody(what).detail()])))
     }
 
     /// Voids signatures, unless their transaction has taken effect. `earlier` is its result if it came earlier in this
@@ -226,9 +233,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         let found = self.reader.committed(&withdrawal.proposal)?;
         let before = found.filter(|found| found.is_ok && found.height <= self.head.height).map(|found| found.height);
         if let Some(height) = before.or(earlier.filter(|result| result.is_ok()).map(|_| self.head.height.next())) {
-            return Ok(ExecutionResult::Failed {
-                reason: format!("too late: the proposal was committed in block {height}"),
-            });
+            return Ok(self.failed([Failure::LateWithdrawal(height).detail()]));
         }
         let rows = withdrawal.rows(author, self.before, |key| self.get(key))?;
         self.writes.extend(rows);
@@ -244,13 +249,13 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         Ok(())
     }
 
-    fn write(&mut self, written: Result<Option<StateRow>, impl ToString>) -> ExecutionResult {
+    fn write(&mut self, written: Result<Option<StateRow>, Vec<ErrorDetail>>) -> ExecutionResult {
         match written {
             Ok(row) => {
                 self.writes.extend(row);
                 ExecutionResult::Ok
             }
-            Err(reason) => ExecutionResult::Failed { reason: reason.to_string() },
+            Err(errors) => self.failed(errors),
         }
     }
 
@@ -286,7 +291,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         let key = evidence::state_key(&accusation.subject.voter);
         let mut known = read_recorded(&key, self.get(&key)?)?;
         if let Err(reason) = accusation.may_be_recorded(&known, block) {
-            return Ok(ExecutionResult::Failed { reason: reason.to_string() });
+            return Ok(self.failed([reason.detail()]));
         }
         known.push(accusation.entry(transaction));
         self.writes.insert(key, Some(codec::encode(&known)));

@@ -21,14 +21,15 @@ use minidlt_protocol::{
         Stop,
     },
     crypto::{Domain, KeyKind, SecretKey, digest},
+    detail::ErrorDetail,
     display_names::{NameMessage, Naming, Namings},
     draft::Draft,
     endorsement::{Answer, EndorsementContent, Reason, Verdict},
     evidence::{Evidence, state_key},
     genesis::make_restart_genesis,
-    governance::{Change, SetRecordType},
+    governance::{Change, ChangeRefused, SetRecordType},
     hiding,
-    keyed::{Moment, Origin},
+    keyed::{EditRefusal, Moment, Origin},
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
     merkle,
     message::{Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient, SyncContent},
@@ -400,7 +401,7 @@ fn blocks(vectors: &mut Vectors) {
     vectors.text("receipt", network.receipt(&chain, 0, 1).to_text());
 }
 
-/// The error texts of calls. They are hashed with the results of the block.
+/// The reasons of failures. They are hashed with the results of the block.
 fn failures(vectors: &mut Vectors) {
     let stops = [
         ("its own", Stop::Failed("it says why".into())),
@@ -420,7 +421,28 @@ fn failures(vectors: &mut Vectors) {
     ];
     for (what, stop) in stops {
         vectors.text(&format!("failure, {what}"), stop.to_string());
+        let error = stop.detail().with("contract", &"bank").with("fuel", &7);
+        let old = ExecutionResult::failed(&error, RulesVersion::THIRD);
+        assert_eq!(old, ExecutionResult::Failed { reason: format!("contract 'bank': {stop} (fuel used: 7)") });
+        assert_eq!(coded(vectors, what, &error).readable(), old);
+        assert_eq!(old.details(), [error]);
     }
+    assert_eq!(Stop::TooDeep { by_count: true }.detail(), Stop::TooDeep { by_count: false }.detail());
+    coded(vectors, "policy", &ChangeRefused::Policy { name: "orderers", missing: "an admin".into() }.detail());
+    coded(vectors, "long value", &ChangeRefused::Address("€".repeat(400)).detail());
+    let stale = EditRefusal::Stale { named: 1, found: 2 }.of(3, &"lot \"é\\\n\u{1f}");
+    let outcome = coded(vectors, "edit", &stale.details()[0]);
+    vectors.encoded(
+        "result leaf, failed, rules 4",
+        &ResultLeaf { transaction: Hash::ZERO, position: 1, count: 3, outcome },
+    );
+}
+
+fn coded(vectors: &mut Vectors, what: &str, error: &ErrorDetail) -> ExecutionResult {
+    let result = ExecutionResult::failed(error, RulesVersion::FOURTH);
+    let ExecutionResult::Failed { reason } = &result else { panic!("{result:?}") };
+    vectors.text(&format!("failure, rules 4, {what}"), reason.clone());
+    result
 }
 
 fn successor(vectors: &mut Vectors) {

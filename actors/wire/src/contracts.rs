@@ -3,6 +3,7 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     contract::{Contract, MAX_FUEL},
+    detail::ErrorDetail,
     state::ExecutionResult,
     state_proof::StateProof,
     transaction::Content,
@@ -167,6 +168,9 @@ pub struct Simulation {
     /// The last block, on whose state it ran.
     pub height: Height,
     pub result: ExecutionResult,
+    /// Why it would fail, as data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<ErrorDetail>,
     /// The fuel that it used.
     pub fuel: u64,
     pub writes: Vec<StateEntry>,

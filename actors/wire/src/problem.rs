@@ -3,6 +3,7 @@
 use std::fmt;
 
 use minidlt_protocol::{
+    detail::ErrorDetail,
     endorsement::PeerRefusal,
     transaction::Refusal,
     types::{Height, Identity},
@@ -27,6 +28,9 @@ pub struct Problem {
     pub status: u16,
     /// What happened, to what, and what to do.
     pub detail: String,
+    /// The same as data, if it is about a record, a change or a contract.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<ErrorDetail>,
     /// With `policy-not-met` and `private-not-held`: some of the nodes that could have endorsed it and did not.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub endorsers: Vec<EndorserRefusal>,
@@ -123,11 +127,14 @@ pub struct Objection {
     /// The kind of the problem.
     pub kind: String,
     pub detail: String,
+    /// The same as data, if it is about a record, a change or a contract.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<ErrorDetail>,
 }
 
 impl From<&Refusal> for Objection {
     fn from(refusal: &Refusal) -> Self {
-        Self { kind: refusal.kind().into(), detail: refusal.to_string() }
+        Self { kind: refusal.kind().into(), detail: refusal.to_string(), errors: refusal.details() }
     }
 }
 

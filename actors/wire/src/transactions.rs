@@ -1,6 +1,7 @@
 //! One transaction: its status, its receipt, its private record. `/v1/transactions/{id}`.
 
 use minidlt_protocol::{
+    detail::ErrorDetail,
     private::PrivateContent,
     receipt::Receipt,
     state::ExecutionResult,
@@ -84,6 +85,9 @@ pub struct CommittedStatus<T = Transaction> {
     /// Its place in its block, from 0.
     pub position: usize,
     pub result: ExecutionResult,
+    /// Why it failed, as data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<ErrorDetail>,
     /// With `transaction`: the revisions of records that it made, and whether they are still current.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub revisions: Vec<RevisionStatus>,
@@ -150,6 +154,9 @@ pub struct RejectedStatus {
     /// The kind of the problem with which it would be refused.
     pub kind: String,
     pub reason: String,
+    /// The same as data, if it is about a record, a change or a contract.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<ErrorDetail>,
 }
 
 /// What a node of a holder shows of a private record.

@@ -95,7 +95,8 @@ pub struct Record {
 }
 
 /// A decision about a file that people should know.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+#[serde(tag = "code", rename_all = "kebab-case")]
 pub enum Note {
     Encoding {
         line: u64,

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_client_base::follower::{CheckedBlock, Position};
 use minidlt_protocol::{
+    failure,
     genesis::Lineage,
     governance,
     keyed::{Edit, keyed_type},
@@ -263,12 +264,12 @@ impl Batch {
 fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResult) -> SqlRow {
     let (status, output) = match result {
         ExecutionResult::Ok => ("ok", None),
-        ExecutionResult::Returned(call) => ("ok", Some(call.result.as_str())),
-        ExecutionResult::Failed { reason } => ("failed", Some(reason.as_str())),
+        ExecutionResult::Returned(call) => ("ok", Some(call.result.clone())),
+        ExecutionResult::Failed { reason } => ("failed", Some(failure::readable(reason))),
     };
     let has_rows = result.is_ok() && matches!(body.operation, Operation::Record { .. } | Operation::Revise(_));
     let cells = cells_at(place).plain(id).plain(&body.author).plain(&body.author.organisation);
-    let cells = cells.optional(body.operation.kind().names().last()).plain(status).text("output", output);
+    let cells = cells.optional(body.operation.kind().names().last()).plain(status).text("output", output.as_deref());
     cells.json("details", (!has_rows).then_some(&Readable(&body.operation))).with_original()
 }
 

@@ -60,7 +60,7 @@ pub fn needs_third_rules(what: &str, in_force: RulesVersion) -> ClientError {
 
 /// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This is no error, because
 /// the reason may be gone by the time it is sent.
-pub fn warn_if_hopeless(Objection { kind, detail }: &Objection) {
+pub fn warn_if_hopeless(Objection { kind, detail, .. }: &Objection) {
     if !is_lack_of_signatures(kind) {
         say::warn(format_args!("it would be refused now: {detail}"));
     }

@@ -297,7 +297,7 @@ fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Resu
             true => "tell its author to check its effect there, and not to submit it again",
             false => "records of the old chain are not available there; tell its author to submit it again",
         };
-        let said = |outcome: &ExecutionResult| match outcome {
+        let said = |outcome: &ExecutionResult| match outcome.clone().readable() {
             ExecutionResult::Failed { reason } => format!("failed ({reason})"),
             ExecutionResult::Ok | ExecutionResult::Returned(_) => "took effect".to_owned(),
         };

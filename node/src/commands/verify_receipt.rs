@@ -212,7 +212,7 @@ fn is_state_proof(text: &str) -> bool {
 }
 
 fn described(result: &ExecutionResult) -> String {
-    match result {
+    match &result.clone().readable() {
         ExecutionResult::Ok => "ok".to_owned(),
         // A contract's text must not look like a line of this output.
         ExecutionResult::Returned(returned) => format!("ok, returned {:.200}", one_line(&returned.result)),

@@ -36,7 +36,6 @@ use super::{
     module_cache::{ModuleCache, Need},
     native::{self, CompiledBefore},
     overlay::{self, Overlay},
-    stop::Stop,
 };
 use minidlt_core::{
     codec,
@@ -46,6 +45,7 @@ use minidlt_core::{
     },
     types::{Hash, Name},
 };
+use minidlt_rules::contract::Stop;
 use minidlt_rules::result::CallOutput;
 use minidlt_state::StateError;
 use minidlt_wasm::{self as wasm, MEMORY, ModuleRefused};

@@ -13,7 +13,6 @@ use super::{
     keyed,
     overlay::{Overlay, PageLimits, is_key},
     records::CommittedTransaction,
-    stop::Stop,
 };
 use minidlt_core::{
     codec,
@@ -26,6 +25,7 @@ use minidlt_core::{
     types::{Hash, Height, MAX_NAME_CHARS, Name, Timestamp},
 };
 use minidlt_rules::{
+    contract::Stop,
     keyed::{MAX_RECORD_KEY_BYTES, Moment, RecordId, RecordTable},
     result::Event,
     transaction::{Operation, id_of, open},

@@ -30,7 +30,6 @@ mod native;
 mod overlay;
 mod query;
 mod records;
-mod stop;
 
 pub use self::{
     caller::caller,
@@ -41,5 +40,4 @@ pub use self::{
     overlay::{Overlay, SharedReader, is_key, prefix, state_key},
     query::{Answer, At, ContractQuery, Mode, QueryError, ask},
     records::{CommittedTransaction, RecordReader},
-    stop::Stop,
 };

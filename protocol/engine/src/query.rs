@@ -10,11 +10,10 @@ use super::{
     engine::{Call, CallResult, Engine},
     host::Context,
     overlay::{Overlay, SharedReader, prefix},
-    stop::Stop,
 };
 use minidlt_core::types::{Hash, Height, Identity, Timestamp};
 use minidlt_rules::{
-    contract::{ContractRefused, Invocation, callable, module_key},
+    contract::{ContractRefused, Invocation, Stop, callable, module_key},
     keyed::Moment,
     registry::Registry,
     result::CallOutput,

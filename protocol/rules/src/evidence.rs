@@ -23,6 +23,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::detail::coded;
 use crate::registry::Registry;
 use minidlt_core::{
     codec::{self, CodecError},
@@ -215,12 +216,17 @@ impl UnverifiedEvidence {
 /// Why valid evidence is not recorded. The messages are part of results, which blocks certify: do not change them.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EvidenceRejected {
-    #[error("it is about height {height}, and this block's is {block}: who votes there is not known yet")]
     Ahead { height: Height, block: Height },
-    #[error("transaction {by} has recorded it")]
     Known { by: Hash },
-    #[error("{MAX_EVIDENCE_PER_VALIDATOR} are recorded of {0}, and more are not kept")]
     Enough(Identity),
+}
+
+coded! { EvidenceRejected:
+    Ahead { height, block } => "evidence-ahead",
+        "it is about height {height}, and this block's is {block}: who votes there is not known yet";
+    Known { by } => "evidence-known", "transaction {by} has recorded it";
+    Enough(validator) => "evidence-limit",
+        "{limit} are recorded of {validator}, and more are not kept", limit = MAX_EVIDENCE_PER_VALIDATOR;
 }
 
 /// An entry of the state about one piece of evidence.

@@ -5,14 +5,17 @@
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
 //! registry ◀─ withdrawal ◀─ transaction ◀─ draft, load, tally      load ◀─ block      registry ◀─ values ◀─ keyed
+//! detail ◀─ schema      private, result ◀─ failure
 //! ```
 
 #![forbid(unsafe_code)]
 
 pub mod block;
 pub mod contract;
+pub mod detail;
 pub mod draft;
 pub mod evidence;
+pub mod failure;
 pub mod governance;
 pub mod keyed;
 pub mod load;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::{
+    detail::ErrorDetail,
     keyed::{self, EditRefusal},
     record_type::{self, TypeRefused},
     registry::{NodeRole, Policy, Registry, Role, SignerRole, policies},
@@ -197,7 +198,7 @@ pub enum PrivateRefused {
     )]
     NotHere,
     /// The texts of this and of the conflicts in [`Self::Edit`] are in results: do not change them.
-    #[error("these holders have a secret for this type already")]
+    #[error("{}", Self::SECRET_TAKEN.1)]
     SecretTaken,
     #[error("the private record: {0}")]
     Edit(Box<EditRefusal>),
@@ -212,6 +213,17 @@ impl From<EditRefusal> for PrivateRefused {
 impl PrivateRefused {
     /// The kind of [`Self::Attachments`].
     pub const ATTACHMENTS: &str = "attachment-missing";
+    pub(crate) const SECRET_TAKEN: (&str, &str) =
+        ("secret-exists", "these holders have a secret for this type already");
+
+    /// This error as data. Never empty.
+    pub fn details(&self) -> Vec<ErrorDetail> {
+        match self {
+            Self::Edit(refusal) => refusal.details(),
+            Self::SecretTaken => vec![ErrorDetail::new(Self::SECRET_TAKEN.0, self)],
+            _ => vec![ErrorDetail::new(self.kind(), self)],
+        }
+    }
 
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {

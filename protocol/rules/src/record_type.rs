@@ -5,6 +5,7 @@
 
 use thiserror::Error;
 
+use crate::detail::ErrorDetail;
 use crate::registry::{MemberStatus, Registry};
 pub use crate::{
     registry::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
@@ -68,6 +69,17 @@ pub enum Unfit {
     Private(#[from] PrivateError),
     #[error(transparent)]
     Schema(#[from] SchemaMismatch),
+}
+
+impl Unfit {
+    /// This error as data.
+    pub fn details(&self) -> Vec<ErrorDetail> {
+        if let Self::Schema(mismatch) = self {
+            mismatch.details()
+        } else {
+            vec![ErrorDetail::new("unfit-record", self)]
+        }
+    }
 }
 
 /// What a record must satisfy. Nodes check the same, but by then others of the same file may be on the ledger.

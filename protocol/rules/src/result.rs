@@ -16,7 +16,8 @@ pub enum ExecutionResult {
     Ok,
     /// A function of a contract ran successfully.
     Returned(CallOutput),
-    /// It is on the ledger, but had no effect.
+    /// It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason` is JSON: a code and
+    /// values. Everywhere else it is English.
     Failed { reason: String },
 }
 

@@ -231,8 +231,11 @@ impl Schema {
         let per_record = if matches!(self.0.engine, Engine::Basic(_)) { MAX_CHECKS_PER_RECORD } else { MAX_CHECKS };
         let (mut validation_cost, mut reads) = (0u64, 0u64);
         for (at, record) in records.iter().enumerate() {
-            let unreadable =
-                |error: codec::CodecError| SchemaMismatch::Value { at: "/".into(), reason: error.to_string() };
+            let unreadable = |error: codec::CodecError| SchemaMismatch::Value {
+                at: "/".into(),
+                reason: error.to_string(),
+                details: Vec::new(),
+            };
             let value = record.to_json().map_err(|error| (at, unreadable(error)))?;
             let takes = checks.saturating_mul(cost::values(&value));
             validation_cost = validation_cost.saturating_add(takes);

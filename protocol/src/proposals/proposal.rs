@@ -283,7 +283,7 @@ impl Proposal {
 
     /// Ends it as the ledger has it. `None` if it has ended so already.
     pub fn committed(&self, height: Height, result: &ExecutionResult, now: Timestamp) -> Option<Self> {
-        let ending = match result {
+        let ending = match result.clone().readable() {
             ExecutionResult::Failed { reason } => {
                 Ending::new(Outcome::Failed, now, format!("block {height} has it as failed: {reason}"))
             }

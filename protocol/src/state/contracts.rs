@@ -7,7 +7,7 @@ use minidlt_core::{
     limits::contracts::MIGRATION_FUEL,
     types::{Hash, Identity, Name},
 };
-use minidlt_engine::{Call, CallResult, Context, Overlay, RecordReader, Stop, caller};
+use minidlt_engine::{Call, CallResult, Context, Overlay, RecordReader, caller};
 use minidlt_rules::{
     contract::{self, Contract, ContractChange, ContractRefused, Invocation, Module, migrate, module_key},
     keyed::Moment,
@@ -31,7 +31,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         position: u64,
     ) -> Result<ExecutionResult, StateError> {
         let Some(signers) = self.signers(transaction) else {
-            return refused(ContractRefused::Author(transaction.author.clone()));
+            return Ok(self.failed([ContractRefused::Author(transaction.author.clone()).detail()]));
         };
         let applied = transaction.module().and_then(|module| {
             let hash = module.as_ref().map(|module| module.hash);
@@ -39,7 +39,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         });
         let (applied, hash) = match applied {
             Ok(applied) => applied,
-            Err(reason) => return refused(reason),
+            Err(reason) => return Ok(self.failed([reason.detail()])),
         };
         if let Some((hash, brought)) = hash.zip(change.module()) {
             self.writes.insert(module_key(&hash), Some(brought.as_slice().to_vec()));
@@ -103,11 +103,11 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         position: u64,
     ) -> Result<ExecutionResult, StateError> {
         let Some(signers) = self.signers(transaction) else {
-            return refused(ContractRefused::Author(transaction.author.clone()));
+            return Ok(self.failed([ContractRefused::Author(transaction.author.clone()).detail()]));
         };
         let module = match contract::permit_call(invoke, &signers, &self.registry) {
             Ok(contract) => contract.module.clone(),
-            Err(reason) => return refused(reason),
+            Err(reason) => return Ok(self.failed([reason.detail()])),
         };
         let context = self.context(transaction, &signers, invoke.input.clone());
         let target = Target { name: &invoke.contract, module: &module, position };
@@ -151,15 +151,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
                 self.writes.extend(own);
                 ExecutionResult::Returned(returned)
             }
-            Err(stop) => ExecutionResult::Failed { reason: failed(name, &stop, fuel) },
+            Err(stop) => self.failed([stop.detail().with("contract", name).with("fuel", &fuel)]),
         })
     }
-}
-
-fn refused(reason: ContractRefused) -> Result<ExecutionResult, StateError> {
-    Ok(ExecutionResult::Failed { reason: reason.to_string() })
-}
-
-fn failed(name: &Name, stop: &Stop, fuel: u64) -> String {
-    format!("contract '{name}': {stop} (fuel used: {fuel})")
 }

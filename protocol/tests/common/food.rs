@@ -91,7 +91,9 @@ impl Food {
     pub fn block_of(&mut self, transactions: &[SharedTransaction]) -> Vec<String> {
         self.chain.push(self.network.certified(&self.ledger.head, transactions, &[0, 1, 2, 3]));
         let outcomes = self.ledger.take(&self.network, self.chain.last().unwrap()).outcomes.into_iter();
-        outcomes.map(|one| if let ExecutionResult::Failed { reason } = one { reason } else { "ok".into() }).collect()
+        outcomes
+            .map(|one| if let ExecutionResult::Failed { reason } = one.readable() { reason } else { "ok".into() })
+            .collect()
     }
 
     pub fn commit(&mut self, signers: &[Signer], edits: Vec<Edit>) -> String {

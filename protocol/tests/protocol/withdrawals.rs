@@ -97,7 +97,7 @@ fn withdrawal_voids_the_same_signatures_in_its_own_block_and_in_later_ones() {
 #[test]
 fn withdrawal_fails_only_after_its_transaction_took_effect() {
     let mut market = Market::new(RulesVersion::FOURTH);
-    let late = ExecutionResult::Failed { reason: "too late: the proposal was committed in block 1".into() };
+    let late = ExecutionResult::Failed { reason: r#"{"code":"late-withdrawal","height":"1"}"#.into() };
     assert_eq!(market.commit(&[market.order(&[BROKER]), market.withdrawal(TRADER, TRADER)])[1], late);
     assert_eq!(market.commit(&[market.withdrawal(ADMIN, TRADER)]), [late]);
     assert_eq!(market.ledger.head.state_version, 0);

@@ -81,7 +81,7 @@ pub fn view(
     }
     let ids: Vec<Hash> = shown.iter().map(|transaction| transaction.id).collect();
     for (transaction, outcome) in shown.into_iter().zip(state.api.ledger.outcomes(&ids)?) {
-        transaction.result = Some(outcome);
+        transaction.result = Some(outcome.readable());
     }
     Ok(Some(view))
 }

@@ -72,7 +72,7 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
         if let Some(access) = access.filter(|_| matches!(hit.transaction.content, Some(Some(_)))) {
             access.log(&hit.transaction.id);
         }
-        transactions.push(&encode(&found(state, hit, outcome)?)?);
+        transactions.push(&encode(&found(state, hit, outcome.readable())?)?);
     }
     transactions.within(&FoundTransactions::<()> {
         transactions: Vec::new(),

@@ -38,7 +38,8 @@ pub fn committed(id: Hash, Inclusion { height, position, outcome }: Inclusion) -
         status: CommittedTag::Tag,
         height,
         position,
-        result: outcome,
+        errors: outcome.details(),
+        result: outcome.readable(),
         revisions: vec![],
         transaction: None,
     }
@@ -85,7 +86,13 @@ pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
 }
 
 pub fn rejected(id: Hash, reason: &Refusal) -> RejectedStatus {
-    RejectedStatus { id, status: RejectedTag::Tag, kind: reason.kind().into(), reason: reason.to_string() }
+    RejectedStatus {
+        id,
+        status: RejectedTag::Tag,
+        kind: reason.kind().into(),
+        reason: reason.to_string(),
+        errors: reason.details(),
+    }
 }
 
 pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {

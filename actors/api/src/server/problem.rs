@@ -152,7 +152,7 @@ impl Problem {
 
     /// A refused transaction.
     pub fn refused(refusal: &Refusal) -> Self {
-        let problem = Self::new(Kind::of(refusal), refusal.to_string());
+        let problem = Self::new(Kind::of(refusal), refusal.to_string()).with(|it| it.errors = refusal.details());
         match refusal {
             Refusal::Private(PrivateRefused::Attachments(names)) => problem.with(|one| one.missing = names.clone()),
             _ => problem,

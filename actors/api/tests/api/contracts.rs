@@ -325,6 +325,7 @@ async fn a_query_answers_and_a_simulation_tells_and_neither_leaves_anything() {
     assert_eq!(drops["writes"], json!([{"key": "last", "removed": true}]));
     let spent = ledger.ask(TRADER, "simulate/spin?fuel=50000", "").await.json();
     assert_eq!(spent["result"], json!({"status": "failed", "reason": "its fuel is used up"}));
+    assert_eq!(spent["errors"][0]["code"], "out-of-fuel");
     assert_eq!((&spent["fuel"], &spent["writes"]), (&json!(50_000), &json!([])));
     let who = ledger.ask(TRADER, &format!("simulate/who?endorsers={ADMIN2}"), "").await.json();
     assert!(who["result"]["result"].as_str().unwrap().contains(ADMIN2), "{who}");

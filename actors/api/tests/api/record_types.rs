@@ -51,6 +51,9 @@ async fn a_record_that_could_not_be_taken_is_refused_before_it_is_signed() {
     assert_eq!((misfit.status.as_u16(), misfit.problem().as_str()), (422, "record-does-not-fit"));
     let said = "record 0 does not fit the schema of record type 'trade': at /price: must be >=1, but got 0.5";
     assert_eq!(misfit.json()["detail"], said);
+    let message = "must be >=1, but got 0.5";
+    let error = json!({"code": "minimum", "index": 0, "field": "/price", "values": {"limit": "1"}, "message": message});
+    assert_eq!(misfit.json()["errors"], json!([error]));
     let many = prepare(&node, json!({"record": {"type": "trade", "contents": [{"seller": "Org01"}, {}]}})).await;
     assert!(many.json()["detail"].as_str().unwrap().starts_with("record 1 does not fit"), "{}", many.text);
     publish(&node, MemberStatus::Suspended);
@@ -119,5 +122,6 @@ async fn comparison_tells_whom_a_record_without_a_key_needs() {
     let needs = json!([{"organisation": "Org01", "role": "admin"}]);
     assert_eq!(rows[0], json!({"status": "new", "name": null, "needs": needs, "waits_for": "an admin of Org01"}));
     assert_eq!([&rows[1]["status"], &rows[2]["refusal"]["kind"]], ["refused", "record-does-not-fit"]);
+    assert_eq!(rows[2]["refusal"]["errors"][0]["field"], "/price");
     assert_eq!(compare(ADMIN).await[0], json!({"status": "new", "name": null, "waits_for": ""}));
 }

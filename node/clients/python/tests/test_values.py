@@ -138,6 +138,9 @@ class Values(unittest.TestCase):
             copy = pickle.loads(pickle.dumps(error))
             self.assertEqual((type(copy), str(copy)), (type(error), str(error)))
         self.assertEqual(pickle.loads(pickle.dumps(refused)).retry_after, 2.0)
+        errors = [{"code": "record-missing", "index": 1, "values": {}, "message": "there is no such record"}]
+        for error in (Refused.of({"errors": errors}), Failed("ab", 7, "no", errors)):
+            self.assertEqual(pickle.loads(pickle.dumps(error)).errors, errors)
 
 
 if __name__ == "__main__":

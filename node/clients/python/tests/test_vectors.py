@@ -45,6 +45,12 @@ class Vectors(unittest.TestCase):
         )
         self.assertEqual(sha256(message_of(network, body)).hexdigest(), VECTORS["transaction, id"])
 
+    def test_failure_of_rules_4_can_be_written_from_its_description(self):
+        values = {"code": "stale-record", "index": "3", "record": 'lot "é\\\n\x1f', "named": "1", "found": "2"}
+        reason = json.dumps(values, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+        leaf = {"transaction": bytes(32), "position": 1, "count": 3, "outcome": {"status": "failed", "reason": reason}}
+        self.assertEqual(cbor2.dumps(leaf).hex(), VECTORS["result leaf, failed, rules 4"])
+
     def test_id_of_a_network(self):
         self.assertEqual(network_of(VECTORS["genesis bft, as JSON"]), VECTORS["genesis bft, id"])
 

@@ -7,12 +7,15 @@ import { writeJson } from "./encoding/json.js";
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
   declare readonly record?: unknown;
+  /** Why a record, a change or a call was refused or failed, as data: code, position, field and values. */
+  declare readonly errors: readonly api.ErrorDetail[];
 
-  constructor(message: string, options?: ErrorOptions) {
+  constructor(message: string, options?: ErrorOptions & { readonly errors?: readonly api.ErrorDetail[] | undefined }) {
     super(message, options);
     this.name = new.target.name;
     // Not a plain member, so that it is not printed with every error. `submission.ts` declares it.
     Object.defineProperty(this, "submissions", { value: [], writable: true });
+    Object.defineProperty(this, "errors", { value: options?.errors ?? [] });
   }
 }
 
@@ -59,8 +62,9 @@ export class Failed extends LedgerError {
     readonly transaction: string,
     readonly height: number,
     readonly reason: string,
+    errors?: readonly api.ErrorDetail[],
   ) {
-    super(`transaction ${transaction} in block ${height} failed: ${reason}`);
+    super(`transaction ${transaction} in block ${height} failed: ${reason}`, { errors });
   }
 }
 
@@ -119,6 +123,7 @@ export interface Problem {
   readonly title?: string;
   readonly status?: number;
   readonly detail?: string;
+  readonly errors?: readonly api.ErrorDetail[];
   readonly [member: string]: unknown;
 }
 
@@ -142,7 +147,7 @@ export class Refused extends LedgerError {
     /** The address of the node. */
     readonly node?: string,
   ) {
-    super([problem.title ?? "Refused", problem.detail].filter(Boolean).join(": "));
+    super([problem.title ?? "Refused", problem.detail].filter(Boolean).join(": "), { errors: problem.errors });
     this.kind = kindOf(problem);
     this.status = problem.status ?? 0;
   }

@@ -344,8 +344,9 @@ describe("many records", () => {
 
   test("end with an error that says which record was refused", async () => {
     const detail = "record 0 does not fit the schema";
+    const errors = [{ code: "type", index: 0, field: "/price", values: {}, message: "want number" }];
     const refuse = (id, at) =>
-      at === 1 ? { problem: problem("record-does-not-fit", 422, { detail }).body } : committedAs(id);
+      at === 1 ? { problem: problem("record-does-not-fit", 422, { detail, errors }).body } : committedAs(id);
     const one = await node(answers(refuse));
     stream(one, []);
     const [good, bad] = [{ price: 1 }, { price: "none" }];
@@ -353,7 +354,8 @@ describe("many records", () => {
       for await (const { record } of open([one]).submitAll([good, bad])) assert.equal(record, good);
     };
     const error = await submitting().catch((error) => error);
-    assert.equal(error.message, "records[1]: No: it does not fit the schema");
+    assert.equal(error.message, "records[1]: No: at /price: want number");
+    assert.deepEqual(error.errors, errors);
     assert.ok(error.stack.includes(error.message));
     assert.equal(error.record, bad);
   });

@@ -173,6 +173,7 @@ describe("records with a key", () => {
       const create = (kg) => ledger.revise([edits.create(LOT, { number: `D-${round}`, kg })]);
       failed = (await Promise.allSettled([1, 2].map(create))).find(({ reason }) => reason instanceof Failed)?.reason;
       if (!failed) continue;
+      assert.deepEqual([failed.errors[0].code, failed.errors[0].index], ["record-exists", 0]);
       const [{ transactions }] = await all(ledger.blocks({ start: failed.height }), 1);
       assert.deepEqual(transactions.find(({ id }) => id === failed.transaction).records, []);
     }

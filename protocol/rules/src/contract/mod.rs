@@ -5,6 +5,7 @@ mod invocation;
 mod operation;
 mod refusal;
 mod rules;
+mod stop;
 mod usable;
 
 use minidlt_core::types::Name;
@@ -14,6 +15,7 @@ pub use self::{
     operation::{ContractChange, Deploy, Disable, Enable, Invoke, ModuleBytes, PendingProposal, Update},
     refusal::ContractRefused,
     rules::{ChangeOutcome, apply, callable, explain, explain_call, permit, permit_call, unmeetable, work_of_approval},
+    stop::Stop,
     usable::check_usable,
 };
 pub use crate::registry::{Contract, ContractStatus, Module, ProposedUpdate, module_key};

@@ -2,51 +2,62 @@
 
 use thiserror::Error;
 
-use crate::registry::{ContractStatus, PolicyError};
+use crate::{
+    detail::coded,
+    registry::{ContractStatus, PolicyError},
+};
 use minidlt_core::types::{Hash, Identity, Name, RulesVersion};
 use minidlt_wasm::ModuleRefused;
 
-/// Why a contract was not changed or called. In a block, this text is part of the execution result, which all nodes
-/// certify.
+/// Why a contract was not changed or called.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ContractRefused {
-    #[error("{0} is not a user in good standing")]
     Author(Identity),
-    #[error("there is no contract '{0}' on this ledger")]
     Unknown(Name),
-    #[error("contract '{name}' is {standing}: it cannot be called until it is {}", way_out(*standing))]
     Inactive { name: Name, standing: ContractStatus },
-    #[error("contract '{name}' has no function '{function}'")]
     Function { name: Name, function: Name },
-    #[error("function 'migrate' of contract '{0}' is run by an update alone")]
     Migration(Name),
-    #[error("{author} may not invoke contract '{name}'; missing: {missing}")]
     Invoker { name: Name, author: Identity, missing: String },
-    #[error("the policy of {of} is not met; missing: {missing}. Have it endorsed and submit it with the endorsements")]
     Policy { of: String, missing: String },
-    #[error("the module: {0}")]
     Module(#[from] ModuleRefused),
-    #[error(
-        "the module imports a function that is there from version {since} of the rules on, and version {in_force} is in \
-         force; the members can agree on newer ones (minidlt rules adopt {since})"
-    )]
     Rules { since: RulesVersion, in_force: RulesVersion },
-    #[error("contract '{0}' is there already; a name is given once, an update makes another version of it")]
     Exists(Name),
-    #[error("contract '{name}' has revision {found} by now, this is for revision {named}; look at it and sign anew")]
     Stale { name: Name, named: u64, found: u64 },
-    #[error("transaction {proposal} proposes nothing for contract '{name}', or not any more; look at what is proposed")]
     NotProposed { name: Name, proposal: Hash },
-    #[error("it changes nothing of contract '{0}'")]
     Nothing(Name),
-    #[error("contract '{0}' was never approved; approve it first, or deploy it anew")]
     NotApproved(Name),
-    #[error("contract '{0}': its module has no function 'migrate'")]
     NoMigration(Name),
-    #[error("the {what} of contract '{name}': {reason}")]
     BadPolicy { name: Name, what: &'static str, reason: PolicyError },
-    #[error("{count} {what}, at most {limit} are possible")]
     TooMany { what: &'static str, count: u64, limit: u64 },
+}
+
+coded! { ContractRefused:
+    Author(author) => "author-inactive", "{author} is not a user in good standing";
+    Unknown(name) => "unknown-contract", "there is no contract '{name}' on this ledger";
+    Inactive { name, standing } => "contract-inactive",
+        "contract '{name}' is {standing}: it cannot be called until it is {needed}", needed = way_out(*standing);
+    Function { name, function } => "unknown-function", "contract '{name}' has no function '{function}'";
+    Migration(name) => "migration-called", "function 'migrate' of contract '{name}' is run by an update alone";
+    Invoker { name, author, missing } => "not-an-invoker",
+        "{author} may not invoke contract '{name}'; missing: {missing}";
+    Policy { of, missing } => "contract-policy-not-met",
+        "the policy of {of} is not met; missing: {missing}. Have it endorsed and submit it with the endorsements";
+    Module(reason) => "bad-module", "the module: {reason}";
+    Rules { since, in_force } => "module-too-new",
+        "the module imports a function that is there from version {since} of the rules on, and version {in_force} is in \
+         force; the members can agree on newer ones (minidlt rules adopt {since})";
+    Exists(name) => "contract-exists",
+        "contract '{name}' is there already; a name is given once, an update makes another version of it";
+    Stale { name, named, found } => "stale-contract",
+        "contract '{name}' has revision {found} by now, this is for revision {named}; look at it and sign anew";
+    NotProposed { name, proposal } => "not-proposed",
+        "transaction {proposal} proposes nothing for contract '{name}', or not any more; look at what is proposed";
+    Nothing(name) => "contract-unchanged", "it changes nothing of contract '{name}'";
+    NotApproved(name) => "contract-not-approved",
+        "contract '{name}' was never approved; approve it first, or deploy it anew";
+    NoMigration(name) => "no-migration", "contract '{name}': its module has no function 'migrate'";
+    BadPolicy { name, what, reason } => "bad-contract-policy", "the {what} of contract '{name}': {reason}";
+    TooMany { what, count, limit } => "too-many", "{count} {what}, at most {limit} are possible";
 }
 
 impl ContractRefused {

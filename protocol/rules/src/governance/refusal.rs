@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use super::ca::CaRefused;
 use crate::{
+    detail::coded,
     record_type::SchemaError,
     registry::{DefinitionError, EntryKey, PolicyError, Role},
 };
@@ -12,62 +13,107 @@ use minidlt_core::{
     types::{Identity, Name, RulesVersion},
 };
 
-/// Why a change was refused. In a block, this message is part of the result, which all nodes certify: do not change it.
+/// Why a change was refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ChangeRefused {
-    #[error("{0} is not a user in good standing")]
     Author(Identity),
-    #[error("{author} has none of the roles that this needs: {}", list(roles))]
-    Role { author: Identity, roles: &'static [Role] },
-    #[error("{author} is of another organisation: only members of {organisation} may do this")]
-    OtherOrganisation { author: Identity, organisation: Name },
-    #[error("policy '{name}' is not met; missing: {missing}. Have it endorsed and submit it with the endorsements")]
-    Policy { name: &'static str, missing: String },
-    #[error("{0} is there already; a name is never given twice, not even after a revocation")]
+    Role {
+        author: Identity,
+        roles: &'static [Role],
+    },
+    OtherOrganisation {
+        author: Identity,
+        organisation: Name,
+    },
+    Policy {
+        name: &'static str,
+        missing: String,
+    },
     Exists(EntryKey),
-    #[error("{0} is not there")]
     Missing(EntryKey),
-    #[error("{key} has revision {found} by now, this is a change of revision {named}; look at it and sign anew")]
-    Stale { key: EntryKey, named: u64, found: u64 },
-    #[error("{0} is revoked, which is for ever; enrol another")]
+    Stale {
+        key: EntryKey,
+        named: u64,
+        found: u64,
+    },
     Revoked(EntryKey),
-    #[error("it changes nothing of {0}")]
     Nothing(EntryKey),
-    #[error("organisation {0} is not of this network")]
     Organisation(Name),
-    #[error("gateway {0} is not a node in good standing")]
     Gateway(Identity),
-    #[error("this public key is {0}'s; each member has its own")]
     KeyTaken(Identity),
-    #[error("{address} is {owner}'s address")]
-    AddressTaken { address: String, owner: Identity },
-    #[error("{0:?} is no address: it reads host:port")]
+    AddressTaken {
+        address: String,
+        owner: Identity,
+    },
     Address(String),
-    #[error("a user needs a role, a node too")]
     NoRole,
-    #[error("'former_key' goes with a new public key, and ends later than this block")]
     FormerKey,
-    #[error("{0} would be left without an admin who is active; enrol another first")]
     NoAdmin(Name),
-    #[error("nobody could decide a block any more: no node would be an active orderer")]
     NoOrderer,
-    #[error("{count} {what}, at most {limit} are possible")]
-    TooMany { what: &'static str, count: usize, limit: usize },
-    #[error("policy '{name}': {reason}")]
-    BadPolicy { name: Name, reason: PolicyError },
-    #[error("the policy of record type '{name}': {reason}")]
-    BadTypePolicy { name: Name, reason: PolicyError },
-    #[error("record type '{name}': {reason}")]
-    BadType { name: Name, reason: DefinitionError },
+    TooMany {
+        what: &'static str,
+        count: usize,
+        limit: usize,
+    },
+    BadPolicy {
+        name: Name,
+        reason: PolicyError,
+    },
+    BadTypePolicy {
+        name: Name,
+        reason: PolicyError,
+    },
+    BadType {
+        name: Name,
+        reason: DefinitionError,
+    },
     /// A bad certificate, in the words of the crate that reads certificates. Not a rule of blocks.
-    #[error("{0}")]
     Ca(String),
-    #[error("the CA that it gives {organisation} {reason}")]
-    BadCa { organisation: Name, reason: CaRefused },
-    #[error("members may have keys of {kind} from version {} of the rules on, and version {in_force} is in force", .kind.since())]
-    KeyKind { kind: KeyKind, in_force: RulesVersion },
-    #[error("the schema: {0}")]
+    BadCa {
+        organisation: Name,
+        reason: CaRefused,
+    },
+    KeyKind {
+        kind: KeyKind,
+        in_force: RulesVersion,
+    },
     Schema(#[from] SchemaError),
+}
+
+coded! { ChangeRefused:
+    Author(author) => "author-inactive", "{author} is not a user in good standing";
+    Role { author, roles } => "role-missing", "{author} has none of the roles that this needs: {roles}",
+        roles = list(roles);
+    OtherOrganisation { author, organisation } => "other-organisation",
+        "{author} is of another organisation: only members of {organisation} may do this";
+    Policy { name, missing } => "policy-not-met",
+        "policy '{name}' is not met; missing: {missing}. Have it endorsed and submit it with the endorsements";
+    Exists(key) => "entry-exists", "{key} is there already; a name is never given twice, not even after a revocation";
+    Missing(key) => "entry-missing", "{key} is not there";
+    Stale { key, named, found } => "stale-entry",
+        "{key} has revision {found} by now, this is a change of revision {named}; look at it and sign anew";
+    Revoked(key) => "entry-revoked", "{key} is revoked, which is for ever; enrol another";
+    Nothing(key) => "entry-unchanged", "it changes nothing of {key}";
+    Organisation(organisation) => "unknown-organisation", "organisation {organisation} is not of this network";
+    Gateway(gateway) => "unknown-gateway", "gateway {gateway} is not a node in good standing";
+    KeyTaken(owner) => "key-taken", "this public key is {owner}'s; each member has its own";
+    AddressTaken { address, owner } => "address-taken", "{address} is {owner}'s address";
+    Address(address) => "bad-address", "{address:?} is no address: it reads host:port";
+    NoRole => "no-role", "a user needs a role, a node too";
+    FormerKey => "bad-former-key", "'former_key' goes with a new public key, and ends later than this block";
+    NoAdmin(organisation) => "no-admin-left",
+        "{organisation} would be left without an admin who is active; enrol another first";
+    NoOrderer => "no-orderer-left", "nobody could decide a block any more: no node would be an active orderer";
+    TooMany { what, count, limit } => "too-many", "{count} {what}, at most {limit} are possible";
+    BadPolicy { name, reason } => "bad-policy", "policy '{name}': {reason}";
+    BadTypePolicy { name, reason } => "bad-type-policy", "the policy of record type '{name}': {reason}";
+    BadType { name, reason } => "bad-record-type", "record type '{name}': {reason}";
+    Ca(reason) => "bad-certificate", "{reason}";
+    BadCa { organisation, reason } => "bad-ca", "the CA that it gives {organisation} {reason}";
+    KeyKind { kind, in_force } => "key-kind",
+        "members may have keys of {kind} from version {since} of the rules on, and version {in_force} is in force",
+        since = kind.since();
+    Schema(reason) => "bad-schema", "the schema: {reason}";
 }
 
 fn list(roles: &[Role]) -> String {

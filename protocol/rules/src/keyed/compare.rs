@@ -290,7 +290,7 @@ impl<T: Revisions> Sheet<'_, T> {
         let checked = edit.content.as_ref().ok_or(EditRefusal::Nothing).and_then(|content| {
             check_size(content)?;
             let fits = record_type.schema.check_exactly(std::slice::from_ref(content));
-            fits.map_err(|(_, misfit)| EditRefusal::Misfit(misfit.to_string()))?;
+            fits.map_err(|(_, misfit)| EditRefusal::Schema(misfit))?;
             check_parties(rules, content, self.registry)?;
             Ok((demands(edit, record_type, rules, self.author, self.registry.rules)?, references(rules, content)?))
         });

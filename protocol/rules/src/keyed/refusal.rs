@@ -3,6 +3,10 @@
 use thiserror::Error;
 
 use super::id::KeyError;
+use crate::{
+    detail::{ErrorDetail, coded},
+    schema::SchemaMismatch,
+};
 use minidlt_core::types::{Name, RulesVersion};
 
 /// Why a transaction with edits is refused, or fails.
@@ -34,71 +38,93 @@ pub enum EditRefused {
 /// What is wrong with one edit. The texts of conflicts are in results, which all nodes certify: do not change them.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EditRefusal {
-    #[error("its key '{field}' {reason}")]
     Key { field: String, reason: KeyError },
-    #[error("its key would become {0:?}, and a key never changes; cancel the record and make a new one")]
     OtherKey(String),
-    #[error("it stands twice in the transaction")]
     Repeated,
-    #[error("a new record belongs to its author's organisation, and not to {0}")]
     OtherOwner(Name),
-    #[error("{0}")]
     Misfit(String),
-    #[error("it has both '{0}' and a field named like its first part, so it is not clear which counts; leave one out")]
+    Schema(SchemaMismatch),
     Shadowed(String),
-    #[error("{pointer} is {name:?}, which is no organisation, so nobody could sign for it later; write the exact name")]
     Stranger { pointer: String, name: String },
-    #[error("it changes nothing")]
     Nothing,
-    #[error("'{0}' is fixed, and no amendment changes it")]
     Fixed(String),
-    #[error("a new record cannot have {found} as '{field}'; it can have {allowed}")]
     FirstState { field: String, found: String, allowed: String },
-    #[error("'{field}' cannot go from {from} to {to}; from there it can go to {allowed}")]
     Step { field: String, from: String, to: String, allowed: String },
-    #[error("a reference in '{field}' {reason}")]
     ReferenceKey { field: String, reason: KeyError },
-    #[error("it names more than {0} records")]
     Links(usize),
 
-    #[error("the key is taken, by a record that has revision {0}; amend that, or use another key")]
     Taken(u64),
-    #[error("there is no such record")]
     Missing,
-    #[error("it was cancelled, which is for ever; its key stays taken")]
     Cancelled,
-    #[error("its holders have destroyed it; its key stays taken")]
     Purged,
-    #[error("it has revision {found}, and this is made from revision {named}; look at it and sign anew")]
     Stale { named: u64, found: u64 },
-    #[error("`before` or `owner` is not that of revision {0}; read the record and sign anew")]
     OtherContent(u64),
-    #[error("'{field}' names {target}, which does not exist")]
     NoTarget { field: String, target: String },
-    #[error("'{field}' names {target}, which is cancelled")]
     CancelledTarget { field: String, target: String },
-    #[error("'{field}' names {target}, which several organisations have; write one of {names}")]
     AmbiguousTarget { field: String, target: String, names: String },
-    #[error(
-        "'{field}' names {target}, which several organisations have, and {name} is too recent to be sure that the signers \
-         meant it; write the key with its owner, or sign anew in a minute"
-    )]
     RecentTarget { field: String, target: String, name: String },
 
-    #[error("it would bring back revision {earlier}, which revision {} replaced; insist if you mean that", earlier + 1)]
     Earlier { earlier: u64 },
-    #[error(
-        "it is as revision {earlier} was, which cannot come back: {reason}. Leave the row out, or give it the record's \
-         present values"
-    )]
     Irreversible { earlier: u64, reason: Box<Self> },
-    #[error("{reason}. The row is about your own record; if it means that of {owners}, give it a column _owner")]
     Namesake { owners: String, reason: Box<Self> },
-    #[error("its record has too many revisions to tell whether it would bring one back; load an export, or insist")]
     LongHistory,
 }
 
+coded! { EditRefusal:
+    Key { field, reason } => "bad-key", "its key '{field}' {reason}";
+    OtherKey(key) => "key-changed",
+        "its key would become {key:?}, and a key never changes; cancel the record and make a new one";
+    Repeated => "record-repeated", "it stands twice in the transaction";
+    OtherOwner(owner) => "other-owner", "a new record belongs to its author's organisation, and not to {owner}";
+    Misfit(reason) => "unfit-record", "{reason}";
+    Schema(reason) => "schema", "{reason}";
+    Shadowed(field) => "shadowed-field",
+        "it has both '{field}' and a field named like its first part, so it is not clear which counts; leave one out";
+    Stranger { pointer, name } => "not-an-organisation",
+        "{pointer} is {name:?}, which is no organisation, so nobody could sign for it later; write the exact name";
+    Nothing => "record-unchanged", "it changes nothing";
+    Fixed(field) => "fixed-field", "'{field}' is fixed, and no amendment changes it";
+    FirstState { field, found, allowed } => "bad-first-state",
+        "a new record cannot have {found} as '{field}'; it can have {allowed}";
+    Step { field, from, to, allowed } => "bad-step",
+        "'{field}' cannot go from {from} to {to}; from there it can go to {allowed}";
+    ReferenceKey { field, reason } => "bad-reference-key", "a reference in '{field}' {reason}";
+    Links(limit) => "too-many-links", "it names more than {limit} records";
+    Taken(revision) => "record-exists",
+        "the key is taken, by a record that has revision {revision}; amend that, or use another key";
+    Missing => "record-missing", "there is no such record";
+    Cancelled => "record-cancelled", "it was cancelled, which is for ever; its key stays taken";
+    Purged => "record-purged", "its holders have destroyed it; its key stays taken";
+    Stale { named, found } => "stale-record",
+        "it has revision {found}, and this is made from revision {named}; look at it and sign anew";
+    OtherContent(revision) => "other-content",
+        "`before` or `owner` is not that of revision {revision}; read the record and sign anew";
+    NoTarget { field, target } => "target-missing", "'{field}' names {target}, which does not exist";
+    CancelledTarget { field, target } => "target-cancelled", "'{field}' names {target}, which is cancelled";
+    AmbiguousTarget { field, target, names } => "target-ambiguous",
+        "'{field}' names {target}, which several organisations have; write one of {names}";
+    RecentTarget { field, target, name } => "target-recent",
+        "'{field}' names {target}, which several organisations have, and {name} is too recent to be sure that the signers \
+         meant it; write the key with its owner, or sign anew in a minute";
+    Earlier { earlier } => "earlier-revision",
+        "it would bring back revision {earlier}, which revision {next} replaced; insist if you mean that",
+        next = earlier + 1;
+    Irreversible { earlier, reason } => "irreversible",
+        "it is as revision {earlier} was, which cannot come back: {reason}. Leave the row out, or give it the record's \
+         present values";
+    Namesake { owners, reason } => "namesake",
+        "{reason}. The row is about your own record; if it means that of {owners}, give it a column _owner";
+    LongHistory => "long-history",
+        "its record has too many revisions to tell whether it would bring one back; load an export, or insist";
+}
+
 impl EditRefused {
+    /// This error as data. Never empty.
+    pub fn details(&self) -> Vec<ErrorDetail> {
+        let Self::Edit { at, record, reason } = self else { return vec![ErrorDetail::new(self.kind(), self)] };
+        reason.details().into_iter().map(|error| error.with("index", at).with("record", record)).collect()
+    }
+
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
@@ -112,12 +138,17 @@ impl EditRefused {
 }
 
 impl EditRefusal {
+    /// This error as data, with an entry for each violation of a schema.
+    pub fn details(&self) -> Vec<ErrorDetail> {
+        if let Self::Schema(mismatch) = self { mismatch.details() } else { vec![self.detail()] }
+    }
+
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
             Self::OtherOwner(_) => "other-organisation",
-            Self::Misfit(_) | Self::Shadowed(_) => "record-does-not-fit",
+            Self::Misfit(_) | Self::Schema(_) | Self::Shadowed(_) => "record-does-not-fit",
             Self::Stranger { .. } => "unknown-organisation",
             Self::Nothing => "no-change",
             Self::Fixed(_) => "fixed-field",

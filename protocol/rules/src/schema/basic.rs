@@ -14,6 +14,7 @@ use serde_json::Value;
 use self::exact::Exact;
 pub use self::keywords::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS, walk};
 use super::{SchemaError, SchemaMismatch, cost::ValidationCost, pattern::PatternCompiler};
+use crate::detail::ErrorDetail;
 use minidlt_core::{codec::clip, content::Content};
 
 /// The URL under which the engine gets the schema. Nothing is fetched from it.
@@ -66,7 +67,7 @@ impl Engine {
     fn check(
         &self,
         value: &Value,
-        reason: impl Fn(&ValidationError<'_, '_>) -> String,
+        reason: impl Fn(&ValidationError<'_, '_>) -> ErrorDetail,
         schema: &Content,
     ) -> Result<(), SchemaMismatch> {
         let misfit = |error| misfit::all(&error, reason, &schema.to_json().unwrap_or_default());
@@ -91,6 +92,6 @@ fn invalid(error: &CompileError) -> SchemaError {
     })
 }
 
-fn reason(error: &ValidationError<'_, '_>) -> String {
-    error.kind.to_string()
+fn reason(error: &ValidationError<'_, '_>) -> ErrorDetail {
+    misfit::detail(&error.kind)
 }

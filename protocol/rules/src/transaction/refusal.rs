@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use crate::{
     contract::ContractRefused,
+    detail::ErrorDetail,
     evidence::EvidenceError,
     governance::ChangeRefused,
     keyed::EditRefused,
@@ -131,6 +132,20 @@ impl Refusal {
             Self::UserShareFull(_) | Self::CpuShareUsed(_) => "user-share-full",
             Self::CollectingFull => "collecting-full",
             Self::CollectingShareFull(_) => "collecting-share-full",
+        }
+    }
+
+    /// This error as data. Empty if it is not about a record, a change or a contract.
+    pub fn details(&self) -> Vec<ErrorDetail> {
+        match self {
+            Self::Change(reason) => vec![reason.detail()],
+            Self::Contract(reason) => vec![reason.detail()],
+            Self::Edit(reason) => reason.details(),
+            Self::Private(reason) => reason.details(),
+            Self::Record(TypeRefused::SchemaMismatch { record, reason, .. }) => {
+                reason.details().into_iter().map(|error| error.with("index", record)).collect()
+            }
+            _ => Vec::new(),
         }
     }
 

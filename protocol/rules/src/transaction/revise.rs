@@ -96,7 +96,7 @@ fn check_schemas(edits: &[Edit], author: &Name, registry: &Registry) -> Result<(
             }
             let at = places[nth];
             let id = found.keyed.as_ref().and_then(|rules| edits[at].id(rules, author).ok());
-            EditRefusal::Misfit(misfit.to_string()).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
+            EditRefusal::Schema(misfit).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
         })?;
     }
     Ok(())

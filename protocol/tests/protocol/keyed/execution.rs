@@ -4,10 +4,11 @@ use minidlt_protocol::{
     keyed::{Edit, Lookup, Moment, RecordTable},
     state::{self, Empty, Memory},
     transaction::Operation,
+    types::RulesVersion,
 };
 use serde_json::json;
 
-use super::{BOTH, FARM, SHIPMENT, SHOP, lot, shipment, stocked};
+use super::{BOTH, FARM, SHIPMENT, SHOP, lot, shipment, stocked, stocked_by};
 use crate::common::food::{create, id};
 
 #[test]
@@ -154,4 +155,27 @@ fn large_record_is_named_and_defended_without_being_read() {
 
     assert_eq!(food.commit(FARM, vec![food.set("lot", "L-9@Org01", json!({"report": "short"}))]), "ok");
     assert_eq!((food.at(moment, "lot", "L-9@Org01"), food.get("lot", "L-9@Org01").revision), (Some(second), 3));
+}
+
+#[test]
+fn failure_is_stored_as_data_from_rules_4_on_and_reads_the_same() {
+    let [old, new] = [RulesVersion::THIRD, RulesVersion::FOURTH].map(|rules| {
+        let mut food = stocked_by(rules);
+        let edits = vec![lot("L-3", 1), create("shipment", shipment("S (2): {x}", &["L-4"]))];
+        let transaction = food.network.shared(&food.sign(FARM, Operation::Revise(edits)));
+        let block = food.network.certified(&food.ledger.head, &[transaction], &[0, 1, 2, 3]);
+        food.ledger.take(&food.network, &block).outcomes.remove(0)
+    });
+    let record = "shipment 2026/S (2): {x}@Org01";
+    let message = "'lines.lot' names lot L-4, which does not exist";
+    let stored =
+        json!({"code": "target-missing", "field": "lines.lot", "index": "1", "record": record, "target": "lot L-4"});
+    assert_eq!(json!(old)["reason"], format!("record 1 ({record}): {message}"));
+    assert_eq!(json!(new)["reason"], stored.to_string());
+    let expected = json!([{
+        "code": "target-missing", "index": 1, "record": record, "field": "/lines/lot", "message": message,
+        "values": {"field": "lines.lot", "target": "lot L-4"},
+    }]);
+    assert_eq!([json!(old.details()), json!(new.details())], [expected.clone(), expected]);
+    assert_eq!(new.readable(), old);
 }

@@ -63,7 +63,7 @@ pub async fn query(
     match answer.outcome {
         Ok(output) => Ok(HttpResponse::Ok().json(QueryAnswer { height, result: output.result, fuel: answer.fuel })),
         Err(stop) => Err(Problem::new(ProblemKind::ContractFailed, stop.to_string())
-            .with(|problem| problem.fuel = Some(answer.fuel))),
+            .with(|problem| (problem.fuel, problem.errors) = (Some(answer.fuel), vec![stop.detail()]))),
     }
 }
 
@@ -129,13 +129,13 @@ async fn dry_run(
     let signers = with_peers(signers, &invoke, &registry);
     let mode = Mode::Simulation { created: state.api.members.ledger_clock().now };
     let (height, Answer { outcome, fuel, writes }) = ask(state, caller, OwnedQuery { invoke, signers, mode }).await?;
-    let result = match outcome {
-        Ok(returned) => ExecutionResult::Returned(returned),
-        Err(stop) => ExecutionResult::Failed { reason: stop.to_string() },
+    let (result, errors) = match outcome {
+        Ok(returned) => (ExecutionResult::Returned(returned), Vec::new()),
+        Err(stop) => (ExecutionResult::Failed { reason: stop.to_string() }, vec![stop.detail()]),
     };
     let refusal = refusal.map(|refused| Objection::from(&Refusal::from(refused)));
     let writes = writes.into_iter().map(|(key, value)| StateEntry { key, value: value.into() }).collect();
-    Ok(HttpResponse::Ok().json(Simulation { height, result, fuel, writes, refusal }))
+    Ok(HttpResponse::Ok().json(Simulation { height, result, errors, fuel, writes, refusal }))
 }
 
 fn checked(invoke: Invoke) -> Result<Invocation, Problem> {

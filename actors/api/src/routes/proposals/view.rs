@@ -109,7 +109,7 @@ impl Viewer {
     fn suspension(&self, author: &Identity) -> Option<Objection> {
         self.registry.users.get(author).filter(|user| user.standing == MemberStatus::Suspended)?;
         let detail = format!("its author {author} is suspended; it can be signed again when that is over");
-        Some(Objection { kind: ProblemKind::AuthorStanding.name().into(), detail })
+        Some(Objection { kind: ProblemKind::AuthorStanding.name().into(), detail, errors: Vec::new() })
     }
 
     fn view<'a>(

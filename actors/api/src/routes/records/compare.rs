@@ -8,6 +8,7 @@ use std::{
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     contract::SharedReader,
+    detail::ErrorDetail,
     keyed::{Comparison, Demand, RecordId, RecordTable, Revisions as _, RowToCompare, Sheet, Verdict},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
     record_type,
@@ -118,7 +119,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     let rows = each(rows, |row| {
         let comparison = match sheet.compare(row) {
             Err(HoldingsError::Refused(PrivateRefused::Edit(purged))) => {
-                return Ok((0, row_of(RowStatus::Refused, Err(objection(purged.kind(), &purged)))));
+                return Ok((0, row_of(RowStatus::Refused, Err(objection(purged.kind(), &purged, purged.details())))));
             }
             compared => compared?,
         };
@@ -149,7 +150,7 @@ fn suspicious(
 ) -> Result<Option<Objection>, ReadError> {
     let (Some(id), Verdict::New(_), Some(keys)) = (&row.id, &row.verdict, keys) else { return Ok(None) };
     let detail = keys.suspicion(id, exists)?.map(|why| format!("{why}, or confirm the key (accept_keys)"));
-    Ok(detail.map(|detail| objection(ProblemKind::SuspiciousKey.name(), &detail)))
+    Ok(detail.map(|detail| objection(ProblemKind::SuspiciousKey.name(), &detail, Vec::new())))
 }
 
 /// Objects to a row whose key a private record has, whichever holder owns that. Most likely its holders were forgotten.
@@ -162,7 +163,7 @@ fn held_privately(
         if holdings.has(id)? || !holdings.other_owners(id)?.is_empty() {
             let holders = listed(holdings.holders());
             let detail = format!("it is private to {holders}; name these holders, or insist to publish it for ever");
-            return Ok(Some(objection(ProblemKind::HeldPrivately.name(), &detail)));
+            return Ok(Some(objection(ProblemKind::HeldPrivately.name(), &detail, Vec::new())));
         }
     }
     Ok(None)
@@ -208,7 +209,7 @@ fn shown(
         Verdict::Unchanged => passed(RowStatus::Unchanged),
         Verdict::Outdated => passed(RowStatus::Outdated),
         Verdict::Cancelled => passed(RowStatus::Cancelled),
-        Verdict::Refused(error) => row_of(RowStatus::Refused, Err(objection(error.kind(), &error))),
+        Verdict::Refused(error) => row_of(RowStatus::Refused, Err(objection(error.kind(), &error, error.details()))),
     };
     let plain_name = new_keys.filter(|_| row.status == RowStatus::New).and_then(|keys| keys.plain_name(id.as_ref()?));
     let name = id.as_ref().map(RecordId::name);
@@ -247,8 +248,8 @@ fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
     }
 }
 
-fn objection(kind: &str, detail: &impl ToString) -> Objection {
-    Objection { kind: kind.into(), detail: detail.to_string() }
+fn objection(kind: &str, detail: &impl ToString, errors: Vec<ErrorDetail>) -> Objection {
+    Objection { kind: kind.into(), detail: detail.to_string(), errors }
 }
 
 /// Tells who must sign a row. One that nobody could sign is refused.
@@ -260,7 +261,7 @@ struct SignerFinder<'a> {
 impl SignerFinder<'_> {
     fn public(&self, demands: &[Demand]) -> Signing {
         let meetable = demands.iter().try_for_each(|demand| demand.check_meetable(self.registry));
-        meetable.map_err(|refusal| objection(refusal.kind(), &refusal))?;
+        meetable.map_err(|refusal| objection(refusal.kind(), &refusal, refusal.details()))?;
         Ok(self.missing(demands.iter().map(|demand| &demand.policy)))
     }
 
@@ -270,7 +271,7 @@ impl SignerFinder<'_> {
         scope: &Scope,
         keyed: Option<PrivateEdit>,
     ) -> Signing {
-        let refused = |refusal: PrivateRefused| objection(refusal.kind(), &refusal);
+        let refused = |refusal: PrivateRefused| objection(refusal.kind(), &refusal, refusal.details());
         let Scope { record_type, holders } = scope.clone();
         let needs = needs(&record_type, policies, &holders, &self.caller.organisation).map_err(refused)?;
         let is_keyed = self.registry.record_types.get(&record_type).is_some_and(|found| found.keyed.is_some());
@@ -289,7 +290,8 @@ impl SignerFinder<'_> {
     fn without_key(&self, content: &Content, of: (&Name, &RecordType), scope: Option<&Scope>) -> ComparedRow {
         let (name, record_type) = of;
         let fits = record_type.schema.check_exactly(slice::from_ref(content));
-        let fits = fits.map_err(|(_, misfit)| objection(ProblemKind::RecordDoesNotFit.name(), &misfit));
+        let fits =
+            fits.map_err(|(_, misfit)| objection(ProblemKind::RecordDoesNotFit.name(), &misfit, misfit.details()));
         let demand = |policy: &Policy| {
             let policy = policy.for_content(&content.to_json().unwrap_or_default());
             Demand { record_type: name.clone(), rule: String::new(), policy }

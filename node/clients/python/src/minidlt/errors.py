@@ -20,6 +20,9 @@ class LedgerError(Exception):
     record: Any = None
     """The record that it is about, if `submit_all` raised it or gave it to `on_refused`."""
 
+    errors: Sequence[api.ErrorDetail] = ()
+    """Why a record, a change or a call was refused or failed, as data: code, position, field and values."""
+
     submissions: tuple[Any, ...] = ()
     """What may still be committed: `committed()` of each sends the same bytes again, and waits.
 
@@ -80,11 +83,12 @@ class ChainReplaced(LedgerError):
 class Failed(LedgerError):
     """The transaction was committed, and changed nothing."""
 
-    def __init__(self, transaction: str, height: int, reason: str) -> None:
+    def __init__(self, transaction: str, height: int, reason: str, errors: Sequence[api.ErrorDetail] = ()) -> None:
         super().__init__(transaction, height, reason)
         self.transaction = transaction
         self.height = height
         self.reason = reason
+        self.errors = errors
 
     def __str__(self) -> str:
         return f"transaction {self.transaction} in block {self.height} failed: {self.reason}"
@@ -153,6 +157,7 @@ class Refused(LedgerError):
         self.problem = problem
         """The answer. If a proxy gave it, it may have only a `title` and a `status`."""
         self.status = int(problem.get("status", 0))
+        self.errors = problem.get("errors", ())
         self.retry_after = retry_after
         self.place = ""
         """Which of the records of `submit_all` was refused, such as ``records[17]``."""

@@ -5,6 +5,7 @@ use std::{fmt, io, path::PathBuf, time::Duration};
 use minidlt_config::ConfigError;
 use minidlt_import::{Place, RecordError};
 use minidlt_protocol::{
+    detail::ErrorDetail,
     draft::DraftError,
     governance::ChangeRefused,
     membership::MembershipProofError,
@@ -161,6 +162,11 @@ impl ClientError {
     /// Whether the node answered with a problem of this kind.
     pub fn is(&self, kind: ProblemKind) -> bool {
         matches!(self, Self::Refused { problem, .. } if problem.is(kind))
+    }
+
+    /// Why a node refused the request, as data. Empty for other errors.
+    pub fn details(&self) -> Vec<ErrorDetail> {
+        if let Self::Refused { problem, .. } = self { problem.errors.clone() } else { Vec::new() }
     }
 }
 

@@ -277,7 +277,9 @@ function about(record: unknown, place: number, reason: Error): Error {
   if (!(reason instanceof LedgerError || reason instanceof TypeError)) return reason;
   const { message, stack } = reason;
   // Nodes count the records of a transaction, and each of these has one.
-  reason.message = `records[${place}]: ${message.replace(": record 0 ", ": it ")}`;
+  const { title, errors = [] }: Problem = reason instanceof Refused ? reason.problem : {};
+  const own = errors.flatMap((one) => (one.index === 0 ? [`at ${one.field ?? "/"}: ${one.message}`] : []));
+  reason.message = `records[${place}]: ${own.length > 0 ? `${title}: ${own.join("; ")}` : message}`;
   reason.stack = stack?.replace(message, () => reason.message) ?? reason.message;
   // Not a plain member, so that it is not printed with the error: it may be long.
   return Object.defineProperty(reason, "record", { value: record });

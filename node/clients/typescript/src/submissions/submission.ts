@@ -177,7 +177,7 @@ export class Submission {
     const { id } = this;
     switch (outcome.status) {
       case "committed":
-        if (outcome.result.status === "failed") throw new Failed(id, outcome.height, outcome.result.reason ?? "");
+        if (outcome.result.status === "failed") throw new Failed(id, outcome.height, outcome.result.reason ?? "", outcome.errors);
         return new Committed(id, outcome.height, outcome.result, this.record, this.#receipts);
       case "pending":
         return undefined;
@@ -293,6 +293,6 @@ function isSame(one: api.Identity, other: api.Identity): boolean {
 /** Returns the error for a transaction that no block will hold. */
 export function neverCommitted(outcome: api.Dumped | api.Rejected): LedgerError {
   return outcome.status === "rejected"
-    ? new Rejected(`transaction ${outcome.id} became invalid: ${outcome.reason}`)
+    ? new Rejected(`transaction ${outcome.id} became invalid: ${outcome.reason}`, { errors: outcome.errors })
     : new Expired(`transaction ${outcome.id} was not committed in time: ${outcome.detail}`);
 }

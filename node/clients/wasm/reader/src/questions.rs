@@ -11,7 +11,10 @@ use minidlt_import::{
     Faults, Fields, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError, RefusedCell, SiftedRecords,
     exact, look,
 };
-use minidlt_rules::record_type::{Fit, Schema};
+use minidlt_rules::{
+    detail::ErrorDetail,
+    record_type::{Fit, Schema},
+};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -112,8 +115,9 @@ impl Reader {
         let columns = looked.columns().into_iter().map(|ReadColumn { heading, path, kind, has_empty_nulls }| {
  json!({ "name": path.join("."), "heading": heading, "kind": named(kind), "hasEmptyNulls": has_empty_nulls })
 });
+        let codes: Vec<_> = notes.iter().map(|note| json!(note)["code"].take()).collect();
         let notes = notes.iter().map(ToString::to_string);
-        Ok(json!({ "columns": columns.collect::<Vec<_>>(), "notes": notes.collect::<Vec<_>>() }))
+        Ok(json!({ "columns": columns.collect::<Vec<_>>(), "notes": notes.collect::<Vec<_>>(), "noteCodes": codes }))
     }
 
     /// Fewer records than asked for are the last ones.
@@ -142,7 +146,7 @@ impl Reader {
 }
 
 fn unreadable(place: Place, what: &str) -> Value {
-    json!({ "place": place.to_string(), "value": null, "fault": what })
+    json!({ "place": place.to_string(), "value": null, "fault": what, "errors": [ErrorDetail::new("unreadable-row", &what)] })
 }
 
 fn named(kind: Kind) -> &'static str {
@@ -160,15 +164,20 @@ impl Requirements {
         as_in_pages(&mut value);
         let bytes = if self.private.is_none() { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         let fit = Fit { schema: self.schema.as_ref(), bytes, private: self.private.as_deref() };
-        let fault = match refused.first() {
-            Some(cell) => Some(cell.reason.clone()),
-            None if value.get("minidlt_transaction").is_some() => {
-                Some("a transaction that minidlt wrote, not a record; submit it with: minidlt send".into())
-            }
-            None => fit.check(Content::from_json(&value)).err().map(|unfit| unfit.to_string()),
+        let bad_cell = |RefusedCell { column, text, reason }: &RefusedCell| {
+            ErrorDetail::new("bad-cell", reason).with("column", column).with("text", text)
         };
+        let found = match refused.first() {
+            Some(cell) => Some((cell.reason.clone(), refused.iter().map(bad_cell).collect())),
+            None if value.get("minidlt_transaction").is_some() => {
+                let message = "a transaction that minidlt wrote, not a record; submit it with: minidlt send";
+                Some((message.into(), vec![ErrorDetail::new("unfit-record", &message)]))
+            }
+            None => fit.check(Content::from_json(&value)).err().map(|unfit| (unfit.to_string(), unfit.details())),
+        };
+        let (fault, errors) = found.map_or((None, Vec::new()), |(fault, errors)| (Some(fault), errors));
         let cells: Vec<_> = refused.into_iter().map(|cell| (cell.column, cell.text)).collect();
-        json!({ "value": value, "cells": cells, "fault": fault })
+        json!({ "value": value, "cells": cells, "fault": fault, "errors": errors })
     }
 }
 

@@ -102,7 +102,7 @@ fn proven(kind: &str, receipt: &Receipt) -> Result<Value, String> {
     let bytes = TransactionBytes::from(STANDARD.decode(&receipt.transaction).map_err(text)?);
     let (_, body) = open(bytes.as_slice()).map_err(text)?;
     let Receipt { network, id, height, result, .. } = receipt;
-    let created = receipt.block.header.created;
+    let (created, result) = (receipt.block.header.created, result.clone().readable());
     Ok(json!({
         "kind": kind, "network": network, "id": id, "height": height, "created": created, "result": result,
         "transaction": body,

@@ -24,8 +24,12 @@ use serde_json::{Number, Value};
 use super::{
     Engine,
     keywords::{self, INEXACT},
+    misfit::detail,
 };
-use crate::schema::{SchemaError, SchemaMismatch};
+use crate::{
+    detail::ErrorDetail,
+    schema::{SchemaError, SchemaMismatch},
+};
 use minidlt_core::content::Content;
 
 /// All stand-ins are at least this. From 2^53 to 2^54, each even integer has its own float.
@@ -55,7 +59,7 @@ impl Exact {
     }
 
     /// The engine's reason, with the true numbers instead of their stand-ins.
-    fn reason(&self, error: &ValidationError<'_, '_>, record: &Content) -> String {
+    fn reason(&self, error: &ValidationError<'_, '_>, record: &Content) -> ErrorDetail {
         use ErrorKind::{Const, Enum, ExclusiveMaximum, ExclusiveMinimum, Maximum, Minimum};
         let bound = |stand_in: &Number| self.stand_ins.original(stand_in);
         let wanted = |value: &Value| {
@@ -70,13 +74,13 @@ impl Exact {
             Cow::Owned(number.unwrap_or(stand_in).clone())
         };
         match &error.kind {
-            Minimum { got, want } => Minimum { got: number(got), want: &bound(want) }.to_string(),
-            Maximum { got, want } => Maximum { got: number(got), want: &bound(want) }.to_string(),
-            ExclusiveMinimum { got, want } => ExclusiveMinimum { got: number(got), want: &bound(want) }.to_string(),
-            ExclusiveMaximum { got, want } => ExclusiveMaximum { got: number(got), want: &bound(want) }.to_string(),
-            Const { want } => Const { want: &wanted(want) }.to_string(),
-            Enum { want } => Enum { want: &want.iter().map(wanted).collect() }.to_string(),
-            other => other.to_string(),
+            Minimum { got, want } => detail(&Minimum { got: number(got), want: &bound(want) }),
+            Maximum { got, want } => detail(&Maximum { got: number(got), want: &bound(want) }),
+            ExclusiveMinimum { got, want } => detail(&ExclusiveMinimum { got: number(got), want: &bound(want) }),
+            ExclusiveMaximum { got, want } => detail(&ExclusiveMaximum { got: number(got), want: &bound(want) }),
+            Const { want } => detail(&Const { want: &wanted(want) }),
+            Enum { want } => detail(&Enum { want: &want.iter().map(wanted).collect() }),
+            other => detail(other),
         }
     }
 }

@@ -4,9 +4,10 @@
 use boon::{ErrorKind, InstanceToken, ValidationError};
 use serde_json::Value;
 
+use crate::detail::ErrorDetail;
 use crate::schema::{
     SchemaMismatch,
-    mismatch::{MAX_NAMED, told},
+    mismatch::{MAX_NAMED, Violation, listed, told},
 };
 use minidlt_core::codec::clip;
 
@@ -14,26 +15,58 @@ use minidlt_core::codec::clip;
 /// should be there.
 pub fn all(
     error: &ValidationError<'_, '_>,
-    reason: impl Fn(&ValidationError<'_, '_>) -> String,
+    reason: impl Fn(&ValidationError<'_, '_>) -> ErrorDetail,
     schema: &Value,
 ) -> SchemaMismatch {
     let mut found = Vec::new();
     collect(error, &mut found);
     let of = |one: &ValidationError<'_, '_>| {
-        let (at, reason) = words(one, &reason);
-        (at, reason + &about(one, schema).map(|text| format!(" ({})", clip(&text))).unwrap_or_default())
+        let (at, mut error) = words(one, &reason);
+        error.message.extend(about(one, schema).map(|text| format!(" ({})", clip(&text))));
+        let missing = if let ErrorKind::Required { want } = &one.kind { want.as_slice() } else { &[] };
+        Violation { at, error, missing: missing.iter().map(ToString::to_string).collect() }
     };
     SchemaMismatch::of(found.iter().take(MAX_NAMED).map(|one| of(one)), found.len())
 }
 
 /// The first misfit.
-pub fn first(error: &ValidationError<'_, '_>, reason: impl Fn(&ValidationError<'_, '_>) -> String) -> SchemaMismatch {
+pub fn first(
+    error: &ValidationError<'_, '_>,
+    reason: impl Fn(&ValidationError<'_, '_>) -> ErrorDetail,
+) -> SchemaMismatch {
     let mut found = error;
     while let (Some(cause), false) = (found.causes.first(), is_choice(&found.kind)) {
         found = cause;
     }
-    let (at, reason) = words(found, &reason);
-    SchemaMismatch::Value { at, reason }
+    let (at, error) = words(found, &reason);
+    SchemaMismatch::Value { at, reason: error.message, details: Vec::new() }
+}
+
+/// The engine's error as data.
+pub fn detail(kind: &ErrorKind<'_, '_>) -> ErrorDetail {
+    let error = |code| ErrorDetail::new(code, kind);
+    let among = |options: &[Value]| {
+        let shown = |option: &Value| option.as_str().map_or_else(|| option.to_string(), |text| format!("'{text}'"));
+        error("enum").with("allowed", &listed(options.iter().map(shown))).with("count", &options.len())
+    };
+    match kind {
+        ErrorKind::Minimum { want, .. } => error("minimum").with("limit", want),
+        ErrorKind::Maximum { want, .. } => error("maximum").with("limit", want),
+        ErrorKind::ExclusiveMinimum { want, .. } => error("exclusiveMinimum").with("limit", want),
+        ErrorKind::ExclusiveMaximum { want, .. } => error("exclusiveMaximum").with("limit", want),
+        ErrorKind::MinLength { want, .. } => error("minLength").with("limit", want),
+        ErrorKind::MaxLength { want, .. } => error("maxLength").with("limit", want),
+        ErrorKind::MinItems { want, .. } => error("minItems").with("limit", want),
+        ErrorKind::MaxItems { want, .. } => error("maxItems").with("limit", want),
+        ErrorKind::UniqueItems { got: [one, other] } => error("uniqueItems").with("first", one).with("second", other),
+        ErrorKind::Enum { want } => among(want),
+        ErrorKind::Const { want } => among(std::slice::from_ref(want)),
+        ErrorKind::Type { got, want } => {
+            let expected: Vec<_> = want.iter().map(|one| one.to_string()).collect();
+            error("type").with("expected", &expected.join(",")).with("found", got)
+        }
+        _ => error("schema"),
+    }
 }
 
 fn collect<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>, found: &mut Vec<&'e ValidationError<'s, 'v>>) {
@@ -50,7 +83,10 @@ fn is_choice(kind: &ErrorKind<'_, '_>) -> bool {
 }
 
 /// The place of a misfit, and what is wrong there.
-fn words(found: &ValidationError<'_, '_>, reason: &impl Fn(&ValidationError<'_, '_>) -> String) -> (String, String) {
+fn words(
+    found: &ValidationError<'_, '_>,
+    reason: &impl Fn(&ValidationError<'_, '_>) -> ErrorDetail,
+) -> (String, ErrorDetail) {
     let mut leaf = found;
     while let Some(cause) = leaf.causes.first() {
         leaf = cause;
@@ -59,11 +95,12 @@ fn words(found: &ValidationError<'_, '_>, reason: &impl Fn(&ValidationError<'_, 
         true => "/".to_owned(),
         false => clip(&found.instance_location.to_string()),
     };
-    let reason = match std::ptr::eq(found, leaf) {
-        true => clip(&reason(found)),
-        false => format!("{}: {}", clip(&reason(found)), clip(&reason(leaf))),
+    let error = reason(found);
+    let message = match std::ptr::eq(found, leaf) {
+        true => clip(&error.message),
+        false => format!("{}: {}", clip(&error.message), clip(&reason(leaf).message)),
     };
-    (at, reason)
+    (at, ErrorDetail { message, ..error })
 }
 
 /// What the schema tells people about a field that is wrong or missing.

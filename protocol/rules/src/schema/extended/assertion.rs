@@ -1,7 +1,10 @@
 //! Keywords that check a value without applying another schema: whether they hold, what they cost, and why they fail.
 
 use super::{datum::Datum, decimal::Decimal, format::Format, pattern::Pattern};
-use crate::schema::cost::ValidationCost;
+use crate::{
+    detail::ErrorDetail,
+    schema::{cost::ValidationCost, mismatch::listed},
+};
 use minidlt_core::codec::clip;
 
 pub enum Assertion {
@@ -94,6 +97,27 @@ impl Assertion {
         ValidationCost { checks, patterns }
     }
 
+    /// Why it does not hold, with the codes that basic schemas use.
+    pub fn detail(&self, value: &Datum, message: &str) -> ErrorDetail {
+        let error = |code| ErrorDetail::new(code, &message);
+        let counted = |Range { min, max }: &Range, got: usize, few, many| {
+            if (got as u64) < *min { error(few).with("limit", min) } else { error(many).with("limit", max) }
+        };
+        match self {
+            Self::Type(kinds) => error("type").with("expected", &kinds.join(",")).with("found", &value.kind()),
+            Self::Among { options, .. } if !options.is_empty() => error("enum")
+                .with("allowed", &listed(options.iter().map(Datum::to_string)))
+                .with("count", &options.len()),
+            Self::Minimum(bound) => error("minimum").with("limit", bound),
+            Self::Maximum(bound) => error("maximum").with("limit", bound),
+            Self::Above(bound) => error("exclusiveMinimum").with("limit", bound),
+            Self::Below(bound) => error("exclusiveMaximum").with("limit", bound),
+            Self::Length(range) => counted(range, value.text().chars().count(), "minLength", "maxLength"),
+            Self::Items(range) => counted(range, value.items().len(), "minItems", "maxItems"),
+            _ => error("schema"),
+        }
+    }
+
     /// Why it does not hold, in the words that basic schemas use.
     pub fn reason(&self, value: &Datum) -> String {
         let counted = |range: &Range, got, what| format!("{} {what} required, but got {got} {what}", range.missed(got));
@@ -127,11 +151,4 @@ impl Assertion {
             }
         }
     }
-}
-
-/// As many as a message has room for.
-fn listed(words: impl Iterator<Item = String>) -> String {
-    let all = words.collect::<Vec<_>>().join(", ");
-    let shown = clip(&all);
-    if shown.len() < all.len() { shown + "…" } else { shown }
 }

@@ -6,6 +6,7 @@ use std::{fmt, ptr};
 use serde_json::Value;
 
 use super::decimal::Decimal;
+pub(super) use crate::detail::pointer;
 use minidlt_core::codec::clip;
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,11 +89,6 @@ impl Datum {
             })
         })
     }
-}
-
-/// A JSON pointer with one more step.
-pub fn pointer(start: &str, step: &str) -> String {
-    format!("{start}/{}", step.replace('~', "~0").replace('/', "~1"))
 }
 
 /// Short, for messages.

@@ -8,7 +8,13 @@ use super::{
     datum::Datum,
     part::Part,
 };
-use crate::schema::{SchemaMismatch, mismatch::MAX_NAMED};
+use crate::{
+    detail::ErrorDetail,
+    schema::{
+        SchemaMismatch,
+        mismatch::{MAX_NAMED, Violation},
+    },
+};
 use minidlt_core::codec::clip;
 
 /// Most alternatives of `anyOf` and `oneOf` of which a message says why they fail.
@@ -73,9 +79,9 @@ impl<'a> Faults<'a> {
     }
 
     pub fn explain(&self, parts: &[Part], record: &Datum) -> SchemaMismatch {
-        let mut misfits: Vec<(String, String)> = Vec::new();
+        let mut misfits = Vec::new();
         for fault in &self.named {
-            let misfit = fault.words(parts, record);
+            let misfit = fault.violation(parts, record);
             if !misfits.contains(&misfit) {
                 misfits.push(misfit);
             }
@@ -116,14 +122,26 @@ impl<'a> Alternatives<'a> {
 }
 
 impl Fault<'_> {
-    /// Its place, and what is wrong there.
-    fn words(&self, parts: &[Part], record: &Datum) -> (String, String) {
+    fn violation(&self, parts: &[Part], record: &Datum) -> Violation {
         let (at, is_name) = record.find(self.value).unwrap_or_default();
         // Of the whole record, a title would say nothing new.
         let told = self.missing(parts).or(self.told.filter(|_| !at.is_empty()).map(clip));
         let told = told.map(|told| format!(" ({told})")).unwrap_or_default();
         let reason = format!("{}{}{told}", if is_name { "its name: " } else { "" }, self.reason(parts, record));
-        (if at.is_empty() { "/".into() } else { clip(&at) }, reason)
+        let error = match &self.cause {
+            Cause::Assertion(_, assertion) if !is_name => assertion.detail(self.value, &reason),
+            Cause::Repeated(one, other) => {
+                ErrorDetail::new("uniqueItems", &reason).with("first", one).with("second", other)
+            }
+            _ => ErrorDetail::new("schema", &reason),
+        };
+        let missing = match self.cause {
+            Cause::Assertion(_, all @ Assertion::Required { when: None, .. }) => {
+                all.missing(self.value).map(Into::into).collect()
+            }
+            _ => Vec::new(),
+        };
+        Violation { at: if at.is_empty() { "/".into() } else { clip(&at) }, error, missing }
     }
 
     fn reason(&self, parts: &[Part], record: &Datum) -> String {
@@ -133,8 +151,8 @@ impl Fault<'_> {
                 let words = |fault: &Self| match ptr::eq(fault.value, self.value) {
                     true => fault.reason(parts, record),
                     false => {
-                        let (at, reason) = fault.words(parts, record);
-                        format!("at {at}: {reason}")
+                        let Violation { at, error, .. } = fault.violation(parts, record);
+                        format!("at {at}: {}", error.message)
                     }
                 };
                 let mut reasons: Vec<String> = alternatives.iter().map(words).collect();

@@ -254,3 +254,26 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn both_engines_give_the_same_details() {
+    let cases = [
+        (json!({"required": ["a/b"]}), json!({}), "required", json!({})),
+        (json!({"minimum": 9_007_199_254_740_993_u64}), json!(1), "minimum", json!({"limit": "9007199254740993"})),
+        (json!({"exclusiveMaximum": 0.5}), json!(1), "exclusiveMaximum", json!({"limit": "0.5"})),
+        (json!({"minLength": 1, "maxLength": 2}), json!("abc"), "maxLength", json!({"limit": "2"})),
+        (json!({"minItems": 1}), json!([]), "minItems", json!({"limit": "1"})),
+        (json!({"type": "integer"}), json!(1.5), "type", json!({"expected": "integer", "found": "number"})),
+        (json!({"enum": ["a", "b"]}), json!(1), "enum", json!({"allowed": "'a', 'b'", "count": "2"})),
+        (json!({"not": true}), json!(1), "schema", json!({})),
+    ];
+    for (part, value, code, values) in cases {
+        let extended = json!({"properties": {"x": {"$ref": "#/$defs/x"}}, "$defs": {"x": part}});
+        for whole in [json!({"properties": {"x": part}}), extended] {
+            let schema = Schema::compile(&Content::from_json(&whole)).unwrap();
+            let details = schema.check_exactly(&[Content::from_json(&json!({"x": value}))]).unwrap_err().1.details();
+            let found: Vec<_> = details.iter().map(|one| json!([one.code, one.field, one.values])).collect();
+            assert_eq!(found, [json!([code, if code == "required" { "/x/a~1b" } else { "/x" }, values])], "{whole}");
+        }
+    }
+}

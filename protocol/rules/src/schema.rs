@@ -234,7 +234,7 @@ impl Schema {
             let unreadable = |error: codec::CodecError| SchemaMismatch::Value {
                 at: "/".into(),
                 reason: error.to_string(),
-                details: Vec::new(),
+                details: Box::default(),
             };
             let value = record.to_json().map_err(|error| (at, unreadable(error)))?;
             let takes = checks.saturating_mul(cost::values(&value));

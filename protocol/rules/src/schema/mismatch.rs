@@ -19,7 +19,7 @@ const MAX_TEXT_BYTES: usize = 1_000;
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SchemaMismatch {
     #[error("at {at}: {reason}")]
-    Value { at: String, reason: String, details: Vec<ErrorDetail> },
+    Value { at: String, reason: String, details: Box<[ErrorDetail]> },
     #[error("checking it takes more than {limit} looks; make the records smaller, or fewer in a transaction")]
     Checks { limit: u64 },
     #[error("its patterns read more than {MAX_PATTERN_READS} bytes; make the records smaller, or fewer")]
@@ -65,14 +65,14 @@ impl SchemaMismatch {
             reason += &format!("; and {} more", count - named);
         }
         details.truncate(MAX_DETAILS);
-        Self::Value { at, reason, details }
+        Self::Value { at, reason, details: details.into() }
     }
 
     /// This error as data, with an entry for each violation. Never empty.
     pub fn details(&self) -> Vec<ErrorDetail> {
         match self {
             Self::Value { reason, details, .. } if details.is_empty() => vec![ErrorDetail::new("unfit-record", reason)],
-            Self::Value { details, .. } => details.clone(),
+            Self::Value { details, .. } => details.to_vec(),
             Self::Checks { .. } | Self::PatternReads => vec![ErrorDetail::new("too-costly", self)],
         }
     }

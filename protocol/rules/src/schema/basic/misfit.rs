@@ -39,7 +39,7 @@ pub fn first(
         found = cause;
     }
     let (at, error) = words(found, &reason);
-    SchemaMismatch::Value { at, reason: error.message, details: Vec::new() }
+    SchemaMismatch::Value { at, reason: error.message, details: Box::default() }
 }
 
 /// The engine's error as data.

@@ -1800,6 +1800,8 @@ export interface components {
         };
         /** @description It is on the ledger. */
         Committed: {
+            /** @description Why it failed, as data. */
+            errors?: components["schemas"]["ErrorDetail"][];
             height: number;
             id: components["schemas"]["Hash"];
             /** @description Its place in its block, from 0. */
@@ -2087,6 +2089,23 @@ export interface components {
             public_key: components["schemas"]["NewPublicKey"];
             roles: components["schemas"]["UserRole"][];
             user: components["schemas"]["Identity"];
+        };
+        /** @description One error: what is wrong, and where. */
+        ErrorDetail: {
+            /** @description Such as `stale-record`, or the keyword of a schema that is violated. Show `message` for one that you do not know. */
+            code: string;
+            /** @description A JSON pointer into the record. For a reference, it omits positions in lists. */
+            field?: string;
+            /** @description The position of the edit or record in its transaction, from 0. */
+            index?: number;
+            /** @description For people. It may change between releases. */
+            message: string;
+            /** @description The record's type and name. */
+            record?: string;
+            /** @description Their names depend on the code. */
+            values: {
+                [key: string]: string;
+            };
         };
         /** @description An event that a contract emitted. */
         Event: {
@@ -2806,6 +2825,8 @@ export interface components {
             detail: string;
             /** @description With `policy-not-met` and `private-not-held`: some of the nodes that could have endorsed it and did not. */
             endorsers?: components["schemas"]["EndorserSaid"][];
+            /** @description The same as data, if it is about a record, a change or a contract. */
+            errors?: components["schemas"]["ErrorDetail"][];
             /** @description With `not-indexed`: the fields of which one must be indexed. */
             fields?: string[];
             /** @description With `contract-failed`: the fuel that the function used. */
@@ -3061,6 +3082,8 @@ export interface components {
         /** @description Why a transaction would be refused if it were submitted now. */
         Refusal: {
             detail: string;
+            /** @description The same as data, if it is about a record, a change or a contract. */
+            errors?: components["schemas"]["ErrorDetail"][];
             /** @description The kind of the problem. */
             kind: string;
         };
@@ -3070,6 +3093,8 @@ export interface components {
         };
         /** @description It waited until no block could hold it any more: its author may have been revoked meanwhile. */
         Rejected: {
+            /** @description The same as data, if it is about a record, a change or a contract. */
+            errors?: components["schemas"]["ErrorDetail"][];
             id: components["schemas"]["Hash"];
             /** @description The kind of the problem with which it would be refused. */
             kind: string;
@@ -3091,7 +3116,7 @@ export interface components {
             /** @description Usually JSON. Empty if the contract set none. */
             result?: string;
             /**
-             * @description `ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect.
+             * @description `ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason` is JSON: a code and values. Everywhere else it is English.
              * @enum {string}
              */
             status: "ok" | "returned" | "failed";
@@ -3266,6 +3291,8 @@ export interface components {
         SignerRole: string;
         /** @description What a call would do. */
         Simulation: {
+            /** @description Why it would fail, as data. */
+            errors?: components["schemas"]["ErrorDetail"][];
             /** @description The fuel that it used. */
             fuel: number;
             /** @description The last block, on whose state it ran. */
@@ -3747,6 +3774,7 @@ export type Endorsement = components['schemas']['Endorsement'];
 export type EndorserSaid = components['schemas']['EndorserSaid'];
 export type EnrolNode = components['schemas']['EnrolNode'];
 export type EnrolUser = components['schemas']['EnrolUser'];
+export type ErrorDetail = components['schemas']['ErrorDetail'];
 export type Event = components['schemas']['Event'];
 export type Evidence = components['schemas']['Evidence'];
 export type EvidenceOperation = components['schemas']['EvidenceOperation'];

@@ -75,6 +75,23 @@ DisplayName: TypeAlias = str
 """What a user is called, such as `Jörg Müller`. Only the user's organisation vouches for it: never show it without the identity."""
 
 
+class ErrorDetail(TypedDict):
+    """One error: what is wrong, and where."""
+
+    code: str
+    """Such as `stale-record`, or the keyword of a schema that is violated. Show `message` for one that you do not know."""
+    field: NotRequired[str]
+    """A JSON pointer into the record. For a reference, it omits positions in lists."""
+    index: NotRequired[int]
+    """The position of the edit or record in its transaction, from 0."""
+    message: str
+    """For people. It may change between releases."""
+    record: NotRequired[str]
+    """The record's type and name."""
+    values: dict[str, str]
+    """Their names depend on the code."""
+
+
 FieldChange = TypedDict(
     "FieldChange",
     {
@@ -263,6 +280,8 @@ class Refusal(TypedDict):
     """Why a transaction would be refused if it were submitted now."""
 
     detail: str
+    errors: NotRequired[list[ErrorDetail]]
+    """The same as data, if it is about a record, a change or a contract."""
     kind: str
     """The kind of the problem."""
 
@@ -270,6 +289,8 @@ class Refusal(TypedDict):
 class Rejected(TypedDict):
     """It waited until no block could hold it any more: its author may have been revoked meanwhile."""
 
+    errors: NotRequired[list[ErrorDetail]]
+    """The same as data, if it is about a record, a change or a contract."""
     id: Hash
     kind: str
     """The kind of the problem with which it would be refused."""
@@ -1042,7 +1063,7 @@ class Result(TypedDict):
     result: NotRequired[str]
     """Usually JSON. Empty if the contract set none."""
     status: Literal["ok", "returned", "failed"]
-    """`ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect."""
+    """`ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason` is JSON: a code and values. Everywhere else it is English."""
 
 
 class ReviseOperation(TypedDict):
@@ -1153,6 +1174,8 @@ class SignedVote(TypedDict):
 class Simulation(TypedDict):
     """What a call would do."""
 
+    errors: NotRequired[list[ErrorDetail]]
+    """Why it would fail, as data."""
     fuel: int
     """The fuel that it used."""
     height: int
@@ -2273,6 +2296,8 @@ class Block(TypedDict):
 class Committed(TypedDict):
     """It is on the ledger."""
 
+    errors: NotRequired[list[ErrorDetail]]
+    """Why it failed, as data."""
     height: int
     id: Hash
     position: int
@@ -2382,6 +2407,8 @@ class Problem(TypedDict):
     """What happened, to what, and what to do."""
     endorsers: NotRequired[list[EndorserSaid]]
     """With `policy-not-met` and `private-not-held`: some of the nodes that could have endorsed it and did not."""
+    errors: NotRequired[list[ErrorDetail]]
+    """The same as data, if it is about a record, a change or a contract."""
     fields: NotRequired[list[str]]
     """With `not-indexed`: the fields of which one must be indexed."""
     fuel: NotRequired[int]

@@ -177,7 +177,8 @@ export class Submission {
     const { id } = this;
     switch (outcome.status) {
       case "committed":
-        if (outcome.result.status === "failed") throw new Failed(id, outcome.height, outcome.result.reason ?? "", outcome.errors);
+        if (outcome.result.status === "failed")
+          throw new Failed(id, outcome.height, outcome.result.reason ?? "", outcome.errors);
         return new Committed(id, outcome.height, outcome.result, this.record, this.#receipts);
       case "pending":
         return undefined;

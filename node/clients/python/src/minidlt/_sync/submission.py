@@ -164,7 +164,7 @@ class Submission:
         if answer["status"] != "committed":
             return None
         if answer["result"]["status"] == "failed":
-            raise Failed(self.id, answer["height"], answer["result"]["reason"])
+            raise Failed(self.id, answer["height"], answer["result"]["reason"], answer.get("errors", ()))
         return Committed(self.id, answer["height"], answer["result"], self.record, self._ledger)
 
     def _unknown(self, why: str) -> Unreachable:
@@ -286,5 +286,7 @@ def check(answer: Outcome) -> api.Committed | api.Pending:
     if answer["status"] == "dumped":
         raise Expired(f"transaction {answer['id']} was not committed in time: {answer['detail']}")
     if answer["status"] == "rejected":
-        raise Rejected(f"transaction {answer['id']} became invalid: {answer['reason']}")
+        error = Rejected(f"transaction {answer['id']} became invalid: {answer['reason']}")
+        error.errors = answer.get("errors", ())
+        raise error
     return answer
